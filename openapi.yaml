@@ -5064,6 +5064,7 @@ components:
             - recipient-full
             - recurring-blocked
             - repairing
+            - replication-blocked
             - secret-differs
             - state-filling
             - state-full

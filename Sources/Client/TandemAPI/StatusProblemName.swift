@@ -30,6 +30,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case recipientFull = "recipient-full"
     case recurringBlocked = "recurring-blocked"
     case repairing
+    case replicationBlocked = "replication-blocked"
     case secretDiffers = "secret-differs"
     case stateFilling = "state-filling"
     case stateFull = "state-full"

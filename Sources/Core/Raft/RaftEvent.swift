@@ -10,7 +10,8 @@ package enum RaftEvent: Hashable, Sendable {
     /// A peer rejected this node's request because this node was removed.
     case removed(by: MemberIdentity)
     /// A request or its reply was lost. The peer may or may not have processed the request.
-    case undelivered(to: NodeID, lane: RPCRequest.Lane)
+    /// `wasDeclined` means that the link works, but the peer did not take the request, as when its disk is full.
+    case undelivered(to: NodeID, lane: RPCRequest.Lane, wasDeclined: Bool = false)
     /// The peer's host refused the connection.
     case refused(NodeID)
     /// The network's round-trip time to a peer, which sizes its window of appends. Zero closes the window.

@@ -37,6 +37,10 @@ package final class RaftNode {
     var handedOut: LogIndex
     /// When this node last led, or when it started if it never did.
     var lastLed: Instant
+    /// When this node last stepped down because its appends did not arrive.
+    package internal(set) var lastBlocked: Instant?
+    /// After giving way, this node starts no election before this time.
+    var nextCampaign = Instant.zero
     /// The leader's epoch, until this node's log records it.
     var joining: Epoch?
     /// Set once, when this node's epoch and another have diverged. The node then ignores all peers and does not
@@ -120,7 +124,7 @@ package final class RaftNode {
         case .reply(let reply, let sender, let epoch): receive(reply, from: sender, epoch)
         case .otherEpoch(let epoch, let sender): handleEpoch(epoch, from: sender)
         case .removed(let sender): handleRemoval(from: sender)
-        case .undelivered(let peer, let lane): lost(to: peer, lane: lane)
+        case .undelivered(let peer, let lane, let wasDeclined): lost(to: peer, lane: lane, wasDeclined: wasDeclined)
         case .refused(let peer): refused(by: peer)
         case .roundTrip(let time, let peer): leadership?.peers.first { $0.id == peer }?.window.roundTrip = time
         case .propose(let proposal): propose(proposal)
@@ -147,6 +151,7 @@ package final class RaftNode {
         beginReadRound()
         endPauseIfBusy()
         askForReadIndex()
+        measureLags()
         updateBackup()
         takeBackVoters()
         endLeadership()

@@ -31,6 +31,8 @@ package struct RaftSettings: Hashable, Sendable {
     /// In a pair with a witness: how long the backup may stall or be silent before the leader commits without it. It
     /// also limits how long an attempt to rejoin may take.
     package var degradeAfter: Duration
+    /// How long a member that responds may hold up the others: a peer the trimming of the log, or a leader the writes.
+    package var stallTimeout: Duration = .seconds(5)
     /// The newest format that this node reads. Only tests lower it, to simulate an older release.
     package var reads: Format
 

@@ -17,6 +17,11 @@ package struct RaftStatus: Hashable, Sendable {
         package var isOut: Bool
         /// The peer's history differs from the leader's.
         package var historyDiffers: Bool
+        package var isCatchingUp: Bool
+        /// The peer is `stallTimeout` or more behind, even if it makes progress.
+        package var isLagging: Bool
+        /// How long the peer has responded without progress, if that is `stallTimeout` or more.
+        package var stall: Duration?
     }
 
     package var role: RaftElection.Role
@@ -86,7 +91,10 @@ extension RaftNode {
             silentSince: peer.silentSince,
             isRefused: peer.isRefused,
             isOut: peer.id == leadership?.backup?.id && leadership?.backup?.isOut == true,
-            historyDiffers: peer.history.different != nil
+            historyDiffers: peer.history.different != nil,
+            isCatchingUp: isCatchingUp(peer),
+            isLagging: peer.lag.backlog(at: now) >= settings.stallTimeout,
+            stall: reportableStall(of: peer)
         )
     }
 }

@@ -24,6 +24,7 @@ package final class ReplicaCore: ReplicaComponent {
     /// When to next step the Raft node with `.deadline`.
     private var nodeDeadline: Instant
     private var promises = DurabilityBarrier()
+    private var slowDisk = SlowDiskTransfer()
     private var lastLeader: NodeID?
     private var leaderChanges: UInt64 = 0
     /// The last history mismatch that was logged.
@@ -153,6 +154,7 @@ package final class ReplicaCore: ReplicaComponent {
         if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }
+        if slowDisk.check(disk: disk, clock: clock) { drainReady() }
         if members.check() { drainReady() }
         if retention.check(applier) { drainReady() }
         begin(.writes)

@@ -6,24 +6,26 @@ import XCTest
 @testable import Node
 
 final class HealthVerdictTests: XCTestCase {
-    private func verdict(backupAt match: UInt64) -> HealthVerdict {
+    private func verdict(isCatchingUp: Bool) -> HealthVerdict {
         var status = ReplicaStatus(nodeID: "a", url: "http://a:1", kind: .voter, role: .leader)
         status.leader = Primary(id: "a", url: "http://a:1")
         status.commitIndex = 900
-        status.earlierCommitIndex = 500
         status.members = [
             .init(id: "a", url: "http://a:1", kind: .voter, matchIndex: 900),
             .init(id: "b", url: "http://b:1", kind: .voter, matchIndex: 900),
-            .init(id: "c", url: "http://c:1", kind: .voter, matchIndex: match),
+            .init(id: "c", url: "http://c:1", kind: .voter, matchIndex: 500, isCatchingUp: isCatchingUp),
         ]
         return status.verdict()
     }
 
     func testBackupThatLacksOnlyTheLatestWritesIsCurrent() {
-        XCTAssertEqual(verdict(backupAt: 500), HealthVerdict(.ok, "a is the primary; 3 of 3 copies are current"))
+        XCTAssertEqual(verdict(isCatchingUp: false), HealthVerdict(.ok, "a is the primary; 3 of 3 copies are current"))
     }
 
     func testBackupThatIsCatchingUpIsNotCurrent() {
-        XCTAssertEqual(verdict(backupAt: 499), HealthVerdict(.warning, "a is the primary; 2 of 3 copies are current"))
+        XCTAssertEqual(
+            verdict(isCatchingUp: true),
+            HealthVerdict(.warning, "a is the primary; 2 of 3 copies are current")
+        )
     }
 }

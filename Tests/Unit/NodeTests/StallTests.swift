@@ -35,24 +35,6 @@ final class StallTests: XCTestCase {
         XCTAssertNotNil(report(after: 200, primaryCommit: 9).stall)
     }
 
-    func testThePrimaryNamesOnlyMembersThatOweItEntries() {
-        status.role = .leader
-        status.lastIndex = 9
-        status.commitIndex = 5
-        status.members = [
-            .init(id: "stalled", url: "", kind: .voter, matchIndex: 5, reachable: true),
-            .init(id: "moving", url: "", kind: .voter, matchIndex: 1, reachable: true),
-            .init(id: "down", url: "", kind: .voter, matchIndex: 5, reachable: false),
-            .init(id: "witness", url: "", kind: .witness, matchIndex: 5, reachable: true),
-            .init(id: "joining", url: "", kind: .learner, matchIndex: 0, reachable: true),
-        ]
-        XCTAssertEqual(report(after: 0).problems, [])
-        status.members[1].matchIndex = 2
-        let later = report(after: 5000)
-        XCTAssertEqual(later.problems.compactMap(\.member), ["stalled"])
-        XCTAssertEqual(later.members.map(\.isStalled), [true, false, nil, false, false])
-    }
-
     func testADiskIsSlowOnlyWhileAllOfItsWritesAre() {
         XCTAssertNil(write(times: 20, milliseconds: 250, bytes: 16 << 20))
         XCTAssertNil(write(times: 9, milliseconds: 250))

@@ -21,7 +21,7 @@ final class RaftLogTests: XCTestCase {
 
     private func submit(_ log: inout RaftLog, _ token: UInt64) -> Persist {
         var persist = Persist(token: PersistToken(token))
-        log.submit(into: &persist, now: .zero)
+        log.submit(into: &persist)
         return persist
     }
 

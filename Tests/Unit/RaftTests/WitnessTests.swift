@@ -246,28 +246,6 @@ final class WitnessTests: XCTestCase {
         isClean(network)
     }
 
-    /// The backup never keeps up with the load, so each attempt to rejoin fails and stalls writes.
-    func testBackupThatNeverCatchesUpStallsWritesOnlyOccasionally() throws {
-        try skipUnlessExhaustive()
-        var network = pair(settings: RaftSettings(appendEntriesMax: 64))
-        network["b"].syncsAtOnce = false
-        var waited = 0
-        _ = network.propose(at: "a")
-        network.run(for: .milliseconds(1100))
-        XCTAssertTrue(network.status("a").isDegraded)
-        for round in 0..<600 {
-            // The backup completes one write every 1.5 s, so it makes progress but never catches up.
-            if round % 30 == 0 { network.sync("b") }
-            let ticket = network.propose(at: "a")
-            network.run(for: .milliseconds(50))
-            if network.outcome(ticket) == nil { waited += 1 }
-        }
-        XCTAssertLessThan(waited, 200)
-        XCTAssertGreaterThan(waited, 10, "it is tried again")
-        XCTAssertEqual(network.leader, "a")
-        isClean(network)
-    }
-
     /// The backoff exists to protect commits, but without the witness it would block them.
     func testBackupRejoinsWithoutBackoffIfWitnessIsDown() {
         var network = pair()

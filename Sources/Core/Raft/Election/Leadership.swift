@@ -22,6 +22,13 @@ final class Leadership {
     var nextCommitNotice: Instant
     /// Whether a peer's match index has advanced since the leader last checked the proposals waiting for copies.
     var copiesMayHaveGrown = false
+    /// How far the leader's disk is behind its log.
+    var diskLag = Lag()
+    /// How far the commit index is behind the leader's disk.
+    var commitLag = Lag()
+    /// The current run of writes that were much slower than the peers'.
+    var slowWrites: (count: Int, since: Instant, last: Instant)?
+    var lastStallCheck: Instant
 
     init(
         peers: [Progress],
@@ -36,6 +43,7 @@ final class Leadership {
         self.removalNotices = removalNotices
         nextHeartbeat = now
         busyAt = now
+        lastStallCheck = now
         nextCommitNotice = now
     }
 

@@ -10,7 +10,7 @@
 /// candidate    → leader         a quorum voted for it; its own vote counts once durable
 /// candidate    → preCandidate   election timeout
 /// candidate    → follower       a quorum rejected it, or it saw a leader or a higher term
-/// leader       → follower       it saw a higher term, lost contact with a quorum, or its disk hangs
+/// leader       → follower       it saw a higher term, lost contact with a quorum, can't commit, or its disk hangs
 /// ```
 package struct RaftElection: Hashable, Sendable {
     package enum Role: String, Sendable {

@@ -32,10 +32,11 @@ extension RaftNode {
     }
 
     /// Handles a lost request or reply.
-    func lost(to peer: NodeID, lane: RPCRequest.Lane) {
+    func lost(to peer: NodeID, lane: RPCRequest.Lane, wasDeclined: Bool) {
         switch election.role {
         case .leader:
             guard lane == .append, let place = leadership?.place(of: peer) else { return }
+            if !wasDeclined { leadership?.peers[place].lostAppends += 1 }
             leadership?.peers[place].loseFlights()
         case .preCandidate: expediteAfterRefusal()
         case .follower, .candidate: break

@@ -16,6 +16,11 @@ extension RaftNode {
             askWhetherRemoved()
             return election.wait(drawElectionTimeout(), now: now)
         }
+        guard now >= nextCampaign else {
+            cancelTransfer()
+            election.forgetLeader()
+            return election.wait(drawElectionTimeout(), now: now)
+        }
         // Don't campaign again until the pending vote is durable. Each new term needs another write, so on a slow disk
         // the node would otherwise never finish persisting a vote.
         if election.role == .candidate, hardStateDurability != .durable {
@@ -123,6 +128,7 @@ extension RaftNode {
             adopt(reply.term)
             return expediteAfterRefusal()
         }
+        recordDiskProbeReply(from: voter)
         let answersCampaign =
             reply.isPreVote
             ? election.role == .preCandidate && (!reply.granted || reply.term == term.next)

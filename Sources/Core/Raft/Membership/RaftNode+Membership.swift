@@ -102,9 +102,8 @@ extension RaftNode {
         guard let peer = leadership.peers.first(where: { $0.id == learner }) else { throw .unknownMember }
         let lag = peer.match.distance(to: log.lastIndex)
         // Dissertation §4.2.1: the last round "lasts less than an election timeout".
-        let isRecent = peer.catchUp.currentAsOf.map { now < $0 + settings.electionTimeout } ?? false
-        let window = settings.appendEntriesMax * peer.window.size(settings)
-        guard isAvailable(peer), lag == 0 || (isRecent && lag <= window) else { throw .lagging(learner, entries: lag) }
+        let isClose = peer.hasCaughtUp(within: settings.electionTimeout, settings, now: now)
+        guard isAvailable(peer), lag == 0 || isClose else { throw .lagging(learner, entries: lag) }
         // If the learner reuses a removed member's name, wait until every voter has that removal. A voter that lacks it
         // would not vote for the new incarnation.
         guard let start = memberships.nameIsFree(for: learner, peer.incarnation) else { return }

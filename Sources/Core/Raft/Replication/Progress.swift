@@ -27,6 +27,12 @@ final class Progress {
         var bytesAhead = 0
     }
 
+    /// The question whether the peer has finished all its writes.
+    enum DiskProbe {
+        case sent(Instant)
+        case answered(Instant)
+    }
+
     let id: NodeID
     let incarnation: Incarnation
     var kind: Membership.Member.Kind
@@ -50,7 +56,15 @@ final class Progress {
     /// The highest commit index sent to the peer.
     var toldCommit: LogIndex = .zero
     var window = AppendWindow()
-    var catchUp = CatchUp()
+    private(set) var lag = Lag()
+    private(set) var availableSince: Instant?
+    /// How much longer an entry takes to reach the peer's disk than the leader's; nil until one has arrived.
+    private var extraDelay: Duration?
+    /// Since when the extra delay has been below `degradeAfter` without shrinking much, and its value at that time.
+    private var plateau: (since: Instant, delay: Duration)?
+    /// The number of appends that got no response since `match` last advanced.
+    var lostAppends = 0
+    var diskProbe: DiskProbe?
     var history = HistoryAgreement()
 
     init(_ member: Membership.Member, next: LogIndex, lastContact: Instant?) {
@@ -89,6 +103,30 @@ final class Progress {
         isPaused = true
         restart()
     }
+
+    // MARK: Lag
+
+    func measure(goal: LogIndex, leaderDelay: Duration, _ settings: RaftSettings, now: Instant) {
+        lag.update(position: match, goal: goal, now: now)
+        availableSince = isAvailable(within: settings.electionTimeout, now: now) ? availableSince ?? now : nil
+        extraDelay = lag.lastRound == nil ? nil : lag.delay(at: now) - leaderDelay
+        guard let extraDelay, extraDelay < settings.degradeAfter, !isRefused else {
+            plateau = nil
+            return
+        }
+        let isGaining = plateau.map { extraDelay + settings.heartbeatInterval < $0.delay } ?? true
+        if isGaining { plateau = (now, extraDelay) }
+    }
+
+    /// Whether commits may start to wait for this peer, because that delays them by less than `tolerance`. Under load,
+    /// a slow or distant peer never gets that close, so it qualifies once it keeps up but gets no closer.
+    func hasCaughtUp(within tolerance: Duration, _ settings: RaftSettings, now: Instant) -> Bool {
+        if let extraDelay, extraDelay < tolerance { return true }
+        return plateau.map { now >= $0.since + settings.stallTimeout } ?? false
+    }
+
+    /// Whether a retry has failed too.
+    var isLosingAppends: Bool { !lag.isCurrent && lostAppends >= 2 }
 
     // MARK: Sending
 
@@ -129,6 +167,7 @@ final class Progress {
     /// Records that the peer's log is durable through `index`. A8: a stale reply never lowers `match`.
     func accepted(_ index: LogIndex, _ settings: RaftSettings, now: Instant) {
         if let newest = flights.last(where: { $0.last <= index }) { window.acknowledged(newest, settings, now: now) }
+        if index > match { lostAppends = 0 }
         match = max(match, index)
         next = max(next, match.next)
         flights.removeAll { $0.last <= index }
@@ -175,9 +214,9 @@ final class Progress {
         restart()
     }
 
-    /// A12: after `limit` without a reply, probes the peer with an empty append.
-    func recoverIfStalled(for limit: Duration, now: Instant) {
-        guard let oldest = flights.first, now >= oldest.sent + limit else { return }
+    /// A12: probes the peer with an empty append if it has made no progress for `limit`, and once in each such period.
+    func probeIfStalled(for limit: Duration, now: Instant) {
+        guard let oldest = flights.first, now >= oldest.sent + limit, lag.stall(at: now) >= limit else { return }
         restart()
         isNextEmpty = true
     }

@@ -16,7 +16,6 @@ package struct RaftLog: Sendable {
         /// The durable index once this write completes. A truncation lowers it, so that removed entries never count as
         /// durable (the append ABA race in etcd-io/raft).
         var through: LogIndex
-        let submitted: Instant
     }
 
     /// The snapshot's last entry, which precedes the log's first one, and its chain value.
@@ -203,18 +202,15 @@ package struct RaftLog: Sendable {
 
     var hasUnsubmitted: Bool { pendingCut != nil || submittedIndex < lastIndex }
 
-    /// When the oldest unfinished write was submitted.
-    var oldestWrite: Instant? { writes.first?.submitted }
-
     /// Adds the unsubmitted truncation and entries to `persist`, and tracks the write by its token.
-    mutating func submit(into persist: inout Persist, now: Instant) {
+    mutating func submit(into persist: inout Persist) {
         persist.truncateAfter = pendingCut
         if submittedIndex < lastIndex {
             persist.entries = Array(memory[firstInMemory.distance(to: submittedIndex.next)...])
         }
         pendingCut = nil
         submittedIndex = lastIndex
-        writes.append(Write(token: persist.token, through: lastIndex, submitted: now))
+        writes.append(Write(token: persist.token, through: lastIndex))
     }
 
     /// Records that every write up to `token` is durable.

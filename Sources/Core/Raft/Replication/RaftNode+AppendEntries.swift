@@ -38,10 +38,11 @@ extension RaftNode {
                 return .requestFromLog(append: append, from: from, through: through, to: peer.id)
             }
             let factor = peer.next <= commit ? settings.catchUpFactor : 1
+            let isSmall = peer.kind == .witness && leadership?.backup?.sendsSmallAppends == true
             append.entries = log.batches(
                 from: peer.next,
                 through: limit,
-                entriesMax: settings.appendEntriesMax * factor,
+                entriesMax: isSmall ? BackupSyncState.smallAppendEntries : settings.appendEntriesMax * factor,
                 bytesMax: settings.appendBytesMax * factor
             )
             if peer.kind == .witness { append.entries = append.entries.map(\.withoutPayload) }
@@ -175,7 +176,6 @@ extension RaftNode {
             // Ignore an acknowledgement of entries that this log does not have. No correct peer sends one.
             guard match <= log.lastIndex else { return }
             leadership?.peers[place].accepted(match, settings, now: now)
-            leadership?.peers[place].catchUp.reached(match, of: log.lastIndex, now: now)
             leadership?.copiesMayHaveGrown = true
             advanceLeaderCommit()
         case .conflict(let rejected, let hint):

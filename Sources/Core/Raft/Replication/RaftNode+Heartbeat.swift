@@ -12,6 +12,8 @@ extension RaftNode {
             guard let opening = peer.window.opening(after: peer.flights, settings), opening > now else { continue }
             deadline = min(deadline, opening)
         }
+        // Steady reads keep postponing the heartbeat timer, because they start rounds of their own.
+        deadline = min(deadline, leadership.lastStallCheck + (settings.electionTimeout + settings.idlePause))
         deadline = min(deadline, transferDeadline ?? deadline)
         return min(deadline, backupDeadline(leadership) ?? deadline)
     }
@@ -21,32 +23,13 @@ extension RaftNode {
         // heartbeats to a majority of its cluster". C7: it also stops its heartbeats, so that others may be elected.
         if now >= quorumContact + settings.electionTimeout { return becomeFollower() }
         abortTransferWhenDue()
-        guard let leadership, now >= leadership.heartbeatDue else { return }
-        if isDiskStalled { return becomeFollower() }
+        guard let leadership, !stepDownIfStalled(leadership), now >= leadership.heartbeatDue else { return }
         broadcastHeartbeat()
     }
 
     /// The last time at which a quorum, including this node, was in contact.
     private var quorumContact: Instant {
         leadership?.reached(by: quorum, own: isVoter ? now : nil) { $0.silentSince ?? .zero } ?? .zero
-    }
-
-    /// C10: whether the local disk is stalled while other nodes persist entries. Allows four election timeouts, because
-    /// one slow write does not justify a leader change.
-    private var isDiskStalled: Bool {
-        guard let oldest = log.oldestWrite, isOvertaken else { return false }
-        return now >= oldest + settings.electionTimeout * 4
-    }
-
-    /// Whether other nodes are ahead of the local disk: a quorum has committed entries that are not durable here or, in
-    /// a pair with a witness, the backup is electable and has more entries.
-    private var isOvertaken: Bool {
-        if commit > log.durableIndex { return true }
-        guard let leadership, let backup = leadership.backup, case .in = backup.phase,
-            let place = leadership.place(of: backup.id), isAvailable(leadership.peers[place]),
-            leadership.peers.contains(where: { $0.kind == .witness && isAvailable($0) })
-        else { return false }
-        return leadership.peers[place].match > log.durableIndex
     }
 
     func broadcastHeartbeat() {
@@ -152,7 +135,8 @@ extension RaftNode {
         }
         leadership?.peers[place].heard(now: now, pausing: reply.round == leading.round ? leading.pause : .zero)
         leadership?.peers[place].confirmed(reply.round)
-        leadership?.peers[place].recoverIfStalled(for: settings.appendTimeout, now: now)
+        leadership?.peers[place].probeIfStalled(for: settings.appendTimeout, now: now)
+        probeDiskIfStalled(of: peers[place], leading)
         confirmReads()
     }
 }

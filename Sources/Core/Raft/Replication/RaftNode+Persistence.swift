@@ -39,7 +39,7 @@ extension RaftNode {
             hardStateDurability = .writing(lastToken)
         }
         swap(&persist.install, &pendingSnapshot)
-        log.submit(into: &persist, now: now)
+        log.submit(into: &persist)
         return persist
     }
 

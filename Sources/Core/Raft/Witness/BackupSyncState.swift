@@ -29,22 +29,19 @@ struct BackupSyncState: Hashable, Sendable {
     private(set) var nextWitnessBeat: Instant
     /// When this leader started to wait for the backup's first reply.
     private let start: Instant
-    /// When the backup fell behind, if it has made no progress since.
-    private var behindSince: Instant?
-    /// The backup's match index at the last check.
-    private var lastMatch = LogIndex.zero
-    /// The backup's match index when it was marked out or failed to rejoin. The backup must get past this index before
-    /// it tries again.
-    private var matchWhenDegraded = LogIndex.zero
     /// When the backup may next try to rejoin. The backoff grows, because each failed attempt stalls commits for
     /// `degradeAfter`.
     private var nextTransfer: Instant
     private var transferPause: Duration
     private var inSyncSince: Instant
+    /// Whether larger appends to the witness were lost since the backup was last in sync.
+    var sendsSmallAppends = false
+
+    /// This many entries without payloads fit in one packet, together with the headers.
+    static let smallAppendEntries = 8
 
     /// The inputs to a transition other than the backup's progress.
     struct Conditions {
-        var lastIndex: LogIndex
         var termStart: LogIndex
         var isWitnessAvailable: Bool
         var settings: RaftSettings
@@ -76,35 +73,33 @@ struct BackupSyncState: Hashable, Sendable {
 
     /// Re-evaluates the phase. Called after every batch of events.
     mutating func update(_ backup: Progress, _ around: Conditions) {
-        recordProgress(of: backup, around)
         if phase == .out, mayTakeOver(backup, around) {
             phase = .rejoining(until: around.now + around.settings.degradeAfter)
         }
         switch phase {
         case .in:
             if around.now >= inSyncSince + pauseMax(around) { transferPause = around.settings.degradeAfter }
-            if isGone(backup, around) || isStuck(around) {
-                markOutOfSync(backup, around, heldUpCommits: !backup.isRefused)
+            if isGone(backup, around) || isStuck(backup, around) {
+                markOutOfSync(around, heldUpCommits: !backup.isRefused)
             }
         case .out: break
         case .probing(let end):
             if hasPassedWitness(backup, around) { return takeIn(around) }
             if isGone(backup, around) || isSilent(backup, around) || around.now >= end {
-                markOutOfSync(backup, around, heldUpCommits: false)
+                markOutOfSync(around, heldUpCommits: false)
             }
         case .rejoining(let end):
             if hasPassedWitness(backup, around) { return takeIn(around) }
             if isGone(backup, around) || around.now >= end {
-                markOutOfSync(backup, around, heldUpCommits: !backup.isRefused)
+                markOutOfSync(around, heldUpCommits: !backup.isRefused)
             }
         }
     }
 
     private func pauseMax(_ around: Conditions) -> Duration { around.settings.degradeAfter * 32 }
 
-    private mutating func markOutOfSync(_ backup: Progress, _ around: Conditions, heldUpCommits: Bool) {
+    private mutating func markOutOfSync(_ around: Conditions, heldUpCommits: Bool) {
         phase = .out
-        matchWhenDegraded = backup.match
         guard heldUpCommits else { return }
         nextTransfer = around.now + transferPause
         transferPause = min(transferPause * 2, pauseMax(around))
@@ -113,16 +108,8 @@ struct BackupSyncState: Hashable, Sendable {
     private mutating func takeIn(_ around: Conditions) {
         phase = .in
         inSyncSince = around.now
+        sendsSmallAppends = false
         nextWitnessBeat = around.now
-    }
-
-    private mutating func recordProgress(of backup: Progress, _ around: Conditions) {
-        if backup.match >= around.lastIndex {
-            behindSince = nil
-        } else if behindSince == nil || backup.match > lastMatch {
-            behindSince = around.now
-        }
-        lastMatch = backup.match
     }
 
     // MARK: Conditions
@@ -133,9 +120,8 @@ struct BackupSyncState: Hashable, Sendable {
     }
 
     /// Whether the backup lags without progress. Heartbeat replies don't count, because they need no working disk.
-    private func isStuck(_ around: Conditions) -> Bool {
-        guard let behindSince else { return false }
-        return around.now >= behindSince + around.settings.degradeAfter
+    private func isStuck(_ backup: Progress, _ around: Conditions) -> Bool {
+        backup.lag.stall(at: around.now) >= around.settings.degradeAfter
     }
 
     /// Whether the backup has not replied to this leader in time. The wait is only two election timeouts, because the
@@ -148,13 +134,13 @@ struct BackupSyncState: Hashable, Sendable {
         min(settings.degradeAfter, settings.electionTimeout * 2)
     }
 
-    /// Whether the backup may rejoin: it is up to date, or at most one window behind and catching up.
+    /// Whether the backup may rejoin: commits then pause for as long as entries take to reach it.
     private func mayTakeOver(_ backup: Progress, _ around: Conditions) -> Bool {
         // Skip the backoff if the witness is unavailable, because nothing can commit without the backup then.
         guard !isGone(backup, around), around.now >= nextTransfer || !around.isWitnessAvailable else { return false }
-        let window = around.settings.appendEntriesMax * backup.window.size(around.settings)
-        guard backup.match.distance(to: around.lastIndex) <= window else { return false }
-        return backup.match > matchWhenDegraded || backup.match >= around.lastIndex
+        let settings = around.settings
+        let tolerance = min(settings.electionTimeout, settings.degradeAfter / 8)
+        return backup.lag.isCurrent || backup.hasCaughtUp(within: tolerance, settings, now: around.now)
     }
 
     /// Whether the backup has every entry that the witness has, so that it can be elected without this leader.
@@ -193,7 +179,7 @@ struct BackupSyncState: Hashable, Sendable {
         let contactEnd = (backup.silentSince ?? start) + settings.degradeAfter
         switch phase {
         case .in:
-            let stuck = behindSince.map { $0 + settings.degradeAfter }
+            let stuck = backup.lag.waitingSince.map { $0 + settings.degradeAfter }
             return min(contactEnd, stuck ?? contactEnd)
         case .probing(let end): return min(end, backup.lastContact == nil ? start + silence(settings) : contactEnd)
         case .rejoining(let end): return min(end, contactEnd)

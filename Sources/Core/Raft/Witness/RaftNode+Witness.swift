@@ -7,7 +7,6 @@ extension RaftNode {
         else { return }
         let before = backup.phase
         let around = BackupSyncState.Conditions(
-            lastIndex: log.lastIndex,
             termStart: leading.termStart,
             isWitnessAvailable: leading.peers.contains { $0.kind == .witness && isAvailable($0) },
             settings: settings,

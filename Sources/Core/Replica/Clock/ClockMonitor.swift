@@ -121,7 +121,11 @@ package final class ClockMonitor: ReplicaComponent {
         let available = node.status.peers.filter(\.isAvailable).map(\.id)
         return node.membership.voters.first { voter in
             guard voter.kind == .voter, available.contains(voter.id) else { return false }
-            return state.offsets.offset(of: voter.id, now: now).map(state.wallClock.isInTime) ?? false
+            return hasCorrectClock(voter.id)
         }?.id
+    }
+
+    func hasCorrectClock(_ peer: NodeID) -> Bool {
+        state.offsets.offset(of: peer, now: now).map(state.wallClock.isInTime) ?? false
     }
 }

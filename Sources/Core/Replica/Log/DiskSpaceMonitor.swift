@@ -142,6 +142,9 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         return successor.id
     }
 
+    /// Whether a peer has enough space that it would not have to give leadership back.
+    func hasSpaceToLead(_ peer: NodeID) -> Bool { hasSpace(peer, for: headroom + Self.successorBytes) }
+
     /// Whether a peer recently reported enough space. The window allows for the longer idle heartbeat interval.
     private func hasSpace(_ peer: NodeID, for bytes: Int) -> Bool {
         let silence = settings.raft.electionTimeout + settings.raft.idleHeartbeatInterval

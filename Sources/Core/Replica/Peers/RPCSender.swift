@@ -44,6 +44,8 @@ package final class RPCSender: ReplicaComponent {
         )
         // A vote bypasses the lanes, because its reply waits for the voter's disk and must not block other RPCs.
         if request.asksForVote { return transmit(message, on: channel) }
+        // So does the primary's probe of a peer's disk.
+        if case .requestVote = request, node.role == .leader { return transmit(message, on: channel) }
         let lane = request.lane
         // A heartbeat is presumed lost after one interval, so that it can't delay the next. Appends have their own
         // timeouts.
@@ -100,6 +102,7 @@ package final class RPCSender: ReplicaComponent {
         case .notReady(let reason):
             if time != nil { _ = recordFailure(report, reason) }
             reachability.recordNotReady(peer)
+            return context.step(.undelivered(to: peer, lane: lane, wasDeclined: true))
         case .refused(let reason):
             let wasThere = time != nil && recordFailure(report, reason)
             context.step(.undelivered(to: peer, lane: lane))

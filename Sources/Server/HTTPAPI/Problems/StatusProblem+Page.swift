@@ -74,8 +74,8 @@ extension StatusProblemName {
                 title: "A disk is slow",
                 meaning: "Every recent write to this node's log took more than 100 ms. Each request that needs this "
                     + "node's copy waits at least that long.",
-                remedy: "Move other workloads off the disk, raise the volume's I/O limits, or use a faster disk. If "
-                    + "the node is the primary, run `tandem transfer`."
+                remedy: "Move other workloads off the disk, raise the volume's I/O limits, or use a faster disk. A "
+                    + "primary transfers leadership by itself if that makes writes much faster."
             )
         case .diskStalled:
             ProblemPage(
@@ -92,6 +92,14 @@ extension StatusProblemName {
                 meaning: "A round trip to the member takes at least half of the election timeout. While the quorum "
                     + "depends on that member, a short delay causes an election, and elections can fail.",
                 remedy: "Restart the nodes one at a time with an `--election-timeout` of five round trips or more."
+            )
+        case .replicationBlocked:
+            ProblemPage(
+                title: "The node could not replicate its entries",
+                meaning: "This node stepped down as primary in the last 15 minutes, because its heartbeats arrived "
+                    + "but its entries did not. Large requests that it forwards may fail too.",
+                remedy: "Check that its network passes packets of the full MTU, and that no firewall or proxy drops "
+                    + "large requests. To confirm the repair, run `tandem transfer` to this node."
             )
         case .memberStalled:
             ProblemPage(

@@ -13,7 +13,6 @@ final class PublishedStatus: Sendable {
         var status: ReplicaStatus
         var leaderContact: Instant?
         var healthHeader: String?
-        var commitSample: (index: UInt64, time: Instant) = (0, .zero)
         var problems = ProblemLog()
     }
 
@@ -66,15 +65,9 @@ final class PublishedStatus: Sendable {
     }
 
     func publish(_ status: ReplicaStatus, leaderContact: Instant?) {
-        let now = Clocks.monotonic()
         alter { state in
             var status = status
             status.copiesMin = copiesMin
-            status.earlierCommitIndex = state.status.earlierCommitIndex
-            if now.since(state.commitSample.time) >= .seconds(1) {
-                status.earlierCommitIndex = state.commitSample.index
-                state.commitSample = (status.commitIndex, now)
-            }
             state.healthHeader = status.role == .leader ? status.verdict().fieldValue : nil
             state.status = status
             state.leaderContact = leaderContact

@@ -28,7 +28,7 @@ extension ReplicaCore {
             found.append(.init(name: .historyDiffers, detail: hasStopped(peer.id), member: peer.id))
         }
         if status.leader == nil { found.append(.init(name: .noPrimary, detail: noPrimary)) }
-        found += [diskProblem(as: status.role), health.problem, clockProblem].compactMap { $0 }
+        found += [diskProblem(as: status.role), health.problem, clockProblem, blockedProblem].compactMap { $0 }
         for peer in status.peers where peer.isOut {
             found.append(.init(name: .degraded, detail: degraded(without: peer), member: peer.id))
         }
@@ -37,7 +37,23 @@ extension ReplicaCore {
         for peer in status.peers where !peer.isAvailable {
             found.append(.init(name: .memberUnreachable, detail: unreachable(peer.id), member: peer.id))
         }
-        return found
+        return found + status.peers.compactMap(stallProblem)
+    }
+
+    private func stallProblem(of peer: RaftStatus.Peer) -> ReplicaStatus.Problem? {
+        guard let stall = peer.stall else { return nil }
+        let detail = "Node \(peer.id) responds, but has stored no entry for \(stall.components.seconds) s."
+        return .init(name: .memberStalled, detail: detail + " Check its disk and its link.", member: peer.id)
+    }
+
+    /// A backup sends no entries, so it can't tell when its links work again. It reports them long enough for an alert.
+    private var blockedProblem: ReplicaStatus.Problem? {
+        guard let time = context.node.lastBlocked, context.now.since(time) < .seconds(900), !context.node.isLeaderReady
+        else { return nil }
+        let detail =
+            "Node \(context.identity.id) stepped down as primary, because the other members received its heartbeats "
+            + "but stored none of its entries. Check the MTU and the firewalls of its network."
+        return .init(name: .replicationBlocked, detail: detail)
     }
 
     /// Reports a round trip of half the election timeout or more, at which one late reply can cause an election.

@@ -141,6 +141,8 @@ extension ReplicaCore {
         } else if let progress = status.peers.first(where: { $0.id == member.id }) {
             shown.lastContactMilliseconds = progress.lastContact.map { Self.milliseconds(context.now.since($0)) }
             shown.reachable = progress.isAvailable
+            shown.isStalled = progress.isAvailable ? progress.stall != nil : nil
+            shown.isCatchingUp = progress.isCatchingUp
         } else if status.leader == member.id {
             shown.lastContactMilliseconds = leaderContact.map { Self.milliseconds(Clocks.sinceBoot().since($0)) }
             shown.reachable = !peers.reachability.isGone(member.id, now: context.now)

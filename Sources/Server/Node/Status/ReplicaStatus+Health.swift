@@ -64,7 +64,7 @@ extension ReplicaStatus {
 
     private func isCurrent(_ member: Member) -> Bool {
         let isOutOfSync = problems.contains { $0.name == .degraded && $0.member == member.id }
-        return member.isWorking && !isOutOfSync && member.matchIndex ?? 0 >= earlierCommitIndex
+        return member.isWorking && !isOutOfSync && !member.isCatchingUp
     }
 
     private func has(_ name: StatusProblemName) -> Bool { problems.contains { $0.name == name } }

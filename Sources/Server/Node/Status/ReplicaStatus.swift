@@ -29,6 +29,8 @@ package struct ReplicaStatus: Sendable {
         package var roundTripMilliseconds: Double?
         package var reachable: Bool?
         package var isStalled: Bool?
+        /// Whether the member is seconds behind. Only the primary knows.
+        package var isCatchingUp = false
     }
 
     /// A period in which this node applies nothing, so that clients would wait for it in vain.
@@ -70,8 +72,6 @@ package struct ReplicaStatus: Sendable {
     package var lastIndex: UInt64 = 0
     package var lastTerm: UInt64 = 0
     package var commitIndex: UInt64 = 0
-    /// The commit index of one to two seconds ago. A member that lacks it is catching up.
-    var earlierCommitIndex: UInt64 = 0
     /// How many copies a write can get now, if this node is a primary that accepts writes.
     var availableCopies: Int?
     var copiesMin = 1

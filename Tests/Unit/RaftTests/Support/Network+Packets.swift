@@ -13,6 +13,9 @@ extension Network {
         guard self[packet.to].node != nil, !isCut(packet.from, packet.to),
             packet.receiver == nil || packet.receiver == self[packet.to].identity.incarnation
         else { return lose(packet) }
+        if case .request(.appendEntries(let append)) = packet.body, dropsAppend(packet.from, append) {
+            return lose(packet)
+        }
         let sender = MemberIdentity(id: packet.from, incarnation: packet.incarnation)
         switch packet.body {
         case .request(let request):

@@ -61,6 +61,8 @@ struct Network {
     var cuts: [(NodeID, NodeID)] = []
     /// Whether the sender learns of a lost packet.
     var reportsLosses = true
+    /// Selects the appends that get lost.
+    var dropsAppend: (_ from: NodeID, AppendEntries) -> Bool = { _, _ in false }
     var keepsRecord = false
     /// Whether a disk was tampered with.
     private(set) var historiesMayDiffer = false

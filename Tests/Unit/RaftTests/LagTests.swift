@@ -1,0 +1,194 @@
+import Raft
+import XCTest
+
+/// Members that answer heartbeats, but are slow or make no progress.
+final class LagTests: XCTestCase {
+    private var network = Network()
+
+    private func start(_ voters: [NodeID] = ["a", "b", "c"], witnesses: [NodeID] = [], entriesMax: Int = 1024) {
+        network = Network(voters: voters, witnesses: witnesses, settings: RaftSettings(appendEntriesMax: entriesMax))
+        network.elect("a")
+        network.run(for: .milliseconds(200))
+    }
+
+    override func tearDown() { XCTAssertEqual(network.checker.violations, []) }
+
+    /// Proposes an entry every 50 ms, while the given nodes sync once in so many steps. A sync completes after a
+    /// proposal, so these nodes are never up to date. Returns how many entries did not commit within their step.
+    @discardableResult
+    private func write(steps: Int, syncing periods: KeyValuePairs<NodeID, Int> = [:]) -> Int {
+        for (id, _) in periods { network[id].syncsAtOnce = false }
+        return (1...steps).count { step in
+            let ticket = network.propose(at: "a")
+            for (id, period) in periods where step.isMultiple(of: period) { network.sync(id) }
+            network.run(for: .milliseconds(50))
+            return !isCommitted(ticket)
+        }
+    }
+
+    private func isCommitted(_ ticket: Ticket) -> Bool {
+        if case .committed = network.outcome(ticket) { true } else { false }
+    }
+
+    private func narrowLinksOfLeader() {
+        network.dropsAppend = { from, append in
+            from == "a" && append.entries.reduce(0) { $0 + 26 + $1.payload.count } > 500
+        }
+    }
+
+    private var successors: [NodeID]? { network["a"].node?.raft.successorsForSlowDisk }
+
+    // MARK: The leader's links
+
+    func testLeaderThatCannotDeliverEntriesStepsDownAndLetsAnotherWin() throws {
+        for (voters, witnesses) in [(["a", "b", "c"], []), (["a", "b"], ["w"])] as [([NodeID], [NodeID])] {
+            start(voters, witnesses: witnesses)
+            narrowLinksOfLeader()
+            _ = network.propose(at: "a", entries: 100)
+            network.run(for: .milliseconds(4900))
+            XCTAssertEqual(network.leader, "a")
+            // The others are slow to campaign.
+            for id in voters.dropFirst() { network.step(id, .delayCampaigns(true)) }
+            network.run(for: .seconds(3))
+            let ticket = network.propose(at: try XCTUnwrap(network.leader), entries: 100)
+            network.settle()
+            XCTAssertTrue(isCommitted(ticket))
+        }
+    }
+
+    func testLeaderStaysIfNoOtherNodeWouldDoBetter() {
+        let causes: [(String, (inout Network) -> Void)] = [
+            ("the append is still on its way", { $0.reportsLosses = false }),
+            ("the others have no quorum", { $0.crash("c") }),
+            ("their disks hang", { network in for id in ["b", "c"] as [NodeID] { network[id].syncsAtOnce = false } }),
+        ]
+        for (cause, inject) in causes {
+            start()
+            inject(&network)
+            write(steps: 1)
+            narrowLinksOfLeader()
+            _ = network.propose(at: "a", bytes: 3000)
+            for id in ["b", "c"] as [NodeID] where network.reportsLosses {
+                for _ in 1...2 { network.step("a", .undelivered(to: id, lane: .append)) }
+            }
+            network.run(for: .seconds(20))
+            XCTAssertNil(network["a"].node?.raft.lastBlocked, cause)
+            XCTAssertEqual(network.leader, "a", cause)
+        }
+    }
+
+    func testLeaderStaysIfThePeersDeclineItsAppends() {
+        start()
+        network.reportsLosses = false
+        narrowLinksOfLeader()
+        _ = network.propose(at: "a", bytes: 3000)
+        for id in ["b", "c", "b", "c"] as [NodeID] {
+            network.step("a", .undelivered(to: id, lane: .append, wasDeclined: true))
+        }
+        network.run(for: .seconds(7))
+        XCTAssertEqual(network.leader, "a")
+    }
+
+    func testDegradedLeaderSendsItsWitnessSmallAppendsIfLargeOnesAreLost() {
+        start(["a", "b"], witnesses: ["w"])
+        narrowLinksOfLeader()
+        _ = network.propose(at: "a", bytes: 3000)
+        network.run(for: .seconds(2))
+        let tickets = (1...100).map { _ in network.propose(at: "a") }
+        network.run(for: .seconds(6))
+        XCTAssertTrue(tickets.allSatisfy(isCommitted))
+    }
+
+    // MARK: The leader's disk
+
+    func testOnlyALastingSlowDiskNeedsASuccessor() {
+        start()
+        write(steps: 80, syncing: ["a": 5])
+        write(steps: 60, syncing: ["a": 1])
+        write(steps: 80, syncing: ["a": 5])
+        XCTAssertEqual(successors, [])
+        write(steps: 40, syncing: ["a": 5])
+        XCTAssertEqual(successors, ["b", "c"])
+    }
+
+    func testSimilarDisksChangeNothing() {
+        for period in [5, 20] {
+            start()
+            write(steps: 400, syncing: ["a": period + 1, "b": period, "c": period])
+            XCTAssertEqual(successors, [])
+            XCTAssertEqual(network.status("a").term, 2)
+        }
+    }
+
+    func testReadsDoNotKeepALeaderWithAHungDisk() {
+        start()
+        network["a"].syncsAtOnce = false
+        _ = network.propose(at: "a")
+        for _ in 1...100 {
+            _ = network.read(at: "a")
+            network.run(for: .milliseconds(10))
+        }
+        XCTAssertNotEqual(network.leader, "a")
+    }
+
+    // MARK: Peers
+
+    func testStatusTellsStalledPeersFromSlowAndDeadOnes() {
+        start(["a", "b", "c", "d", "e"], entriesMax: 1)
+        network.crash("e")
+        write(steps: 400, syncing: ["c": 20, "d": 1000])
+        XCTAssertEqual(network.status("a").peers.map(\.isLagging), [false, true, true, true])
+        network["e"].syncsAtOnce = false
+        network.start("e")
+        network.run(for: .seconds(1))
+        XCTAssertEqual(network.status("a").peers.map { $0.stall != nil }, [false, false, true, false])
+    }
+
+    func testPeerIsCatchingUpOnlyWhileItLacksOlderEntries() {
+        start()
+        write(steps: 10, syncing: ["c": 1000])
+        XCTAssertEqual(network.status("a").peers.map(\.isCatchingUp), [false, false])
+        write(steps: 40)
+        XCTAssertEqual(network.status("a").peers.map(\.isCatchingUp), [false, true])
+        network.run(for: .seconds(3))
+        for _ in 1...4 {
+            network.sync("c")
+            network.settle()
+        }
+        write(steps: 1)
+        XCTAssertEqual(network.status("a").peers.map(\.isCatchingUp), [false, false])
+    }
+
+    private func startDegraded() {
+        start(["a", "b"], witnesses: ["w"])
+        network.crash("b")
+        write(steps: 100)
+        network.start("b")
+    }
+
+    func testBackupThatIsSecondsBehindDelaysNoWrite() {
+        startDegraded()
+        XCTAssertEqual(write(steps: 600, syncing: ["b": 30]), 0)
+        XCTAssertTrue(network.status("a").isDegraded)
+    }
+
+    func testSlowBackupRejoinsUnderSteadyLoad() {
+        startDegraded()
+        write(steps: 160, syncing: ["b": 5])
+        XCTAssertFalse(network.status("a").isDegraded)
+    }
+
+    func testBackupThatIsAsSlowAsItsLeaderRejoinsUnderSteadyLoad() {
+        startDegraded()
+        write(steps: 240, syncing: ["a": 14, "b": 14])
+        XCTAssertEqual(network.leader, "a")
+        XCTAssertFalse(network.status("a").isDegraded)
+    }
+
+    func testBackupThatHangsWhileRejoiningDelaysWritesOnce() {
+        startDegraded()
+        let isRejoining = (1...100).contains { _ in write(steps: 2, syncing: ["b": 2]) > 0 }
+        XCTAssertTrue(isRejoining && network.status("a").isDegraded)
+        XCTAssertEqual(write(steps: 100), 19, accuracy: 2)
+    }
+}
