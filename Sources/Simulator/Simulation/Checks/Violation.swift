@@ -25,6 +25,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         // Rules for retention.
         case removedWrongly, survivorChanged, removedReappears, gapUnreported, onlyCopyCut, diskNotFreed, notErased
         case retentionInconsistent, noRest
+        // Rules while the fault of a minority lasts.
+        case minorityStopsWrites, minorityStopsTrims
         // Rules for the end of a run.
         case noProgress, noConvergence, needlessElection
     }

@@ -36,4 +36,13 @@ final class Packet {
 
     var request: RPCRequest { message.request }
     var lane: RPCRequest.Lane { message.request.lane }
+
+    /// The size of its entries, each with a header of 26 bytes, or of its snapshot's state.
+    var contentBytes: Int {
+        switch request {
+        case .appendEntries(let append): append.entries.reduce(0) { $0 + 26 + $1.payload.count }
+        case .installSnapshot(let install): install.snapshot.state.count
+        case .requestVote, .heartbeat, .readIndex, .timeoutNow: 0
+        }
+    }
 }

@@ -52,13 +52,14 @@ extension InjectedFault {
         [
             .start(id), .pause(id), .resume(id), .hangDisk(id), .fillDisk(id), .healDisk(id), .wipe(id), .promote(id),
             .membership(.demote(id)), .membership(.readdress(id)), .backUp(id), .restore(id), .move(id), .copy(id),
+            .loseTail(id),
         ]
     }
 
     private static func faults(of id: NodeID, _ number: Int) -> [InjectedFault] {
         [
             .slowDisk(id, number), .failDisk(id, operation: number), .crowdDisk(id, operation: number),
-            .lackFile(id, operation: number), .jumpClock(id, number), .rateClock(id, number),
+            .lackFile(id, operation: number), .jumpClock(id, number), .rateClock(id, number), .narrowLinks(id, number),
         ]
     }
 
@@ -73,6 +74,8 @@ extension InjectedFault {
         case .restoreLink(let from, let to): ["mend", from.rawValue, to.rawValue]
         case .set(let setting, let value): ["set", setting.rawValue, "\(value)"]
         case .slowDisk(let id, let number): ["slow", id.rawValue, "\(number)"]
+        case .narrowLinks(let id, let bytes): ["narrow", id.rawValue, "\(bytes)"]
+        case .loseTail(let id): ["zero", id.rawValue]
         case .hangDisk(let id): ["hang", id.rawValue]
         case .fillDisk(let id): ["fill", id.rawValue]
         case .healDisk(let id): ["ease", id.rawValue]

@@ -15,6 +15,8 @@ package enum InjectedFault: Hashable, Sendable {
     /// Drops all traffic from the first node to the second.
     case cut(NodeID, NodeID)
     case restoreLink(NodeID, NodeID)
+    /// Drops the requests of this node that have more bytes of entries or state, like a wrong MTU. 0 ends the fault.
+    case narrowLinks(NodeID, Int)
     /// Temporarily changes a network or disk knob.
     case set(Setting, Int)
     /// Each write takes this much longer, in microseconds.
@@ -39,6 +41,8 @@ package enum InjectedFault: Hashable, Sendable {
     case transfer(NodeID?)
     /// The disk is replaced by an empty one while the process is down.
     case wipe(NodeID)
+    /// Zeroes synced entries at the end of the log while the process is down.
+    case loseTail(NodeID)
     /// Copies the data directory while the process is down. Restoring the copy loses later votes and entries.
     case backUp(NodeID)
     case restore(NodeID)
@@ -62,7 +66,7 @@ package enum InjectedFault: Hashable, Sendable {
     case membership(MemberEvent)
 
     /// Whether a disk loses everything, or its latest contents.
-    var losesDisk: Bool { kind == .wipe || kind == .rollback }
+    var losesDisk: Bool { kind == .wipe || kind == .rollback || kind == .lostTail }
 
     /// The knobs that a fault can change.
     package enum Setting: String, CaseIterable, Sendable {
@@ -103,14 +107,17 @@ package enum FaultKind: String, CaseIterable, Hashable, Sendable {
     case promotion
     case crowdedDisk, lackingFile
     case move, copy, release
+    case narrowLinks, lostTail
 
     /// Whether the kind is generated separately from the others.
     var isDrawnSeparately: Bool {
-        [.membership, .promotion, .crowdedDisk, .lackingFile, .move, .copy, .release].contains(self)
+        [.membership, .promotion, .crowdedDisk, .lackingFile, .move, .copy, .release, .narrowLinks, .lostTail].contains(
+            self
+        )
     }
 
     /// Whether the fault is injected only if the other disks can compensate for it.
-    var isConditional: Bool { [.wipe, .rollback, .flip, .copy].contains(self) }
+    var isConditional: Bool { [.wipe, .rollback, .flip, .copy, .lostTail].contains(self) }
 }
 
 extension InjectedFault {
@@ -122,6 +129,8 @@ extension InjectedFault {
         case .trap: .trap
         case .pause: .pause
         case .cut: .cut
+        case .narrowLinks(_, let bytes): bytes == 0 ? nil : .narrowLinks
+        case .loseTail: .lostTail
         case .set(_, 0): nil
         case .set(.lossPermille, _): .loss
         case .set(.duplicatePermille, _): .duplication
@@ -154,7 +163,7 @@ extension InjectedFault {
         case .crash(let id, _, _), .trap(let id, _, _), .start(let id), .pause(let id), .resume(let id),
             .slowDisk(let id, _), .hangDisk(let id), .fillDisk(let id), .healDisk(let id), .failDisk(let id, _),
             .crowdDisk(let id, _), .lackFile(let id, _), .jumpClock(let id, _), .rateClock(let id, _), .wipe(let id),
-            .flip(let id, _, _), .promote(let id, _),
+            .flip(let id, _, _), .promote(let id, _), .narrowLinks(let id, _), .loseTail(let id),
             .backUp(let id), .restore(let id), .move(let id), .copy(let id), .install(let id, _):
             [id]
         case .cut(let from, let to), .restoreLink(let from, let to), .swap(let from, let to): [from, to]

@@ -14,6 +14,7 @@ package struct Knobs: Hashable, Sendable {
     package var uncommittedBytesMax = 64 << 20
     package var retainedBytesMax = 16 << 20
     package var degradeAfter = 1_000_000
+    package var stallTimeout = 5_000_000
 
     // The log on disk.
     package var segmentBytes = 64 << 10
@@ -80,6 +81,8 @@ package struct Knobs: Hashable, Sendable {
     package var joinRetry = 20_000
     /// The length of the fault injection phase.
     package var duration = 4_000_000
+    /// From this time on, the healthy nodes must work although the faults last; 0: no such check.
+    package var liveFrom = 0
 
     package init() {}
 
@@ -108,7 +111,7 @@ package struct Knobs: Hashable, Sendable {
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
         ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers), ("recurring", \.recurring),
-        ("timeoutPermille", \.timeoutPermille),
+        ("timeoutPermille", \.timeoutPermille), ("stallTimeout", \.stallTimeout), ("liveFrom", \.liveFrom),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),
     ]
 }

@@ -48,6 +48,8 @@ package struct Swarm {
             knobs: swarm.knobs
         )
         consumers.add(to: &faults)
+        var stalls = StallSwarm(random: seeds.random(.swarm, 50), topology: swarm.topology)
+        stalls.change(&swarm.knobs, &faults)
         return Scenario(seed: seed, topology: swarm.topology, knobs: swarm.knobs, faults: faults)
     }
 
@@ -225,7 +227,8 @@ package struct Swarm {
             return [TimedFault(at: time, .jumpClock(id, seconds * random.next(in: 1...1000)))]
         case .clockRate:
             return during(time, end, .rateClock(id, random.pick([-200_000, -1000, 1000, 200_000])), .rateClock(id, 0))
-        case .membership, .promotion, .crowdedDisk, .lackingFile, .move, .copy, .release: return []
+        case .membership, .promotion, .crowdedDisk, .lackingFile, .move, .copy, .release, .narrowLinks, .lostTail:
+            return []
         case .wipe: return drawWipe(time, id)
         case .rollback: return drawRollback(time, id)
         case .flip: return drawFlip(time, id)

@@ -81,6 +81,8 @@ final class Machine {
     var hasFailingDisk: Bool = false
     var clockRate = 0
     var diskSlowness = 0
+    /// Larger requests from this machine are dropped.
+    var requestBytesMax: Int?
     /// Generators for the durations of writes and turns.
     var diskRandom: SplitMix64
     var turnRandom: SplitMix64

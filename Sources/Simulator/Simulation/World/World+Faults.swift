@@ -6,7 +6,7 @@ extension World {
     func perform(_ fault: InjectedFault) {
         switch fault {
         // Bootstrap needs every listed node, at its listed address.
-        case .wipe, .backUp, .move, .swap, .promote: if formedAt == nil { return }
+        case .wipe, .loseTail, .backUp, .move, .swap, .promote: if formedAt == nil { return }
         default: break
         }
         if let kind = fault.kind, !kind.isConditional { statistics.count(kind) }
@@ -24,6 +24,7 @@ extension World {
         case .resume(let id): resume(machine(id))
         case .cut(let from, let to): links[machine(from).number][machine(to).number].isCut = true
         case .restoreLink(let from, let to): links[machine(from).number][machine(to).number].isCut = false
+        case .narrowLinks(let id, let bytes): machine(id).requestBytesMax = bytes == 0 ? nil : bytes
         case .set(let setting, let value): knobs[keyPath: setting.knob] = value
         case .slowDisk(let id, let microseconds): machine(id).diskSlowness = microseconds
         case .hangDisk(let id): machine(id).isDiskHung = true
@@ -44,6 +45,7 @@ extension World {
         case .rateClock(let id, let rate): setRate(of: machine(id), to: rate)
         case .transfer(let id): leader?.replica?.receive(.request { $0.transfer(to: id) })
         case .wipe(let id): wipe(machine(id))
+        case .loseTail(let id): loseTail(of: machine(id))
         case .backUp(let id): backUp(machine(id))
         case .restore(let id): restore(machine(id))
         case .flip(let id, let target, let number): flip(machine(id), target, number)

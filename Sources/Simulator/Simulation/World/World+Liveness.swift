@@ -66,6 +66,7 @@ extension World {
             if machine.reads != .latest { install(.latest, on: machine) }
             setRate(of: machine, to: 0)
             healDisk(of: machine)
+            machine.requestBytesMax = nil
             if chosen.contains(machine.number) {
                 start(machine)
                 tellAddresses(to: machine)

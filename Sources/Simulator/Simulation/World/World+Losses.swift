@@ -2,7 +2,7 @@ import Raft
 import SimulatedDisk
 import Storage
 
-// Loss of entire disks: wiped, or rolled back to an old copy.
+// Loss of synced data: a disk is wiped, partly zeroed, or rolled back to an old copy.
 extension World {
     func wipe(_ machine: Machine) {
         guard machine.process == nil, isSpare(machine) else { return }
@@ -11,6 +11,28 @@ extension World {
         // probing this machine's address.
         (machine.isWiped, machine.isOff) = (true, machine.isOff && knobs.spares == 0)
         forget(machine)
+    }
+
+    /// Zeroes the end of the log, back to the entry of the checkpoint. A smaller loss may leave no evidence. The node
+    /// must refuse to start, and an operator then wipes its disk. If it does start, the oracle finds the loss.
+    func loseTail(of machine: Machine) {
+        guard machine.process == nil, !machine.isLost, isSpare(machine),
+            let applied = (try? open(machine, on: machine.disk.copy()))?.recovered.checkpoint?.entry.index
+        else { return }
+        let headerBytes = 64
+        let disk = machine.disk.copy()
+        for (path, used) in machine.usedBytes.sorted(by: { $0.key > $1.key }) {
+            guard var bytes = disk.bytes(of: path) else { continue }
+            for end in stride(from: used, to: headerBytes, by: -512) {
+                for offset in max(headerBytes, end - 512)..<end { bytes[offset] = 0 }
+                disk.plant(bytes, at: path)
+                guard let found = try? open(machine, on: disk.copy()), found.log.summary.last.index < applied
+                else { continue }
+                statistics.count(.lostTail)
+                machine.disk = disk
+                return found.obstacle == nil ? start(machine) : wipe(machine)
+            }
+        }
     }
 
     /// Copies the directory of a machine whose process is down.

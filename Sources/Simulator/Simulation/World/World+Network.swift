@@ -25,6 +25,7 @@ extension World {
         mix(1, packet)
         trace("\(machines[packet.from].id) > \(machines[packet.to].id) #\(packet.number) \(packet.request)")
         arm(from: packet.from, to: line, packet.lane)
+        if let limit = replica.machine.requestBytesMax, packet.contentBytes > limit { return }
         travel(from: packet.from, to: packet.to, .step(machine: packet.to) { self.arrive(packet) })
     }
 

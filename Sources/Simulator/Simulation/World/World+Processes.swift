@@ -21,7 +21,7 @@ extension World {
         for other in machines.indices { links[machine.number][other].reset() }
         _ = machine.clock.read(at: now)
         do throws(StorageError) {
-            let directory = try open(machine)
+            let directory = try open(machine, on: machine.disk)
             let process = SimulatedProcess(world: self, machine: machine, directory: directory)
             machine.process = process
             machine.boots = directory.recovered.boots
@@ -69,9 +69,9 @@ extension World {
         restartLater(machine)
     }
 
-    private func open(_ machine: Machine) throws(StorageError) -> DataDirectory {
+    func open(_ machine: Machine, on disk: FaultyDisk) throws(StorageError) -> DataDirectory {
         try DataDirectory.open(
-            on: machine.disk,
+            on: disk,
             node: machine.id,
             incarnation: machine.incarnation,
             start: seeds.value(.start, machine.number, machine.boot) | 1,

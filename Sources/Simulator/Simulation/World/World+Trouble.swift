@@ -9,7 +9,7 @@ extension World {
         case .set, .transfer, .membership, .promote: troubled = now
         case .crash, .trap, .start, .pause, .resume, .slowDisk, .hangDisk, .fillDisk, .healDisk, .failDisk,
             .crowdDisk, .lackFile, .jumpClock, .rateClock, .wipe, .flip, .backUp, .restore, .move, .swap, .copy,
-            .install:
+            .install, .narrowLinks, .loseTail:
             for name in fault.nodes { machine(name).troubled = now }
         }
     }
@@ -35,6 +35,7 @@ extension World {
     private func isTroubled(_ machine: Machine) -> Bool {
         machine.replica == nil || machine.isPaused || machine.isDiskHung || machine.isDiskFull
             || machine.diskSlowness > 0 || machine.clockRate != 0 || isRecent(machine.troubled)
+            || machine.requestBytesMax != nil
     }
 
     private func isTroubled(_ from: Int, _ to: Int) -> Bool {

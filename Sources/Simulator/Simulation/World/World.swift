@@ -109,6 +109,7 @@ package final class World {
         }
         workers.start()
         retention.start()
+        watchHealthyNodes()
         schedule(.action(heal), in: .microseconds(knobs.duration))
     }
 
@@ -145,5 +146,6 @@ extension RaftSettings {
             retainedBytesMax: knobs.retainedBytesMax,
             degradeAfter: .microseconds(knobs.degradeAfter)
         )
+        stallTimeout = .microseconds(knobs.stallTimeout)
     }
 }
