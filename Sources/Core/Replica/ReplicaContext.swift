@@ -21,6 +21,9 @@ package final class ReplicaContext {
     package let node: RaftNode
     /// The first fatal error. The process exits after the turn that sets it.
     package private(set) var failure: String?
+    /// The index of the latest erasure, if a shortage that has ended kept this node from starting a segment for it. The
+    /// erased entries then share a segment with live ones, so the primary must repeat the erasure.
+    var missedErasure: UInt64?
 
     init(node: RaftNode, settings: ReplicaSettings, directory: DataDirectory, shell: any ReplicaShell) {
         self.settings = settings

@@ -198,6 +198,23 @@ final class WireCodingTests: XCTestCase {
         XCTAssertEqual(decoded.boot, 4)
     }
 
+    func testReplyToACompactRequestReportsAMissedErasureInJSON() throws {
+        let answer = OutboundReply(
+            content: .reply(.timeoutNow(TimeoutNow.Reply(term: 6))),
+            epoch: .initial,
+            hlc: .zero,
+            knowsBoot: false,
+            diskFull: false,
+            roomBytes: 0,
+            missedErasure: 7
+        )
+        let request = ReplyEncoder.RequestContext(sender: sender, received: nil, hasBootMetadata: true, isCompact: true)
+        guard case .answer(let body, _) = coding.response(.answer(answer), to: request) else {
+            return XCTFail("no reply")
+        }
+        XCTAssertEqual(try WireJSON.decode(ReplyEnvelope<TimeoutNow.Reply>.self, from: body).missedErasure, 7)
+    }
+
     /// Releases that only count boots don't understand the `duplicateProcess` field.
     func testDuplicateProcessReplyIsSentAsForeignIfThePeerRunsAnEarlierRelease() throws {
         var answer = OutboundReply(

@@ -210,11 +210,12 @@ final class Cleaner: ReplicaComponent {
         if measurements.isSampleDue(broker, isBusy: isBusy, hasTime: hasTime, on: disk) { due.insert(.sample) }
         if enforcesPolicy, term.isPolicyDue { due.insert(.enforcePolicy) }
         if pass != nil { due.insert(.compact) }
+        let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(in: broker, hasTime: hasTime)
         return CleanerTask.Situation(
             wakeups: wakeups,
             due: due,
-            isErasureDue: term.erasure.isDue(broker, hasRemovedContent: hasRemovedContent, now: now),
+            isErasureDue: term.erasure.isDue(broker, hasRemovedContent: isMissed ? true : hasRemovedContent, now: now),
             isFloorUnannounced: hasWitness && LogContents(broker).isCompacted && broker.floor > term.announcedFloor,
             isBlocked: term.obstacle != nil,
             isBehind: isBehind

@@ -81,6 +81,24 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         if diskSpace.hasPlenty, !hasLocalSpace(for: headroom + segmentBytes) { update(context.directory.diskSpace) }
     }
 
+    /// Updates `ReplicaContext.missedErasure`. While the shortage lasts, another erasure would fail too.
+    func checkErasure(_ broker: Broker) {
+        let contents = LogContents(broker)
+        context.missedErasure = nil
+        guard broker.compaction.options.eraseWithin != nil, !contents.isErasing, !context.isWitness,
+            diskSpace.lacking == nil, hasLocalSpace(for: carryHeadroom)
+        else { return }
+        let deletable = log.possibleBeginning(through: LogIndex(contents.cutThrough)) ?? log.summary.base.index
+        let isMissed = deletable.rawValue < broker.compaction.eraseThrough || context.directory.hasSkippedSegmentBreak
+        if isMissed { context.missedErasure = broker.compaction.erasureIndex }
+    }
+
+    /// Whether any member needs the erasure at this index to be repeated.
+    func isErasureMissed(at index: UInt64) -> Bool {
+        context.missedErasure == index
+            || node.membership.members.contains { peers.reachability.missedErasures[$0.id] == index }
+    }
+
     private func measureLog() {
         segmentBytes = log.largestSegmentBytes
         logBytes = log.bytes(after: 0, through: node.lastIndex.rawValue)

@@ -79,6 +79,8 @@ package struct OutboundReply: Sendable {
     package var diskFull: Bool
     /// How many more bytes of entries this node has disk space for.
     package var roomBytes: Int
+    /// See `ReplicaContext.missedErasure`.
+    package var missedErasure: UInt64?
     /// Addresses that members reported, if they differ from the membership; only in replies to heartbeats and votes.
     package var addresses: [String: String]?
 }

@@ -84,6 +84,8 @@ package struct InboundReply: Sendable {
     package var diskFull: Bool
     /// How many more bytes of entries the peer has disk space for.
     package var roomBytes: Int
+    /// See `ReplicaContext.missedErasure`.
+    package var missedErasure: UInt64?
     /// The addresses that other members reported to the peer.
     package var addresses: [String: String]
     /// The latest format that the peer reads.
@@ -99,6 +101,7 @@ package struct InboundReply: Sendable {
         hlc: HybridTimestamp,
         diskFull: Bool,
         roomBytes: Int,
+        missedErasure: UInt64? = nil,
         addresses: [String: String],
         reads: Format,
         exchange: ClockExchange?
@@ -110,6 +113,7 @@ package struct InboundReply: Sendable {
         self.hlc = hlc
         self.diskFull = diskFull
         self.roomBytes = roomBytes
+        self.missedErasure = missedErasure
         self.addresses = addresses
         self.reads = reads
         self.exchange = exchange

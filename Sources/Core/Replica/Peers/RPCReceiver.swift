@@ -149,7 +149,8 @@ package final class RPCReceiver: ReplicaComponent {
             known: context.directory.recordedBoot(of: peer),
             knowsBoot: knowsBoot,
             diskFull: !disk.diskSpace.acceptsProposals,
-            roomBytes: disk.diskSpace.proposalBytes
+            roomBytes: disk.diskSpace.proposalBytes,
+            missedErasure: context.missedErasure
         )
     }
 }

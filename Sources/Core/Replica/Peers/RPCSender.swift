@@ -153,6 +153,7 @@ package final class RPCSender: ReplicaComponent {
         }
         recordContact(peer, hlc: inbound.hlc)
         reachability.recordDisk(of: peer, isFull: inbound.diskFull, roomBytes: inbound.roomBytes)
+        reachability.missedErasures[peer] = inbound.missedErasure
         context.step(.reply(inbound.reply, from: inbound.from, epoch: inbound.epoch))
     }
 

@@ -9,6 +9,8 @@ package final class Reachability {
     private var diskFull = PeerMap<Bool>()
     /// How many more bytes of entries each peer has disk space for.
     private var roomBytes = PeerMap<Int>()
+    /// What each peer last reported as its `ReplicaContext.missedErasure`.
+    var missedErasures = PeerMap<UInt64>()
 
     /// How long a peer counts as down after a refused connection.
     static let refusalLifetime = Duration.seconds(1)

@@ -89,6 +89,7 @@ final class RetentionController: ReplicaComponent {
             warnIfOptionsDiffer(applier.broker)
             unhandledRemovals.expire(now: now)
             disk.tick(keysWithoutStub: max(0, applier.keys.writes.count - applier.broker.directory.stubCount))
+            disk.checkErasure(applier.broker)
             quotas.tick()
             usage.tick()
             cleaner.tick()

@@ -32,6 +32,7 @@ package final class DataDirectory: Sendable {
         var applied: LogIndex
         /// A backup download still needs the entries after this one.
         var pinnedAfter: LogIndex?
+        var hasSkippedSegmentBreak = false
     }
 
     struct State: Sendable {
@@ -307,8 +308,12 @@ package final class DataDirectory: Sendable {
     /// Starts a new segment unless disk space or file descriptors have run out. A shortage may delay erasure, but must
     /// not block the entries that free space.
     private func startSegmentIfPossible() throws(StorageError) {
-        try ignoring(\.isShortage, log.startSegment())
+        let isSkipped = try ignoring(\.isShortage, log.startSegment()) == nil
+        published.withLock { $0.hasSkippedSegmentBreak = isSkipped }
     }
+
+    /// Whether a shortage prevented the latest of the `SegmentBreaks` since this process started.
+    package var hasSkippedSegmentBreak: Bool { published.withLock { $0.hasSkippedSegmentBreak } }
 
     private func flush(
         _ steps: inout [LogStep],

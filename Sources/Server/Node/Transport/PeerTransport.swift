@@ -223,6 +223,7 @@ final class PeerTransport: Sendable {
                     hlc: answer.hlc,
                     diskFull: answer.diskFull,
                     roomBytes: answer.roomBytes ?? .max,
+                    missedErasure: answer.missedErasure,
                     addresses: answer.addresses ?? [:],
                     // Treat a format that this release does not know as the latest one.
                     reads: answer.reads.map { Format(rawValue: $0) ?? .latest } ?? .first,

@@ -16,7 +16,7 @@ struct ReplyEncoder: Sendable {
         let received: Int64?
         /// Whether the sender supports `BootMetadata`. Older releases only count boots.
         let hasBootMetadata: Bool
-        /// A reply uses the encoding of its request.
+        /// A reply uses the encoding of its request, unless it has a field that needs JSON.
         var isCompact = false
     }
 
@@ -51,6 +51,7 @@ struct ReplyEncoder: Sendable {
             switch answer.content {
             case .reply:
                 coded.addresses = answer.addresses
+                coded.missedErasure = answer.missedErasure
                 if isIndexOverloaded() { coded.indexLags = true }
                 coded.clock = question.received.map { received in
                     PeerClock.ReplyMetadata(received: received, answered: Clocks.wallMicroseconds())
@@ -59,7 +60,8 @@ struct ReplyEncoder: Sendable {
             case .duplicateProcess: coded.duplicateProcess = true
             case .otherEpoch, .outdated: break
             }
-            return try question.isCompact ? CompactFrame.encode(coded) : WireJSON.encode(coded)
+            let isCompact = question.isCompact && coded.missedErasure == nil
+            return try isCompact ? CompactFrame.encode(coded) : WireJSON.encode(coded)
         }
         guard case .reply(let reply) = answer.content else { return try encode(ReplicateReplyBody?.none) }
         return switch reply {

@@ -73,6 +73,8 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     package var roomBytes: Int?
     /// True if writes outpace the sender's message index; otherwise absent.
     package var indexLags: Bool?
+    /// The erasure that the sender asks the primary to repeat. Only JSON has this field.
+    package var missedErasure: UInt64?
     /// Only if the request had `clock`.
     package var clock: PeerClock.ReplyMetadata?
     /// Addresses that members advertised, if they differ from the membership. A new primary needs them to reach members
@@ -100,6 +102,7 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
         field("diskFull", &diskFull)
         field("roomBytes", &roomBytes)
         field("indexLags", &indexLags)
+        if !field.isCompact { field("missedErasure", &missedErasure) }
         field("clock", &clock)
         field("addresses", &addresses)
         field("reads", &reads)

@@ -15,6 +15,12 @@ package protocol WireObject: WirePlaceholder {
 package protocol WireCoder {
     mutating func callAsFunction<Value: WireValue>(_ name: String, _ value: inout Value)
     mutating func callAsFunction<Value: WireValue>(_ name: String, _ value: inout Value?)
+    /// Whether fields are identified by their order, so that none can be added.
+    var isCompact: Bool { get }
+}
+
+extension WireCoder {
+    package var isCompact: Bool { false }
 }
 
 extension WireObject {

@@ -24,6 +24,7 @@ extension WireObject {
 }
 
 private struct CompactWriter: WireCoder {
+    var isCompact: Bool { true }
     var bytes: [UInt8] = []
     var failure: (any Error)?
 
@@ -39,6 +40,7 @@ private struct CompactWriter: WireCoder {
 }
 
 private struct CompactReader: WireCoder {
+    var isCompact: Bool { true }
     var bytes: ByteReader
     var failure: ByteCodingError?
 

@@ -159,6 +159,7 @@ extension World {
                     hlc: answer.hlc,
                     diskFull: answer.diskFull,
                     roomBytes: answer.roomBytes,
+                    missedErasure: answer.missedErasure,
                     addresses: answer.addresses ?? [:],
                     reads: replied.reads,
                     exchange: packet.message.clock.map { _ in exchange }
