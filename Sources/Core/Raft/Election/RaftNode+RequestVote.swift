@@ -10,15 +10,10 @@ extension RaftNode {
     /// §5.2: "If a follower receives no communication over a period of time called the election timeout, then it
     /// assumes there is no viable leader and begins an election to choose a new leader."
     func electionDeadlineReached() {
-        guard mayCampaign else {
+        guard mayCampaign, now >= nextCampaign else {
             cancelTransfer()
             election.forgetLeader()
-            askWhetherRemoved()
-            return election.wait(drawElectionTimeout(), now: now)
-        }
-        guard now >= nextCampaign else {
-            cancelTransfer()
-            election.forgetLeader()
+            if !mayCampaign { askWhetherRemoved() }
             return election.wait(drawElectionTimeout(), now: now)
         }
         // Don't campaign again until the pending vote is durable. Each new term needs another write, so on a slow disk
