@@ -24,12 +24,12 @@ class Network:
             (sandbox.directory / f"links-{name}").mkdir()
         self.link(names, names)
 
-    def link(self, sources, targets, round_trip=0, bytes_per_second=0, generation=0):
+    def link(self, sources, targets, round_trip=0, bytes_per_second=0, generation=0, packet_bytes=0):
         """Sets the connections that the sources open to the targets. A new generation forgets the open ones."""
         for source in sources:
             for target in targets:
                 path = self.sandbox.directory / f"links-{source}/link-{self.ports[target]}"
-                replace_symlink(path, f"{round_trip},0,{bytes_per_second},{generation}")
+                replace_symlink(path, f"{round_trip},0,{bytes_per_second},{generation},{packet_bytes}")
 
     def move_away(self, name, **settings):
         self.link(name, self.ports, **settings)

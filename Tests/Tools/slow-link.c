@@ -24,7 +24,7 @@ enum { CHUNK_BYTES = 64 << 10, WINDOW_BYTES = 4 << 20, STACK_BYTES = 256 << 10, 
 /* All times are in milliseconds. */
 struct settings {
   double round_trip, jitter, bytes_per_second;
-  long generation;
+  long generation, packet_bytes_max;
 };
 
 /* A chunk without bytes is the end of the stream. */
@@ -42,6 +42,8 @@ struct direction {
   /* When the bandwidth limit allows the next read. */
   double next_read;
   bool has_read_end, has_ended;
+  /* Nothing arrives after a packet that was too large, because TCP delivers in order. */
+  bool is_blocked;
 };
 
 struct connection {
@@ -79,8 +81,8 @@ static bool read_settings(int port, struct settings *settings) {
   snprintf(common, sizeof common, "%s/link", directory);
   *settings = (struct settings){0};
   if (readlink(own, text, sizeof text - 1) < 0 && readlink(common, text, sizeof text - 1) < 0) return false;
-  return sscanf(text, "%lf,%lf,%lf,%ld", &settings->round_trip, &settings->jitter, &settings->bytes_per_second,
-                &settings->generation) > 0;
+  return sscanf(text, "%lf,%lf,%lf,%ld,%ld", &settings->round_trip, &settings->jitter, &settings->bytes_per_second,
+                &settings->generation, &settings->packet_bytes_max) > 0;
 }
 
 static double one_way(const struct settings *settings) {
@@ -95,6 +97,8 @@ static void take(struct direction *direction, const struct settings *settings, d
   if (length < 0 && errno == EAGAIN) return;
   direction->has_read_end = length <= 0;
   if (length < 0) length = 0;
+  if (settings->packet_bytes_max > 0 && length > settings->packet_bytes_max) direction->is_blocked = true;
+  if (direction->is_blocked && length > 0) return;
   double sent = now();
   if (is_limited) {
     pthread_mutex_lock(&busy_lock);

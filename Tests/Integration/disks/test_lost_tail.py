@@ -4,6 +4,7 @@ import time
 from pathlib import Path
 
 import pytest
+from garbage import handle_jobs
 from harness import TIMEOUT, Node, Sandbox, find_primary, kill, wait_for_http, wait_until
 
 MESSAGES = [f"message {number}" for number in range(200)]
@@ -15,11 +16,7 @@ def directory(node: Node) -> Path:
 
 def compact(primary: Node, watched: Node) -> None:
     """Turns jobs into garbage, so that the cleaner carries the other messages."""
-    primary.call("PUT", "/consumers/jobs", {"recipient": "jobs", "removeHandled": "0s"})
-    for _ in range(4):
-        primary.call("POST", "/messages", [{"sender": "alice", "recipient": "jobs", "content": "x" * 50_000}] * 20)
-    while deliveries := primary.call("POST", "/consumers/jobs/lease", {"max": 80}).json()["deliveries"]:
-        primary.call("POST", "/consumers/jobs/ack", {"leases": [delivery["lease"] for delivery in deliveries]})
+    handle_jobs(primary, megabytes=4)
     wait_until("a trim", lambda: not (directory(watched) / "log/0000000001.log").exists())
 
 

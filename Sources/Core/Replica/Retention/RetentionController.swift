@@ -211,7 +211,7 @@ final class RetentionController: ReplicaComponent {
         let backups = peers.filter { membership[$0.id]?.kind == .voter }
         if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return true }
         guard !log.holdsErasedEntries(of: broker) else { return false }
-        // A lagging peer would make this log grow without bound, and a snapshot only shortens its way.
+        // Waiting for a lagging peer would let this log grow without bound. After a snapshot, it has less to copy.
         return disk.diskSpace.hasPlenty && peers.contains { $0.isAvailable && !$0.isLagging && $0.match < index }
     }
 }
