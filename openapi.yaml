@@ -2498,8 +2498,9 @@ paths:
         Scope: `admin`.
 
         A rule replaces the policy's limits for one recipient, or for all recipients with a prefix. An exact name wins
-        over a prefix, and a longer prefix over a shorter one. The limits apply to each recipient separately, and a
-        message stays readable until compaction reaches it. A rule without limits keeps messages indefinitely.
+        over a prefix, and a longer prefix over a shorter one. The limits apply to each recipient separately, and hold
+        for readers within 5 seconds. Loosening them can bring back messages that compaction has not reached. A
+        rule without limits keeps messages indefinitely.
 
         Omitted settings get their defaults. The response of `GET` is a valid body: its name is ignored. A cluster can
         have 10,000 rules, and no two with the same `recipient` or `recipientPrefix`. Rules require format 4.
@@ -4082,6 +4083,20 @@ components:
             Remove a message of the consumer's recipients once it is this old and no consumer needs it, from `0s` to
             `3650d`. It sets `keep`, and requires `recipient`, `recipients` or `recipientPrefix`. A retention rule for
             the recipient overrides it. By default, handled messages stay.
+        maxMessages:
+          type: integer
+          minimum: 1
+          maximum: 2147483647
+          description: >-
+            Refuse senders with 507 `recipient-full` while this many jobs are unread, leased, waiting or dead. It sets
+            `keep`, and requires `recipient`, `recipients` or `recipientPrefix`.
+        maxBytes:
+          type: [integer, string]
+          format: int64
+          minimum: 1024
+          maximum: 9223372036854775807
+          pattern: '^[0-9]{1,19}(B|KiB|MiB|GiB|TiB)?$'
+          description: Like `maxMessages`, for the size of those jobs. Bytes, or a size such as `1GiB`. At least `1KiB`.
         paused: { type: boolean, description: Lease and push nothing. }
         deadTo:
           $ref: '#/components/schemas/Party'
@@ -4153,6 +4168,13 @@ components:
         ratePerGroup: *rateOrNull
         keep: { type: [boolean, 'null'] }
         removeHandled: *durationOrNull
+        maxMessages: { type: [integer, 'null'], minimum: 1, maximum: 2147483647 }
+        maxBytes:
+          type: [integer, string, 'null']
+          format: int64
+          minimum: 1024
+          maximum: 9223372036854775807
+          pattern: '^[0-9]{1,19}(B|KiB|MiB|GiB|TiB)?$'
         paused: { type: [boolean, 'null'] }
         deadTo: *partyOrNull
         labels: { type: [object, 'null'], additionalProperties: { type: [string, 'null'] } }
@@ -4220,6 +4242,8 @@ components:
         ratePerGroup: { $ref: '#/components/schemas/Rate' }
         keep: { type: boolean }
         removeHandled: { $ref: '#/components/schemas/Duration' }
+        maxMessages: { type: integer }
+        maxBytes: { type: integer, format: int64 }
         paused: { type: boolean }
         deadTo: { $ref: '#/components/schemas/Party' }
         labels: { type: object, additionalProperties: { type: string } }

@@ -270,7 +270,9 @@ package final class ReplicaCore: ReplicaComponent {
                 consumers.remove(carry)
                 retention.reportLosses(carry.losses.mapValues { Int($0) })
             }
-        case .usageUpdated(let result): retention.usageUpdated(result, applier.broker)
+        case .usageUpdated(let result):
+            retention.usageUpdated(result, applier.broker)
+            applier.publishLimits()
         case .excess(let last, let unhandled): retention.forget(through: last, applier.state, losing: unhandled)
         case .trimmed:
             retention.logTrimmed()

@@ -34,6 +34,9 @@ package protocol ReplicaShell: AnyObject {
     /// Publishes the ids of deleted messages, which readers skip.
     func hide(_ deleted: IDSet)
 
+    /// Publishes the limits of the retention rules; nil if there are none.
+    func hide(beyond limits: RuleLimits?)
+
     /// Publishes the applied consumer state.
     func publish(_ consumers: ConsumerSnapshot)
 

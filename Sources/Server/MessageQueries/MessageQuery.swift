@@ -9,6 +9,13 @@ package struct MessageQuery: Hashable, Sendable {
         case descending = "desc"
     }
 
+    /// What a read does with the messages beyond a rule's limit that are still stored.
+    package enum Excess: Sendable {
+        case included, hidden
+        /// They are hidden, and count as removed.
+        case reportedAsGap
+    }
+
     package var filter: MessageFilter
     /// Only messages with this group and priority.
     package var lane: LaneKey?
@@ -23,6 +30,7 @@ package struct MessageQuery: Hashable, Sendable {
     package var bytesMax: Int
     /// Whether to include expired and deleted messages that are still in the log.
     package var withExpired = false
+    package var excess = Excess.included
     /// The time against which expiry is checked; nil uses the reader's clock.
     package var time: Timestamp?
 
@@ -96,6 +104,8 @@ package enum ReadFailure: Error, Sendable {
     case catchingUp
     /// The message has expired or was deleted.
     case expired(sender: String, recipient: String)
+    /// The message is still stored, but beyond a limit of its retention rule.
+    indirect case beyondLimit(Message)
     /// An external store can't be reached. The text says why.
     case unavailable(String)
     /// A storage error, with its description.

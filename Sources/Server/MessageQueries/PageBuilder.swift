@@ -2,6 +2,11 @@ package import Messaging
 
 /// Collects one page of messages.
 package struct PageBuilder: Sendable {
+    /// What the limits of retention rules make of a matching message.
+    package enum Visibility {
+        case visible, hidden, gap
+    }
+
     package let query: MessageQuery
     package let now: Timestamp
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
@@ -20,6 +25,10 @@ package struct PageBuilder: Sendable {
     package var lastRemoved: UInt64 = 0
     /// Whether messages before `lastRemoved` may still be stored.
     package var hasSurvivors: Bool = false
+    /// Nil if no limit concerns the query.
+    package var visibility: (@Sendable (Message) -> Visibility)?
+    /// The last hidden message so far that is reported as a gap.
+    package var lastHidden: UInt64 = 0
 
     package init(query: MessageQuery, now: Timestamp = Timestamp(millisecondsSinceEpoch: 0)) {
         self.query = query
@@ -53,6 +62,11 @@ package struct PageBuilder: Sendable {
             message = try Message(payload, id: id)
             guard let message, wants(message) else { return false }
             contentBytes = message.contentBytes
+        }
+        if let visibility, let decoded = try message ?? Message(payload, id: id) {
+            let result = visibility(decoded)
+            if result == .gap { lastHidden = max(lastHidden, id) }
+            guard result == .visible else { return false }
         }
         guard makeRoom(for: id, contentBytes: contentBytes) else { return true }
         if let message, !needsOnlyNames {
@@ -96,6 +110,7 @@ package struct PageBuilder: Sendable {
             }
         var result = QueryResult(messages: messages, more: remaining != nil, scannedThrough: scannedThrough)
         result.encoded = encoded
+        let lastRemoved = max(lastRemoved, lastHidden)
         guard query.after < min(lastRemoved, query.through) else { return result }
         guard query.order == .ascending else {
             if remaining == nil { result.forgottenThrough = min(lastRemoved, (ids.last ?? .max) - 1) }

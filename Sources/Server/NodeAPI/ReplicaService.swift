@@ -73,6 +73,7 @@ extension NodeRuntime: ReplicaService {
             through: query.through,
             limit: query.limit,
             at: query.time,
+            excess: query.excess,
             completion: completion
         )
     }

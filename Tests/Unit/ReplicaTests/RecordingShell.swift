@@ -31,6 +31,7 @@ final class RecordingShell: ReplicaShell {
     func offer(_ applied: [Entry]) {}
     func advance(to index: UInt64, _ messages: [Message]?) { revokedAtAdvance = revocations }
     func hide(_ deleted: IDSet) {}
+    func hide(beyond limits: RuleLimits?) {}
     func enforce(_ revocations: RevocationList) { self.revocations = revocations }
     func publish(_ contents: LogContents, releasing entry: LogIndex) {}
     func setTime(_ microseconds: Int64, at now: Instant) {}

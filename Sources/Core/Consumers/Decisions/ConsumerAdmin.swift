@@ -31,7 +31,7 @@ final class ConsumerAdmin: DispatcherPart {
         changed.settings = settings
         if settings.filter != consumer.settings.filter {
             changed.start = changeFilter(of: consumer, to: settings.filter)
-            context.count(unread, for: consumer.name)
+            context.count(unread, for: consumer.name, becomesWatched: settings.isMonitored)
         }
         if settings.removeHandled != consumer.settings.removeHandled { updateFormerCleanups(of: changed) }
         return define(changed, replacing: consumer.settings)
@@ -83,6 +83,9 @@ final class ConsumerAdmin: DispatcherPart {
         if !context.allows(.runningJobs), settings.timeout != nil {
             throw .invalid(field: "timeout", rule: "requires data format 6; upgrade every node")
         }
+        if !context.allows(.queueLimits), let setting = settings.sizeSetting {
+            throw .invalid(field: setting, rule: "requires data format 7; upgrade every node")
+        }
         if !context.allows(.extendedConsumers), let setting = settings.settingOfFourthFormat {
             throw .invalid(field: setting, rule: "requires data format 4; upgrade every node")
         }
@@ -105,6 +108,7 @@ final class ConsumerAdmin: DispatcherPart {
             let protectsAsBefore = previous?.keep == true && previous?.filter == settings.filter
             let cleansAsBefore = previous?.removeHandled == settings.removeHandled
             if (settings.keep && !protectsAsBefore) || !cleansAsBefore { context.batch.changesProtection = true }
+            if previous?.sizeSetting != settings.sizeSetting { context.batch.changesProtection = true }
             queues.wake(queues[consumer.name])
             tracker.noticeDeadLetters(of: consumer)
             context.write(.define(consumer))
@@ -156,7 +160,7 @@ final class ConsumerAdmin: DispatcherPart {
         queues[name]?.restart(from: nil)
     }
 
-    func acknowledge(through: UInt64, from: UInt64?, expired: UInt64, of consumer: Consumer) throws(ConsumerError) {
+    func acknowledge(through: UInt64, from: UInt64?, lost: Departures, of consumer: Consumer) throws(ConsumerError) {
         let name = consumer.name
         try requireAssigned(through, "through")
         // Skip past removed messages to clear the gap, unless the client tracks its exact position with `from`.
@@ -165,9 +169,9 @@ final class ConsumerAdmin: DispatcherPart {
         guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
         if through > consumer.after {
             if consumer.settings.keep { context.beginHistory(of: name) }
-            context.count(Departures(expired: expired), for: name)
+            context.count(lost, for: name)
             // The caller's count includes those that the lanes have passed.
-            _ = queues[name]?.lanes.takeExpired(through: through)
+            _ = queues[name]?.lanes.takeLosses(through: through)
         }
         let closesAny = (context.state.open[name]?.firstID ?? .max) <= id
         if id > consumer.after || closesAny || consumer.gap {

@@ -94,6 +94,15 @@ package final class ConsumerDispatcher {
         set { context.features = newValue }
     }
 
+    /// The limits of the retention rules; nil if there are none.
+    package var limits: (any LeaseLimits)? {
+        get { context.limits }
+        set { context.limits = newValue }
+    }
+
+    /// Removes and returns the number of jobs that each consumer has dropped at a limit.
+    package func takeDropped() -> [ExactText: Int] { exchange(&context.dropped, with: [:]) }
+
     /// The state after all decisions so far.
     package var state: ConsumerState { context.state }
     package var pendingBytes: Int { context.batch.byteCount }
@@ -334,8 +343,8 @@ package final class ConsumerDispatcher {
             let closedThrough = payloads.isEmpty ? context.frontier(of: consumer) : 0
             try leases.acknowledge(held, of: consumer, closedThrough: closedThrough)
             return send(payloads, call)
-        case .ackThrough(let through, let from, let payloads, let expired):
-            try admin.acknowledge(through: through, from: from, expired: expired, of: consumer)
+        case .ackThrough(let through, let from, let payloads, let lost):
+            try admin.acknowledge(through: through, from: from, lost: lost, of: consumer)
             return send(payloads, call)
         case .scheduling(let drafts, let ack):
             // As with `send`, a repeated ack must fail, or the drafts would be scheduled twice.

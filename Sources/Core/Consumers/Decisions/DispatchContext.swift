@@ -26,6 +26,9 @@ final class DispatchContext {
     var lastIndex: UInt64 = 0
     var erasure = ErasureWatch()
     var features: ConsumerFeatures = []
+    var limits: (any LeaseLimits)?
+    /// The dropped jobs that the owner has yet to report.
+    var dropped: [ExactText: Int] = [:]
 
     init(_ state: ConsumerState, environment: ConsumerDispatcher.Environment) {
         self.state = state
@@ -43,9 +46,18 @@ final class DispatchContext {
     }
 
     /// Adds to the totals of a watched consumer.
-    func count(_ departures: Departures, for name: ExactText) {
-        guard allows(.safeQueues), !departures.isEmpty, self[name]?.isWatched == true else { return }
+    func count(_ departures: Departures, for name: ExactText, becomesWatched: Bool = false) {
+        guard allows(.safeQueues), !departures.isEmpty, becomesWatched || self[name]?.isWatched == true else { return }
         write(.count(name, departures.occurring(at: now)))
+        if departures.dropped > 0 { dropped[name, default: 0] += Int(departures.dropped) }
+    }
+
+    /// Counts jobs that the batch closes because they are beyond a limit, and gives their consumer a gap.
+    func recordDrop(of ids: [UInt64], from name: ExactText) {
+        guard !ids.isEmpty, let consumer = self[name] else { return }
+        recordExit(of: ids, from: name, as: .beyondLimit)
+        count(Departures(dropped: UInt64(ids.count)), for: name)
+        write(.advance(name, to: consumer.after, gap: true))
     }
 
     /// The id that the batch's next message will get.
@@ -91,6 +103,8 @@ final class DispatchContext {
         guard let expires, let trustedNow else { return false }
         return expires <= trustedNow
     }
+
+    func isBeyondLimit(_ message: Message) -> Bool { limits?.excludes(message, at: trustedNow) { state } ?? false }
 
     /// Whether the message may have expired, but no trusted time is known. It is then neither leased nor dropped.
     func isExpiryInDoubt(_ message: Message) -> Bool { trustedNow == nil && message.hasExpired(at: now) }

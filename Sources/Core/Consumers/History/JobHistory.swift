@@ -53,7 +53,7 @@ extension ConsumerState {
 
     mutating func recordExit(of ids: [UInt64], from name: ExactText, as outcome: JobOutcome) {
         updateExits(of: name) { for id in ids { $0.add(id...id, as: outcome) } }
-        if !outcome.endsMessage { recordHandled(ids) }
+        if !outcome.endsMessage, outcome != .beyondLimit { recordHandled(ids) }
     }
 
     mutating func recordHandled(_ ids: [UInt64]) {

@@ -74,8 +74,8 @@ final class Collapser: DispatcherPart {
             plan.pass(firstOf: lane)
             if !positions.isUnavailable(message) {
                 plan.collapsed.append(message.id)
-            } else if positions.countsAsExpired(message) {
-                plan.expired.append((message.id, lane))
+            } else if let outcome = positions.loss(of: message) {
+                plan.losses.append((message.id, outcome, lane))
             }
         }
     }

@@ -47,16 +47,20 @@ final class LanePositions: DispatcherPart {
         lane.skip(through: floor)
         while let first = lane.unread.first, isUnavailable(first) {
             lane.removeFirst()
-            if countsAsExpired(first) { lanes.recordExpired(first.id, in: lane) }
+            if let outcome = loss(of: first) { lanes.recordLoss(of: first.id, as: outcome, in: lane) }
         }
     }
 
     func isUnavailable(_ message: Message) -> Bool {
         context.hasExpired(message.expires) || context.state.deleted.contains(message.id)
+            || context.isBeyondLimit(message)
     }
 
-    /// Whether an unavailable message is yet to be counted. A deleted one was counted by its deletion.
-    func countsAsExpired(_ message: Message) -> Bool { !context.state.deleted.contains(message.id) }
+    /// How to count an unavailable message. A deleted one was counted by its deletion.
+    func loss(of message: Message) -> JobOutcome? {
+        guard !context.state.deleted.contains(message.id) else { return nil }
+        return context.hasExpired(message.expires) ? .expired : .beyondLimit
+    }
 
     /// The lane that has the first unread message, or that must be read to find it.
     func earliest(_ lanes: some Sequence<Lane>, of set: LaneSet, _ floor: UInt64) -> Lane? {
@@ -94,14 +98,18 @@ final class LanePositions: DispatcherPart {
         } else if leased > 0 {
             context.write(.advance(name, to: leased, gap: isPassedByRetention(consumer)))
             consumer.after = leased
-            countExpired(through: leased, of: queue)
+            countLosses(through: leased, of: queue)
         }
     }
 
-    /// Counts the expired messages that the stored position has just passed.
-    func countExpired(through last: UInt64, of queue: DeliveryQueue) {
-        guard !queue.lanes.passedExpired.isEmpty else { return }
-        let ids = queue.lanes.takeExpired(through: last)
+    /// Counts the lost messages that the stored position has just passed.
+    func countLosses(through last: UInt64, of queue: DeliveryQueue) {
+        guard !queue.lanes.losses.isEmpty else { return }
+        let losses = queue.lanes.takeLosses(through: last)
+        let dropped = losses.filter { $0.value == .beyondLimit }.map { $0.key }
+        if !dropped.isEmpty { context.write(.close(queue.name, dropped, isAck: false)) }
+        context.recordDrop(of: dropped, from: queue.name)
+        let ids = losses.filter { $0.value == .expired }.map { $0.key }
         guard !ids.isEmpty else { return }
         // The ledger's time may lag. It notices the expiry of the others itself, once it has a trusted time.
         context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
@@ -139,7 +147,7 @@ final class LanePositions: DispatcherPart {
         guard savesFrontier || !cursors.isEmpty else { return }
         context.write(.advanceLanes(name, frontier: frontier, cursors, gap: isPassedByRetention(consumer)))
         consumer.after = max(consumer.after, context.state.lanes[name]?.position ?? frontier)
-        countExpired(through: frontier, of: queue)
+        countLosses(through: frontier, of: queue)
     }
 
     func isPassedByRetention(_ consumer: Consumer) -> Bool {

@@ -54,9 +54,9 @@ final class LaneSet {
 
     /// Whether the consumer has a total of expired messages. Reads then return those too.
     var countsExpired = false
-    /// The expired messages that the lanes have passed, but the stored position has not. They are counted in the batch
+    /// The lost messages that the lanes have passed, but the stored position has not. They are counted in the batch
     /// that stores the position, so that a failover neither repeats nor loses the count.
-    private(set) var passedExpired = IDSet()
+    private(set) var losses = SortedMap<UInt64, JobOutcome>()
 
     /// Every lane other than the plain one that has cached messages, so that eviction need not visit all lanes.
     private var cached: [LaneKey: Lane] = [:]
@@ -216,17 +216,22 @@ final class LaneSet {
         changed.append(lane)
     }
 
-    func recordExpired(_ id: UInt64, in lane: Lane) {
-        guard countsExpired else { return }
-        passedExpired.insert(id)
+    /// Records that a lane has passed a message that has expired or is beyond a limit.
+    func recordLoss(of id: UInt64, as outcome: JobOutcome, in lane: Lane) {
+        guard countsExpired || outcome == .beyondLimit else { return }
+        losses.set(id, outcome)
         markChanged(lane)
+        // Unlike an expired message, it stays in the backlog until the stored position passes it.
+        if outcome == .beyondLimit { hasUnsavedSearch = true }
     }
 
-    /// Removes and returns the passed expired messages up to an id that meet a condition.
-    func takeExpired(through last: UInt64, where isTaken: (UInt64) -> Bool = { _ in true }) -> [UInt64] {
-        let ids = passedExpired.ids().prefix { $0 <= last }.filter(isTaken)
-        for id in ids { passedExpired.remove(id) }
-        return ids
+    /// Removes and returns the losses up to an id that meet a condition.
+    func takeLosses(through last: UInt64, where isTaken: (UInt64) -> Bool = { _ in true }) -> [(
+        key: UInt64, value: JobOutcome
+    )] {
+        let taken = losses.prefix { $0.key <= last }.filter { isTaken($0.key) }
+        for (id, _) in taken { losses.remove(id) }
+        return taken
     }
 
     /// The cursors of the lanes that have changed, except the plain one. Removes the finished lanes.

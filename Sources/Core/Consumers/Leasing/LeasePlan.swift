@@ -20,8 +20,8 @@ struct LeasePlan {
     var lastTurn: (lane: Lane, progress: Int)?
     /// The lanes whose `planned` is not zero.
     private var sources: [Lane] = []
-    /// The expired messages that the plan has passed.
-    var expired: [(id: UInt64, lane: Lane)] = []
+    /// The lost messages that the plan has passed.
+    var losses: [(id: UInt64, outcome: JobOutcome, lane: Lane)] = []
     /// The messages that the plan has passed for a later one of their group.
     var collapsed: [UInt64] = []
     /// The lanes of the retries.
@@ -86,7 +86,7 @@ struct LeasePlan {
                 lanes.unreadGoesFirst.remove(priority)
             }
         }
-        for (id, lane) in expired { lanes.recordExpired(id, in: lane) }
+        for (id, outcome, lane) in losses { lanes.recordLoss(of: id, as: outcome, in: lane) }
         for lane in sources {
             lane.followsRetry = false
             lane.removeFirst(lane.planned)

@@ -210,7 +210,7 @@ final class LeaseSelector: DispatcherPart {
                 source = lendsTurn ? positions.earliest(lanes.lanes(of: group), of: lanes, floor) ?? lane : lane
                 while let message = source.firstUnplanned, positions.isUnavailable(message) {
                     plan.pass(firstOf: source)
-                    if positions.countsAsExpired(message) { plan.expired.append((message.id, source)) }
+                    if let loss = positions.loss(of: message) { plan.losses.append((message.id, loss, source)) }
                 }
                 if let message = source.firstUnplanned {
                     guard !context.isExpiryInDoubt(message) else { return .stop }
@@ -313,11 +313,7 @@ final class LeaseSelector: DispatcherPart {
                 return .wait
             }
             guard !context.isExpiryInDoubt(message) else { return .stop }
-            // Check the exact expiry, because the state has only a rounded one for a packed message.
-            guard !context.hasExpired(message.expires) else {
-                tracker.expire([id], of: consumer.name)
-                return .wait
-            }
+            guard !tracker.closeIfLost(message, of: consumer.name) else { return .wait }
             let group = message.lane.group
             guard mayLease(group, of: consumer, before: id, planned: plan.count(of: group)) else {
                 if orderBarrier(of: consumer) == nil { continue } else { break }

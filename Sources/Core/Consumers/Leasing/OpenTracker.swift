@@ -36,6 +36,19 @@ final class OpenTracker: DispatcherPart {
         close(ids, of: name)
     }
 
+    /// Closes a retry that has expired or is beyond a limit. Returns whether it did.
+    func closeIfLost(_ message: Message, of name: ExactText) -> Bool {
+        // Check the exact expiry, because the state has only a rounded one for a packed message.
+        guard !context.hasExpired(message.expires) else {
+            expire([message.id], of: name)
+            return true
+        }
+        guard context.isBeyondLimit(message) else { return false }
+        context.recordDrop(of: [message.id], from: name)
+        close([message.id], of: name)
+        return true
+    }
+
     /// Writes a change that closes all messages up to `last`.
     func close(through last: UInt64, of name: ExactText, by change: ConsumerChange) {
         unindex(context.state.open[name]?.detailedIDs(through: last) ?? [], of: name)

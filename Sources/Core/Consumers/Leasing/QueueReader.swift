@@ -113,7 +113,10 @@ final class QueueReader: DispatcherPart {
                 let messages = removals.survivors(of: result.messages)
                 queue.lanes.append(messages, to: lane, through: min(result.through, span.through))
                 let wasSearching = lane.isSearching
-                let hasFoundEnough = result.isFull(limit: limit) && !context.hasExpired(result.messages.last?.expires)
+                let endsWithLoss = result.messages.last.map {
+                    context.hasExpired($0.expires) || context.isBeyondLimit($0)
+                }
+                let hasFoundEnough = result.isFull(limit: limit) && endsWithLoss != true
                 let needsLatest = queue.collapses && !span.lane.group.text.isEmpty
                 lane.isSearching = result.through < span.through && (needsLatest || !hasFoundEnough)
                 guard wasSearching || lane.isSearching else { continue }

@@ -85,6 +85,7 @@ final class QueueServer: DispatcherPart {
             guard let plan, !plan.messages.isEmpty else {
                 let laneCount = queue.lanes.count
                 positions.savePosition(of: &consumer, queue)
+                if queue.lanes.hasUnsavedSearch { positions.saveSearch(of: &consumer, queue) }
                 guard plan != nil else { return }
                 // Finished lanes have made space to discover more.
                 if queue.lanes.count < laneCount, queue.lanes.frontier != .max { continue }

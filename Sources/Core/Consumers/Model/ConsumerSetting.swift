@@ -16,6 +16,8 @@ package struct ConsumerSetting: Sendable {
         case flag(Property<Bool>, showsFalse: Bool = true)
         case number(Property<Int>, ClosedRange<Int>)
         case optionalNumber(Property<Int?>, ClosedRange<Int>)
+        /// A number of bytes, which a request may also give with a unit.
+        case size(Property<Int?>, ClosedRange<Int>)
         case duration(Property<Duration>, ClosedRange<Duration>)
         case optionalDuration(Property<Duration?>, ClosedRange<Duration>)
         case durations(Property<[Duration]>, ClosedRange<Duration>, count: ClosedRange<Int>)
@@ -41,7 +43,7 @@ package struct ConsumerSetting: Sendable {
         case .name(let property): try Limits.requireName(settings[keyPath: property], name)
         // The filter is validated as a whole, and a rate is always valid.
         case .flag, .names, .match, .rate: break
-        case .optionalNumber(let property, let range):
+        case .optionalNumber(let property, let range), .size(let property, let range):
             if let number = settings[keyPath: property] { try Limits.require(number, in: range, name) }
         case .number(let property, let range): try Limits.require(settings[keyPath: property], in: range, name)
         case .duration(let property, let range): try require(settings[keyPath: property], in: range)

@@ -55,6 +55,9 @@ package struct ConsumerSettings: Hashable, Sendable {
     package var keep = false
     /// The age at which a message of the consumer's recipients is removed, once no consumer needs it. Requires `keep`.
     package var removeHandled: Duration?
+    /// The limits on unhandled messages, at which senders are refused. They require `keep`.
+    package var maxMessages: Int?
+    package var maxBytes: Int?
     package var paused = false
     package var push: Push?
     /// The recipient to which dead messages are moved.
@@ -80,8 +83,18 @@ package struct ConsumerSettings: Hashable, Sendable {
         set { filter.sender = newValue }
     }
 
+    package var sizeLimits: RetentionPolicy {
+        RetentionPolicy(maxMessages: maxMessages.map { UInt64($0) }, maxBytes: maxBytes.map { UInt64($0) })
+    }
+
+    /// The name of the first size limit in use.
+    var sizeSetting: String? {
+        if maxMessages != nil { return "maxMessages" }
+        return maxBytes == nil ? nil : "maxBytes"
+    }
+
     /// Whether the primary does background work for this consumer, even without client requests.
-    var isMonitored: Bool { keep || push != nil }
+    package var isMonitored: Bool { keep || push != nil }
 
     /// The label in which the SQS API keeps a queue's retention period, in seconds. It is the only label that the core
     /// reads. It can't become a setting: 0.2.0 stores it, shows it to clients, and reads it when it is the primary.
@@ -143,11 +156,13 @@ package struct ConsumerSettings: Hashable, Sendable {
                 rule: "requires a different recipient, or the consumer would receive its own dead messages"
             )
         }
-        if removeHandled != nil, !keep {
-            throw .invalid(field: "removeHandled", rule: "requires keep; to turn off keep, also set it to null")
-        }
-        if removeHandled != nil, !filter.restrictsRecipients {
-            throw .invalid(field: "removeHandled", rule: "requires recipient, recipients or recipientPrefix")
+        if let field = removeHandled == nil ? sizeSetting : "removeHandled" {
+            guard keep else {
+                throw .invalid(field: field, rule: "requires keep; to turn off keep, also set it to null")
+            }
+            guard filter.restrictsRecipients else {
+                throw .invalid(field: field, rule: "requires recipient, recipients or recipientPrefix")
+            }
         }
         if push != nil, lease == .zero { throw .invalid(field: "lease", rule: "must be longer than 0s with push") }
         if maxBatchPerGroup != nil, !ordered || push != nil {
@@ -186,6 +201,8 @@ extension ConsumerSettings {
         .init("ratePerGroup", tag: 35, .rate(\.ratePerGroup)),
         .init("keep", tag: 9, .flag(\.keep)),
         .init("removeHandled", tag: 32, .optionalDuration(\.removeHandled, .zero...ConsumerLimits.removeHandledMax)),
+        .init("maxMessages", tag: 37, .optionalNumber(\.maxMessages, 1...Int(Int32.max))),
+        .init("maxBytes", tag: 38, .size(\.maxBytes, 1024...Int.max)),
         .init("paused", tag: 10, .flag(\.paused)),
         .init("deadTo", tag: 12, .name(\.deadTo)),
         .init("labels", tag: 13, .labels),

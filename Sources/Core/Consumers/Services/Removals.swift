@@ -40,9 +40,9 @@ final class Removals: DispatcherPart {
         for (name, ids) in context.state.openIDs(in: removal) { tracker.unindex(ids, of: name) }
         if context.erasure.leavesText(of: removal) { context.requestErasure() }
         queues.evict(removal)
-        // The carry counts its expired messages, so their queues must not.
-        for (name, _) in removal.totals?.expired ?? [:] {
-            _ = queues[name]?.lanes.takeExpired(through: removal.ids.upperBound, where: removal.contains)
+        // The carry counts its lost messages, so their queues must not.
+        for (name, _) in removal.departures {
+            _ = queues[name]?.lanes.takeLosses(through: removal.ids.upperBound, where: removal.contains)
         }
         context.state.remove(removal)
         carries.append((index, removal))
@@ -85,7 +85,7 @@ final class Removals: DispatcherPart {
         let awaiting = envelope.map { KeepingConsumers(context.state).watchedAwaiting(id, $0) }
         for name in awaiting ?? withOpen {
             context.count(Departures(deleted: 1), for: name)
-            _ = queues[name]?.lanes.takeExpired(through: id) { $0 == id }
+            _ = queues[name]?.lanes.takeLosses(through: id) { $0 == id }
         }
         for name in Set(withOpen + (awaiting ?? [])).sorted() { context.recordExit(of: [id], from: name, as: .deleted) }
         context.write(.deleteMessage(id))

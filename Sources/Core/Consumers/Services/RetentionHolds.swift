@@ -42,7 +42,7 @@ final class RetentionHolds: DispatcherPart {
             let queue = context.activate(consumer)
             let isRestored = positions.restoreLanes(of: consumer, queue)
             // The shared change can't record a gap or a total, so a consumer that has missed messages needs its own.
-            let hasMissed = !queue.lanes.passedExpired.isEmpty || hasMissedMessages(consumer, queue)
+            let hasMissed = !queue.lanes.losses.isEmpty || hasMissedMessages(consumer, queue)
             let staysOnSharedHold = hold == sharedHold && queue.lanes.isIdle && !hasMissed
             if staysOnSharedHold {
                 isSharedHoldUsed = true
@@ -80,7 +80,7 @@ final class RetentionHolds: DispatcherPart {
         // A gap is derived from the hold, so store the gap before the hold moves past the removed messages.
         if hasMissedMessages(consumer, queue) { context.write(.advance(consumer.name, to: consumer.after, gap: true)) }
         context.write(.releaseHold(consumer.name, through: hold))
-        positions.countExpired(through: hold, of: queue)
+        positions.countLosses(through: hold, of: queue)
     }
 
     /// During a round, a hold stops at the target, so that it joins the next shared hold. It must not join the current

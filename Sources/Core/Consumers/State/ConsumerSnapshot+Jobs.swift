@@ -24,6 +24,7 @@ extension ConsumerSnapshot {
     /// - Parameter message: nil if it has expired, was deleted or is gone. It must match the consumer's filter.
     package func outcome(of id: UInt64, live message: Message?, in name: ExactText) -> JobOutcome {
         guard let list = state.history.exits.lists[name] else { return .unknown }
+        if list[id] == .beyondLimit { return .dropped }
         // The range of a seek also includes schedules, and the messages of other recipients.
         if let outcome = list[id] { return outcome == .skipped && message == nil ? .unknown : outcome }
         guard let message, id > list.unknownThrough, !state.deleted.contains(id) else { return .unknown }

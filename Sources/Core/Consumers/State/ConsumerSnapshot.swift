@@ -61,6 +61,15 @@ package struct ConsumerSnapshot: Sendable {
 
     package func isHeldBack(_ name: ExactText) -> Bool { state.isHeldBack(state.open[name]) }
 
+    /// Whether the limit of a rule can hide messages that the consumer has not handled.
+    package func isLimited(_ consumer: Consumer) -> Bool {
+        let rules = log.contents.compaction.rules
+        guard rules.hasLimits else { return false }
+        return rules.rules(overlapping: consumer.settings.filter).contains {
+            $0.hasLimits && (!consumer.settings.keep || $0.whenFull == .drop)
+        }
+    }
+
     package var isNearlyFull: Bool { state.encodedSize >= ConsumerLimits.stateBytesWarning }
     package var isFull: Bool { state.encodedSize >= ConsumerLimits.stateBytesMax }
 

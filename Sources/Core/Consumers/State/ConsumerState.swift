@@ -28,6 +28,8 @@ package struct ConsumerState: Sendable {
     package private(set) var hooks = HookTable()
     /// The deleted messages that retention has not removed yet.
     package private(set) var deleted = IDSet()
+    /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
+    package private(set) var protectionVersion = 0
     var history = JobHistory()
     private var variableBytes = 0
 
@@ -130,6 +132,7 @@ package struct ConsumerState: Sendable {
             sentKeys.remove(name)
             moveTasks.remove(name)
         case .seek(let name, let id):
+            protectionVersion += 1
             recordSeek(of: name, to: id)
             closeAll(of: name)
             updateLanes(name) { $0 = LaneCursors() }
@@ -189,6 +192,7 @@ package struct ConsumerState: Sendable {
         var consumer = table[defined.name] ?? defined
         if consumer.settings.filter != defined.settings.filter { recordFilterChange(of: consumer) }
         consumer.settings = defined.settings
+        if defined.settings.keep { protectionVersion += 1 }
         consumer.start = defined.start
         set(consumer.name, consumer)
         guard open[defined.name] != nil else { return }

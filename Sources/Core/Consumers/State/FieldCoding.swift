@@ -128,6 +128,8 @@ extension [UInt8] {
             }
         case .optionalNumber(let property, _):
             if case let number?? = field(property) { append(littleEndian: UInt32(number)) }
+        case .size(let property, _):
+            if case let bytes?? = field(property) { append(littleEndian: UInt64(bytes)) }
         case .flag(let property, _):
             if settings[keyPath: property] { append(setting.tag) }
         case .number(let property, _):
@@ -272,6 +274,7 @@ extension ByteReader {
         case .match:
             let attribute = try name()
             settings.filter.match[attribute] = try names()
+        case .size(let property, _): settings[keyPath: property] = Int(clamping: try number(bytes: 8))
         case .optionalNumber(let property, _): settings[keyPath: property] = Int(try number(bytes: 4))
         case .flag(let property, _): settings[keyPath: property] = true
         case .number(let property, _): settings[keyPath: property] = Int(try number(bytes: 4))

@@ -7,6 +7,7 @@ package struct KeepClaim {
         package let filter: MessageFilter
         let keep: Bool
         let cleanup: Cleanup?
+        package let isLimited: Bool
     }
 
     package let terms: Terms
@@ -26,7 +27,12 @@ extension ConsumerState {
         guard settings.keep || filters.contains(where: { mayRemoveHandled(of: $0, under: rules) }) else { return nil }
         let position = unreadAfter(consumer)
         return KeepClaim(
-            terms: KeepClaim.Terms(filter: settings.filter, keep: settings.keep, cleanup: consumer.cleanup),
+            terms: KeepClaim.Terms(
+                filter: settings.filter,
+                keep: settings.keep,
+                cleanup: consumer.cleanup,
+                isLimited: settings.sizeLimits.limitsSize
+            ),
             handledThrough: min(position, max(open[name]?.firstID ?? .max, 1) - 1),
             unreadAfter: max(position, frontier(of: consumer))
         )
@@ -51,6 +57,17 @@ extension ConsumerState {
         receivers.cleanups.forEach(matching: envelope) { _ in isFound = true }
         receivers.formersByRecipient.forEach(matching: envelope) { isFound = isFound || $0.cleanup != nil }
         return isFound
+    }
+
+    package var hasLimitedQueue: Bool { !receivers.limits.isEmpty }
+
+    /// Nil unless the consumer has `maxMessages` or `maxBytes`.
+    package func sizeLimits(of name: ExactText) -> RetentionPolicy? { receivers.limits[name] }
+
+    package func limitedQueues(receiving envelope: Envelope) -> [ExactText] {
+        var names: [ExactText] = []
+        receivers.limited.forEach(matching: envelope) { names.append($0) }
+        return names
     }
 
     package func formerFilter(ended: HybridTimestamp) -> FormerFilter? { receivers.formers[ended] }
@@ -108,6 +125,13 @@ package struct KeepingConsumers: Sendable {
     /// False if a `keep` consumer receives each message of the filter's recipients that a cleanup covers.
     package func mayReject(_ filter: MessageFilter) -> Bool {
         state.receivers.selective.mayOverlap(filter) || state.receivers.formersByRecipient.mayOverlap(filter)
+    }
+
+    /// No `keep` consumer awaits a message of this recipient up to this id.
+    package func handledThrough(of recipient: ExactText) -> UInt64 {
+        let formers = state.receivers.formersByRecipient.values(including: recipient).map(\.consumer)
+        let names = state.receivers.keeping.values(including: recipient) + formers.filter { state.keeping[$0] != nil }
+        return names.map { state.retentionHold(of: $0) }.min() ?? .max
     }
 
     /// The `keep` consumers for which the message is unread or open.

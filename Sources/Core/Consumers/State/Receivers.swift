@@ -10,6 +10,9 @@ struct Receivers: Sendable {
     private(set) var others = ConsumerIndex<ExactText>()
     /// The consumers' cleanups, by their recipients.
     private(set) var cleanups = ConsumerIndex<Cleanup>()
+    /// The consumers with `maxMessages` or `maxBytes`, by their filters and by their names.
+    private(set) var limited = ConsumerIndex<ExactText>()
+    private(set) var limits = SortedMap<ExactText, RetentionPolicy>()
     /// The number of consumers whose losses are reported.
     private(set) var watchedCount = 0
 
@@ -21,6 +24,11 @@ struct Receivers: Sendable {
 
     mutating func replace(_ old: Consumer?, with new: Consumer?) {
         watchedCount += (new?.isWatched == true ? 1 : 0) - (old?.isWatched == true ? 1 : 0)
+        if let old, limits.remove(old.name) != nil { limited.remove(old.name, for: old.settings.filter) }
+        if let new, new.settings.sizeLimits.limitsSize {
+            limits.set(new.name, new.settings.sizeLimits)
+            limited.insert(new.name, for: new.settings.filter)
+        }
         let hasSameFilter = old?.settings.filter == new?.settings.filter
         guard !hasSameFilter || old?.settings.keep != new?.settings.keep || old?.cleanup != new?.cleanup else { return }
         if let old {

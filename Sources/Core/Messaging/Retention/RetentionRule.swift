@@ -32,9 +32,16 @@ package struct RetentionRule: Hashable, Sendable {
 
     /// Whether the rule limits the number or size of a recipient's messages.
     package var limitsSize: Bool { !isPaused && limits.limitsSize }
+    package var hasLimits: Bool { !isPaused && !limits.isUnlimited }
     package var isQuota: Bool { limitsSize && whenFull == .refuse }
     /// Whether the rule would remove or refuse anything.
     package var hasEffect: Bool { !isPaused && (untilHandled || !limits.isUnlimited) }
+
+    package var filter: MessageFilter {
+        var filter = MessageFilter(recipient: isPrefix ? nil : recipient.text)
+        if isPrefix, !recipient.text.isEmpty { filter.recipientPrefix = recipient }
+        return filter
+    }
 }
 
 /// ```

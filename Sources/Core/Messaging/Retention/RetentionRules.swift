@@ -8,11 +8,13 @@ package struct RetentionRules: Hashable, Sendable {
     /// The number of prefixes of each length, so that a lookup tries only these lengths.
     private var prefixCounts: [Int] = []
     package private(set) var quotaCount: Int = 0
+    private var limitCount = 0
 
     package init() {}
 
     package var count: Int { byName.count }
     package var isEmpty: Bool { byName.isEmpty }
+    package var hasLimits: Bool { limitCount > 0 }
 
     /// All rules, in the byte order of their names.
     package var sorted: [RetentionRule] { byName.values.sorted { $0.name < $1.name } }
@@ -24,6 +26,15 @@ package struct RetentionRules: Hashable, Sendable {
         guard !isEmpty else { return nil }
         let bytes = ArraySlice(recipient.utf8)
         return byRecipient[bytes].flatMap { byName[$0] } ?? rule(withPrefixOf: bytes)
+    }
+
+    /// The rules of the filter's recipients, in no particular order.
+    package func rules(overlapping filter: MessageFilter) -> [RetentionRule] {
+        let names = filter.possibleRecipients
+        guard names.isEmpty else { return names.compactMap { rule(for: $0.text) } }
+        let prefix = filter.recipientPrefix ?? ""
+        let around = rule(withPrefixOf: ArraySlice(prefix.text.utf8))
+        return byName.values.filter { $0.name == around?.name || $0.recipient.hasPrefix(prefix) }
     }
 
     /// The rule that would apply to the recipients of `rule` if `rule` were removed.
@@ -61,6 +72,7 @@ package struct RetentionRules: Hashable, Sendable {
     private mutating func index(_ rule: RetentionRule, isPresent: Bool) {
         let bytes = ArraySlice(rule.recipient.text.utf8)
         let change = isPresent ? 1 : -1
+        if rule.hasLimits { limitCount += change }
         if rule.isQuota { quotaCount += change }
         guard rule.isPrefix else {
             byRecipient[bytes] = isPresent ? rule.name : nil

@@ -12,6 +12,8 @@ package enum Feature: Hashable, Sendable {
     case runningJobs
     /// Every member tells the primary which forwarded leases it has sent to their workers.
     case deliveryReports
+    /// `maxMessages` and `maxBytes` of queues, and leases that drop the jobs beyond a rule's limit.
+    case queueLimits
 
     /// The first format that has the feature, and how an error message names it.
     @inline(__always) private var row: (format: Format, name: StaticString) {
@@ -37,6 +39,7 @@ package enum Feature: Hashable, Sendable {
         case .relativeCronDays: (.fifth, "A cron expression with L or #")
         case .slackAndGitLabHooks: (.fifth, "A hook for Slack or GitLab")
         case .deliveryReports: (.sixth, "Reporting deliveries")
+        case .queueLimits: (.seventh, "A queue's size limit")
         case .runningJobs: (.sixth, "Cancelling a job")
         case .safeQueues: (.fifth, "removeHandled, or a change of a filter")
         }

@@ -82,9 +82,7 @@ struct LimitScan: Sendable {
 
     private mutating func count(_ id: UInt64, _ bytes: Int, _ isProtected: Bool, in scope: Scope) {
         guard var limit = open[scope] else { return }
-        let hasAllMessages = limit.counted.messages >= (limit.limits.maxMessages ?? .max)
-        let hasAllBytes = limit.counted.bytes >= (limit.limits.maxBytes ?? .max)
-        guard hasAllMessages || hasAllBytes else {
+        guard limit.counted.fills(limit.limits) else {
             limit.counted += Amount(messages: 1, bytes: bytes)
             if limit.dropsUnhandled || !isProtected { limit.removable -= 1 }
             open[scope] = limit

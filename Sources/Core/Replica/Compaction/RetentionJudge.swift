@@ -3,20 +3,8 @@ import Messaging
 
 /// Decides whether a carry must keep a stored item. Every sweep, sample and limit scan asks this type.
 ///
-/// It compares the `RemovalTerms` of a message with the time, and with the cutoffs of the limits.
+/// It gives `RemovalTerms.fate` the time and the cutoffs of the limits.
 struct RetentionJudge: Sendable {
-    enum Fate: Equatable {
-        case kept
-        /// The message was handled, deleted or has expired, so its removal is not reported as a gap.
-        case finished
-        /// The message exceeds a limit of this rule. The empty name stands for the policy.
-        case beyondLimit(rule: ExactText)
-        /// Only consumers without `keep` still need the message, and they may not hold it any longer.
-        case abandoned
-
-        static let beyondPolicy = Fate.beyondLimit(rule: "")
-    }
-
     struct Verdict {
         var fate: Fate = .kept
         /// Nil for a record, and for a message that readers no longer see.
@@ -40,7 +28,6 @@ struct RetentionJudge: Sendable {
     var policyThrough: UInt64 = 0
     /// Whether the log exceeds the policy's `maxBytes`.
     var isOverBudget: Bool = false
-    /// If so, a consumer without `keep` holds no message, because it must never cause a refused write.
     var isShortOfSpace = false
     var writesFifthFormat = false
     /// The time by which the totals of consumers tell expired messages from dropped ones. It need not be trusted.
@@ -77,34 +64,21 @@ struct RetentionJudge: Sendable {
             let isRemoved = isBeyondPolicy || hasPassed(expiredGracePeriod, since: expires)
             return Verdict(fate: isRemoved ? .finished : .kept, hasExpired: true)
         }
-        let terms = removal.terms(of: id, envelope, stamp: try Command.messageStamp(of: payload))
+        let terms = removal.terms(of: id, envelope, stamp: try Command.messageStamp(of: payload), expires: expires)
         let message = Facts(recipient: ExactText(envelope.recipient), expires: expires, terms: terms)
-        return Verdict(fate: fate(of: id, message), message: message)
+        let fate = terms.fate(at: now, isDisplaced: id <= cutoff(for: message), isShortOfSpace: isShortOfSpace)
+        return Verdict(fate: fate, message: message)
     }
 
-    private func fate(of id: UInt64, _ message: Facts) -> Fate {
-        let terms = message.terms
-        guard !terms.followsPolicy else { return fateUnderPolicy(of: id, message) }
-        let cutoff = (terms.standing.yieldsSpace ? cutoffs.yielding : cutoffs.ruled)[message.recipient] ?? 0
-        let exceedsLimit = id <= cutoff || hasReached(terms.tooOldAt)
-        if terms.releasedAt != nil {
-            guard hasReached(terms.releasedAt) else { return .kept }
-            guard terms.standing == .held else { return .finished }
-            return isShortOfSpace || exceedsLimit ? .abandoned : .kept
+    private func cutoff(for message: Facts) -> UInt64 {
+        guard message.terms.followsPolicy else {
+            return (message.terms.standing.yieldsSpace ? cutoffs.yielding : cutoffs.ruled)[message.recipient] ?? 0
         }
-        guard let rule = terms.rule, !rule.isPaused, exceedsLimit else { return .kept }
-        return terms.awaiting.isEmpty || rule.whenFull == .drop ? .beyondLimit(rule: rule.name) : .kept
-    }
-
-    private func hasReached(_ time: UInt64?) -> Bool { (time ?? .max) <= (now?.millisecondsSinceEpoch ?? 0) }
-
-    private func fateUnderPolicy(of id: UInt64, _ message: Facts) -> Fate {
         // If consumers retain the whole log, unhandled messages get no further protection here: only `maxBytes` can
         // move `policyThrough` past them.
         let isProtected = !message.awaiting.isEmpty && !state.broker.keepHoldsLog
-        guard isProtected else { return id <= policyThrough ? .beyondPolicy : .kept }
-        let isBeyondShare = isOverBudget && id <= (cutoffs.unprotected[message.recipient] ?? 0)
-        return isBeyondShare ? .beyondPolicy : .kept
+        guard isProtected else { return policyThrough }
+        return isOverBudget ? cutoffs.unprotected[message.recipient] ?? 0 : 0
     }
 
     /// The consumers that must learn of a message's removal, because they have not handled it; nil if there are none.

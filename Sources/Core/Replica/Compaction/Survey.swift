@@ -36,10 +36,10 @@ struct Survey: Sendable {
 
         var unruled = Tally()
         var protected: [(key: ExactText, tally: Tally)] = []
-        for (key, tally) in ledger.tallies {
+        for (key, tally) in ledger.tallies where !Subtotal.isKey(key) {
             let rule = ledger.rule(of: key)
             hasRemovedMessages = hasRemovedMessages || tally.hasGarbage(under: rule)
-            report(key, tally, under: rule)
+            report(key, rule.map { ledger.withinLimits(tally, of: key, under: $0) } ?? tally, under: rule)
             if let rule {
                 check(key, tally, under: rule)
             } else if broker.hasPolicyLimits, Pool.isKey(key) || !ledger.state.consumers.hasCleanup(for: key) {
@@ -60,29 +60,14 @@ struct Survey: Sendable {
     // MARK: The report
 
     private mutating func report(_ key: ExactText, _ tally: Tally, under rule: RetentionRule?) {
-        var kept = tally.kept(under: rule)
-        var unhandled = tally[.unhandled]
-        if let rule, rule.limitsSize, !rule.isQuota, kept.exceeds(rule.limits) {
-            kept = Self.part(of: kept, within: rule.limits)
-            let isUnhandledBeyond = unhandled.messages > kept.messages
-            if isUnhandledBeyond, rule.whenFull == .drop { unhandled = kept }
-            if isUnhandledBeyond { kept = unhandled }
-        }
-        kept += tally[.rejected]
+        let kept = tally.kept(under: rule) + tally[.rejected]
+        let unhandled = tally[.unhandled]
         usage.total.add(kept, unhandled: unhandled, held: tally[.held])
         var amount = StorageUsage.Amount()
         amount.add(kept, unhandled: unhandled, held: tally[.held])
         guard amount.messages > 0, amount.bytes > smallestListedBytes, !Pool.isKey(key) else { return }
         usage.recipients.append(StorageUsage.Recipient(name: key, amount: amount))
         if usage.recipients.count >= 4 * StorageUsage.recipientsMax { keepLargest() }
-    }
-
-    /// Estimates what the limits keep, as if all messages had the same size.
-    private static func part(of amount: Amount, within limits: RetentionPolicy) -> Amount {
-        let size = max(1, amount.bytes / max(1, amount.messages))
-        let fitting = Int(clamping: limits.maxBytes.map { ($0 + UInt64(size) - 1) / UInt64(size) } ?? .max)
-        let messages = min(amount.messages, Int(clamping: limits.maxMessages ?? .max), fitting)
-        return Amount(messages: messages, bytes: messages * size)
     }
 
     private mutating func keepLargest() {
@@ -95,21 +80,15 @@ struct Survey: Sendable {
     // MARK: Limits
 
     private mutating func check(_ recipient: ExactText, _ tally: Tally, under rule: RetentionRule) {
-        let kept = tally.kept(under: rule)
-        if rule.limitsSize, tally.yielding.messages > 0, (kept + tally.yielding).exceeds(rule.limits) {
+        for kind in Subtotal.windows {
             var limit = LimitScan.Limit(rule.limits)
-            limit.removable = tally.yielding.messages
-            add(limit, for: .yielding(recipient), version: tally.version)
+            limit.removable = kind.removable(in: tally, under: rule)
+            limit.dropsUnhandled = kind == .window && rule.limits(removing: .unhandled).limitsSize
+            guard limit.removable > 0 else { continue }
+            add(limit, for: kind == .window ? .ruled(recipient) : .yielding(recipient), version: tally.version)
         }
-        if rule.isQuota {
-            let isOverbooked = tally[.scheduled].messages > 0 && (kept + tally[.scheduled]).exceeds(rule.limits)
-            if isOverbooked, overbooked.count < 100 { overbooked.append(recipient) }
-        } else if rule.limitsSize, kept.exceeds(rule.limits) {
-            var limit = LimitScan.Limit(rule.limits)
-            limit.dropsUnhandled = rule.whenFull == .drop
-            limit.removable = kept.messages - (limit.dropsUnhandled ? 0 : tally[.unhandled].messages)
-            if limit.removable > 0 { add(limit, for: .ruled(recipient), version: tally.version) }
-        }
+        guard rule.isQuota, tally[.scheduled].messages > 0, overbooked.count < 100 else { return }
+        if (tally.kept(under: rule) + tally[.scheduled]).exceeds(rule.limits) { overbooked.append(recipient) }
     }
 
     private mutating func checkShares(of protected: [(key: ExactText, tally: Tally)]) {

@@ -126,6 +126,7 @@ final class ConsumerSession: ReplicaComponent {
         observeApplied()
         while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
         dispatcher.features = ConsumerFeatures(node.membership.format)
+        dispatcher.limits = dispatcher.features.contains(.queueLimits) ? applier.limits : nil
         let clock = applier.clock
         dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
         dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
@@ -263,6 +264,7 @@ final class ConsumerSession: ReplicaComponent {
             dispatcher.record(result, of: call.request, through: member)
         }
         requests.retention.recordProposed(batch.payloads, changesProtection: batch.changesProtection, applier)
+        requests.retention.reportLosses(dispatcher.takeDropped())
     }
 
     /// Tells the dispatcher about a carry that was just appended to the log.
@@ -343,5 +345,6 @@ extension ConsumerFeatures {
         if format.allows(.extendedConsumers) { insert(.extendedConsumers) }
         if format.allows(.safeQueues) { insert(.safeQueues) }
         if format.allows(.runningJobs) { insert(.runningJobs) }
+        if format.allows(.queueLimits) { insert(.queueLimits) }
     }
 }

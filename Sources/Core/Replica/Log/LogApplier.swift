@@ -10,6 +10,8 @@ package final class LogApplier: ReplicaComponent {
     let keys: KeyTracker
     let retention: RetentionController
     package private(set) var state: ReplicatedState
+    /// As last published.
+    private(set) var limits: RuleLimits?
     /// The snapshots that arrived in this turn. The Raft node may decide to install one.
     var receivedSnapshots: [DecodedSnapshot] = []
     /// The last index that may be applied.
@@ -60,7 +62,14 @@ package final class LogApplier: ReplicaComponent {
             // Omit deleted messages. A node that catches up may apply a message and its deletion in one turn.
             if !deleted.isEmpty { messages?.removeAll { deleted.contains($0.id) } }
         }
+        if let limits, limits.protectionVersion != consumers.protectionVersion { publishLimits() }
         shell.advance(to: appliedIndex, messages)
+    }
+
+    /// Not called for every entry, because the next change after each publication copies parts of the state.
+    func publishLimits() {
+        limits = RuleLimits(state, retention.usage.ledger)
+        shell.hide(beyond: limits)
     }
 
     /// Applies one turn's worth of entries. Passes duplicate writes that may now proceed to `unblocked`. Returns false
@@ -149,6 +158,7 @@ package final class LogApplier: ReplicaComponent {
         keys.update(contents)
         log.expectToKeep(broker.retention?.maxBytes)
         shell.publish(contents, releasing: LogIndex(contents.cutThrough))
+        publishLimits()
         retention.warnIfOptionsDiffer(broker)
     }
 

@@ -33,6 +33,7 @@ final class RemovalFence: ReplicaComponent {
     var lastRemoval: UInt64 { marks.removal }
     /// The last change of a rule or the policy.
     var lastRuleChange: UInt64 { marks.ruleChange }
+    var lastProtectionChange: UInt64 { marks.protectionChange }
 
     /// Whether this node has been the leader since this index, so that it has proposed every later entry itself.
     func leads(since index: UInt64) -> Bool { node.leadingSince.map { $0.rawValue <= index } ?? false }

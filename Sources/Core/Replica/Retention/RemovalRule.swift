@@ -23,28 +23,10 @@ package enum Standing: UInt8, CaseIterable, Sendable {
     package var yieldsSpace: Bool { self == .held || self == .rejected }
 }
 
-/// What keeps one message, and until when. Times are in milliseconds since 1970.
-package struct RemovalTerms: Sendable {
-    package fileprivate(set) var rule: RetentionRule?
-    package fileprivate(set) var standing = Standing.unclaimed
-    /// The `keep` consumers that have not handled the message.
-    package fileprivate(set) var awaiting: [ExactText] = []
-    /// The longest `removeHandled` that covers the message; nil if there is none, or if a rule overrides it.
-    package fileprivate(set) var cleanupAge: Duration?
-    /// From when the message may be removed as handled, unless it is held. Zero means at once, whatever the clock says.
-    package fileprivate(set) var releasedAt: UInt64?
-    /// From when the rule's `maxAge` removes the message.
-    package fileprivate(set) var tooOldAt: UInt64?
-
-    package var followsPolicy: Bool { rule == nil && cleanupAge == nil }
-    /// The age from which the message is removed, if a `keep` consumer or a cleanup covers it and none awaits it.
-    package var releaseAge: Duration? { rule?.removesHandled == true ? .zero : cleanupAge }
-}
-
 /// Decides what consumers and retention rules mean for a message. Deletion and expiry override the result.
 ///
-/// The decision needs no clock and no log, so it also works for a state that is only planned. `RetentionJudge` compares
-/// it with the time and the size limits to remove messages, and the `UsageLedger` sums it.
+/// The decision needs no clock and no log, so it also works for a state that is only planned. `RemovalTerms.fate`
+/// compares it with the time and the size limits, and the `UsageLedger` sums it.
 package final class RemovalRule: Sendable {
     let rules: RetentionRules
     package let keeping: KeepingConsumers
@@ -56,13 +38,13 @@ package final class RemovalRule: Sendable {
         hasClaims = consumers.hasKeepingConsumer || consumers.hasCleanup
     }
 
-    package func terms(of id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp) -> RemovalTerms {
-        var terms = RemovalTerms()
-        terms.rule = rules.rule(for: envelope.recipient)
+    package func terms(of id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, expires: Timestamp?) -> RemovalTerms
+    {
+        var terms = RemovalTerms(sent: stamp.timestamp, rule: rules.rule(for: envelope.recipient))
         if hasClaims { addClaims(on: id, envelope, stamp: stamp, to: &terms) }
-        // A `keep` consumer protects its unhandled messages from `maxAge`.
-        if terms.standing != .unhandled, let age = terms.rule?.activeMaxAge {
-            terms.tooOldAt = stamp.timestamp.millisecondsSinceEpoch + age + 1
+        // Another queue's prefix can cover the result of a job, whose sender may ask for it until it expires.
+        if let expires, let age = terms.cleanupAge, Pool.isResult(ExactText(envelope.recipient)) {
+            terms.cleanupAge = max(age, max(expires, terms.sent).duration(since: terms.sent))
         }
         return terms
     }
@@ -81,8 +63,7 @@ package final class RemovalRule: Sendable {
             return
         }
         terms.standing = .handled
-        guard let age = terms.releaseAge else { return }
-        terms.releasedAt = age == .zero ? 0 : stamp.timestamp.millisecondsSinceEpoch + UInt64(age / .milliseconds(1))
+        guard terms.releaseAge != nil else { return }
         if !keeping.othersAwaiting(id, envelope).isEmpty { terms.standing = .held }
     }
 }

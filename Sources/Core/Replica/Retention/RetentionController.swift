@@ -39,6 +39,9 @@ final class RetentionController: ReplicaComponent {
         let released = usage.releasedThrough(broker)
         if usage.finish(result) { cleaner.wake(for: .ledger) }
         if usage.releasedThrough(broker) != released { schedule.mayTrim = true }
+        // A carry during the update makes the search for cutoffs fail, so repeat it.
+        let wasOvertaken = usage.releasedThrough(broker) < LogContents(broker).cutThrough
+        if wasOvertaken, usage.ledger?.unsettled.isEmpty == false { usage.tick() }
     }
 
     func propose(_ directive: Directive, for ticket: Ticket) {

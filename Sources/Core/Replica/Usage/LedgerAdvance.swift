@@ -33,6 +33,8 @@ struct LedgerAdvance {
     /// Whether the messages that a consumer closes may change their standing.
     private var isClaiming: [ExactText: Bool] = [:]
     private var formerFilters: [HybridTimestamp] = []
+    /// The queues with a size limit whose claims have changed, each with the first id that it may await.
+    private var changedQueues: [ExactText: UInt64] = [:]
     private var ruleNames: Set<ExactText> = []
 
     /// Touched ids this close to each other share one read. Touching an unchanged message has no effect.
@@ -73,6 +75,19 @@ struct LedgerAdvance {
         self.ledger.reset(revision.staleRecipients)
         // A tally that this advance has begun may lack messages that are in a pool.
         if revision.hasStalePools { self.ledger.resetAll { recipient, _ in ledger.tallies[recipient] != nil } }
+        if !self.ledger.recount.isIdle { recountChangedQueues() }
+        let changedRules = ruleNames.flatMap { name in [old, new].compactMap { $0.broker.compaction.rules[name] } }
+        for rule in changedRules {
+            for recipient in ledger.recipients(matching: rule.filter) { self.ledger.noteChange(of: recipient) }
+        }
+    }
+
+    /// A revision does not list the messages of recipients that need a recount, so their queues need one too.
+    private mutating func recountChangedQueues() {
+        for (name, first) in changedQueues where ledger.state.consumers.sizeLimits(of: name) != nil {
+            ledger.recount.add(Subtotal.queue.key(name), firstID: first, through: ledger.basis)
+        }
+        ledger.removeTallies(Set(changedQueues.keys.map(Subtotal.queue.key)))
     }
 
     /// Bounds the time of one advance, because it can't be interrupted.
@@ -80,6 +95,8 @@ struct LedgerAdvance {
 
     /// Replaces the posting of an item that the ledger's state has.
     private mutating func replace(_ before: Posting?, with after: Posting?, of id: UInt64) {
+        if let before { ledger.postSubtotals(before, of: id, sign: -1, to: &changes) }
+        if let after { ledger.postSubtotals(after, of: id, sign: 1, to: &changes) }
         guard let recipient = (before ?? after)?.recipient, ledger.recount.isCounted(id, of: recipient) else { return }
         if let before { ledger.reverse(before, of: id, in: &changes) }
         if let after { ledger.post(after, of: id, by: newRules, to: &changes) }
@@ -89,6 +106,7 @@ struct LedgerAdvance {
     private mutating func postNew(_ id: UInt64, _ payload: [UInt8], sign: Int) throws {
         guard let posting = try newRules.posting(of: id, payload) else { return }
         ledger.post(posting, of: id, sign: sign, by: newRules, to: &changes)
+        ledger.postSubtotals(posting, of: id, sign: sign, to: &changes)
     }
 
     // MARK: The new entries
@@ -174,11 +192,16 @@ struct LedgerAdvance {
                     continue
                 }
             }
+            if claims.contains(where: { $0?.terms.isLimited == true }) {
+                changedQueues[name] = (claims[1]?.handledThrough ?? 0) + 1
+            }
             for case let claim? in claims where claim.terms.filter != filters.last {
                 filters.append(claim.terms.filter)
             }
             // The consumer may have open messages of other recipients.
-            if claims[0] != nil { formerFilters += old.consumers.formerFilters(of: name).map(\.ended) }
+            if claims.contains(where: { $0 != nil }) {
+                formerFilters += old.consumers.formerFilters(of: name).map(\.ended)
+            }
         }
         let states = [old.consumers, new.consumers]
         return filters

@@ -8,6 +8,8 @@ struct Posting: Equatable {
     var bytes: Int
     /// When the message becomes `finished` without any further entry, in milliseconds since 1970.
     var deadline: UInt64?
+    /// The keys of the subtotals of the queues that await the message.
+    var queues: [ExactText] = []
 }
 
 /// Turns the `RemovalTerms` of stored items into postings, under one version of the state.
@@ -16,6 +18,7 @@ final class PostingRules {
     private let consumers: ConsumerState
     private let removal: RemovalRule
     private let hasShares: Bool
+    private let hasLimitedQueue: Bool
     private let precision: Int
     private let stepMax: UInt64
 
@@ -29,6 +32,7 @@ final class PostingRules {
         deleted = state.consumers.deleted
         removal = RemovalRule(state.consumers, state.broker.compaction.rules)
         hasShares = state.broker.retention?.maxBytes != nil
+        hasLimitedQueue = state.consumers.hasLimitedQueue
         stepMax = max(1, (state.broker.compaction.options.eraseWithin ?? .max) / 8)
     }
 
@@ -41,10 +45,14 @@ final class PostingRules {
         var posting = Posting(recipient: ExactText(envelope.recipient), standing: .finished, bytes: payload.count)
         guard !deleted.contains(id) else { return posting }
         let stamp = try Command.messageStamp(of: payload)
-        let terms = removal.terms(of: id, envelope, stamp: stamp)
+        let expires = try Command.expiry(of: payload)
+        let terms = removal.terms(of: id, envelope, stamp: stamp, expires: expires)
         posting.standing = terms.standing
+        if hasLimitedQueue {
+            posting.queues = terms.awaiting.filter { consumers.sizeLimits(of: $0) != nil }.map(Subtotal.queue.key)
+        }
 
-        var end = min(try Command.expiry(of: payload)?.millisecondsSinceEpoch ?? .max, terms.tooOldAt ?? .max)
+        var end = min(expires?.millisecondsSinceEpoch ?? .max, terms.tooOldAt ?? .max)
         // Under a rule, the message stays `handled`, so that a change of `untilHandled` needs no recount.
         if terms.standing == .handled, terms.cleanupAge != nil { end = min(end, terms.releasedAt ?? .max) }
         guard end < .max else { return posting }

@@ -15,9 +15,11 @@ package enum Filling: Hashable, Sendable {
     case unclaimed(Int)
     /// The unhandled messages exceed the recipient's share of the policy's `maxBytes`.
     case share
+    /// A queue has no space for the write beside this many unhandled jobs.
+    case queue(Int)
 }
 
-/// Refuses writes for recipients that are full. A recipient holds what the `UsageLedger` has counted, plus the
+/// Refuses writes for recipients and queues that are full. Each holds what the `UsageLedger` has counted, plus the
 /// proposals that the ledger does not include yet.
 final class Quotas: ReplicaComponent {
     enum Verdict {
@@ -25,6 +27,14 @@ final class Quotas: ReplicaComponent {
         /// The write must be held until the ledger is up to date.
         case unknown
         case full(ExactText, Filling)
+    }
+
+    /// What a write adds to one tally. A queue's limit is a quota on its `Subtotal`.
+    private struct Demand {
+        let key: ExactText
+        let recipient: ExactText
+        let rule: RetentionRule?
+        var amount = Amount()
     }
 
     let context: ReplicaContext
@@ -37,11 +47,11 @@ final class Quotas: ReplicaComponent {
     /// The term to which the remaining state belongs.
     private var term: Term?
     /// The proposals after the ledger's basis, and their totals.
-    private var recent: Deque<(lastID: UInt64, recipient: ExactText, amount: Amount)> = []
+    private var recent: Deque<(lastID: UInt64, key: ExactText, amount: Amount)> = []
     private var recentTotals: [ExactText: Amount] = [:]
-    /// `recent` is complete only after `through`, because the earlier entries were proposed before this rule change was
-    /// applied.
-    private var unrecorded = (ruleChange: UInt64(0), through: UInt64(0))
+    /// `recent` is complete only after `through`, because the earlier entries were proposed before this change of a rule
+    /// or a queue was applied.
+    private var unrecorded = (change: UInt64(0), through: UInt64(0))
     /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`.
     var beyondShare: Set<ExactText> = []
 
@@ -63,38 +73,46 @@ final class Quotas: ReplicaComponent {
     ///
     /// - Parameter mayWait: if false, the verdict is never `unknown`.
     func check(_ payloads: [[UInt8]], _ applier: LogApplier, mayWait: Bool) -> Verdict {
-        guard applier.broker.compaction.rules.quotaCount > 0 || !beyondShare.isEmpty else { return .fits }
+        guard hasQuota(applier) || !beyondShare.isEmpty else { return .fits }
         dropCounted()
         var isUnknown = false
-        for (recipient, amount) in Self.amounts(of: payloads) {
-            guard let rule = applier.broker.compaction.rules.rule(for: recipient.text) else {
+        for demand in demands(of: payloads, applier) {
+            let (key, recipient, amount) = (demand.key, demand.recipient, demand.amount)
+            guard let rule = demand.rule else {
                 if beyondShare.contains(recipient) { return refuse(recipient, .share) }
                 continue
             }
             guard rule.isQuota else { continue }
-            if amount.exceeds(rule.limits) { return refuse(recipient, .oversizedWrite) }
-            let tally = usage.ledger?.tallies[recipient] ?? Tally()
-            let proposed = recentTotals[recipient] ?? .zero
+            if amount.exceeds(rule.limits) { return refuse(recipient, key == recipient ? .oversizedWrite : .queue(0)) }
+            let tally = usage.ledger?.tallies[key] ?? Tally()
+            let proposed = recentTotals[key] ?? .zero
             let total = tally.kept(under: rule) + proposed + amount
             let isOver = total.exceeds(rule.limits)
-            guard isOver, (total - usage.overdue(for: recipient, under: rule)).exceeds(rule.limits) else {
-                isUnknown = usage.hurryRecount(of: recipient) || lacksEntries(applier) || isUnknown
+            guard isOver, (total - usage.overdue(for: key, under: rule)).exceeds(rule.limits) else {
+                isUnknown = usage.hurryRecount(of: key) || lacksEntries(applier) || isUnknown
                 continue
             }
             // The entries that the ledger lacks may have made space.
             isUnknown = !usage.isFresh(applier.broker)
             if isUnknown { usage.refresh(applier) }
-            return isUnknown && mayWait ? .unknown : refuse(recipient, Self.filling(of: tally, proposed, under: rule))
+            if isUnknown, mayWait { return .unknown }
+            guard key == recipient else { return refuse(recipient, .queue((total - amount).messages)) }
+            return refuse(recipient, Self.filling(of: tally, proposed, under: rule))
         }
         guard isUnknown, mayWait else { return .fits }
         usage.refresh(applier)
         return .unknown
     }
 
+    private func hasQuota(_ applier: LogApplier) -> Bool {
+        applier.broker.compaction.rules.quotaCount > 0 || applier.consumers.hasLimitedQueue
+    }
+
     /// Whether some entries are neither in the ledger nor in `recent`.
     private func lacksEntries(_ applier: LogApplier) -> Bool {
-        if fence.lastRuleChange != unrecorded.ruleChange, fence.lastRuleChange <= applier.appliedIndex {
-            unrecorded = (fence.lastRuleChange, node.lastIndex.rawValue)
+        let change = max(fence.lastRuleChange, applier.consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
+        if change != unrecorded.change, change <= applier.appliedIndex {
+            unrecorded = (change, node.lastIndex.rawValue)
         }
         return !usage.hasFailed && usage.basis < max(unrecorded.through, node.leadingSince?.rawValue ?? 0)
     }
@@ -118,12 +136,11 @@ final class Quotas: ReplicaComponent {
 
     /// Counts payloads that were just appended to the log.
     func recordProposed(_ payloads: [[UInt8]], _ applier: LogApplier) {
-        guard applier.broker.compaction.rules.quotaCount > 0 else { return }
+        guard hasQuota(applier) else { return }
         dropCounted()
-        let rules = applier.broker.compaction.rules
-        for (recipient, amount) in Self.amounts(of: payloads) where rules.rule(for: recipient.text)?.isQuota == true {
-            recent.append((node.lastIndex.rawValue, recipient, amount))
-            recentTotals[recipient, default: .zero] += amount
+        for demand in demands(of: payloads, applier) where demand.rule?.isQuota == true {
+            recent.append((node.lastIndex.rawValue, demand.key, demand.amount))
+            recentTotals[demand.key, default: .zero] += demand.amount
         }
     }
 
@@ -135,25 +152,32 @@ final class Quotas: ReplicaComponent {
         let basis = usage.basis
         while let first = recent.first, first.lastID <= basis {
             recent.removeFirst()
-            let rest = recentTotals[first.recipient, default: .zero] - first.amount
-            recentTotals[first.recipient] = rest == .zero ? nil : rest
+            let rest = recentTotals[first.key, default: .zero] - first.amount
+            recentTotals[first.key] = rest == .zero ? nil : rest
         }
     }
 
-    /// The messages for each recipient, in order of first appearance. Records are skipped.
-    private static func amounts(of payloads: [[UInt8]]) -> [(recipient: ExactText, amount: Amount)] {
-        var amounts: [(recipient: ExactText, amount: Amount)] = []
+    /// The messages for each recipient and limited queue, in order of first appearance. Records are skipped.
+    private func demands(of payloads: [[UInt8]], _ applier: LogApplier) -> [Demand] {
+        var demands: [Demand] = []
         var positions: [ExactText: Int] = [:]
         for payload in payloads {
-            guard let recipient = (try? Command.parties(of: payload)).map({ ExactText($0.recipient) }) else { continue }
-            let amount = Amount(messages: 1, bytes: payload.count)
-            if let position = positions[recipient] {
-                amounts[position].amount += amount
-            } else {
-                if payloads.count > 1 { positions[recipient] = amounts.count }
-                amounts.append((recipient, amount))
+            guard let envelope = try? Command.envelope(of: payload) else { continue }
+            let recipient = ExactText(envelope.recipient)
+            func add(to key: ExactText, under rule: @autoclosure () -> RetentionRule?) {
+                let position = positions[key] ?? demands.count
+                if position == demands.count { demands.append(Demand(key: key, recipient: recipient, rule: rule())) }
+                if payloads.count > 1 { positions[key] = position }
+                demands[position].amount += Amount(messages: 1, bytes: payload.count)
+            }
+            add(to: recipient, under: applier.broker.compaction.rules.rule(for: recipient.text))
+            for name in applier.consumers.limitedQueues(receiving: envelope) {
+                var quota = RetentionRule(name: name, recipient: recipient, isPrefix: false)
+                quota.limits = applier.consumers.sizeLimits(of: name) ?? RetentionPolicy()
+                quota.whenFull = .refuse
+                add(to: Subtotal.queue.key(name), under: quota)
             }
         }
-        return amounts
+        return demands
     }
 }

@@ -6,6 +6,16 @@ package protocol RecipientSearch {
     /// The ids of all stored messages that match, including the expired and deleted ones. Nil if there are more than
     /// `limit`, or if they can't be found quickly.
     func ids(matching filter: MessageFilter, in contents: LogContents, through: UInt64, limit: Int) -> [UInt64]?
+
+    /// The first stored messages of a recipient in a range, including the expired and deleted ones, and the last id
+    /// that was checked. Nil if they can't be found now.
+    func messages(
+        to recipient: ExactText,
+        among ids: ClosedRange<UInt64>,
+        newestFirst: Bool,
+        limit: Int,
+        in contents: LogContents
+    ) -> (found: [EncodedMessage], checked: UInt64)?
 }
 
 /// What a ledger must count again because consumers, rules or the policy have changed for whole recipients. If these
@@ -93,13 +103,5 @@ struct Revision {
         guard let found, bytesLeft > 0 else { return false }
         ids.formUnion(found + records)
         return true
-    }
-}
-
-extension RetentionRule {
-    fileprivate var filter: MessageFilter {
-        var filter = MessageFilter()
-        if isPrefix { filter.recipientPrefix = recipient } else { filter.recipient = recipient }
-        return filter
     }
 }

@@ -18,25 +18,45 @@ struct Amount: AdditiveArithmetic, Hashable, Sendable {
     func exceeds(_ limits: RetentionPolicy) -> Bool {
         messages > (limits.maxMessages ?? .max) || bytes > (limits.maxBytes ?? .max)
     }
+
+    /// Whether the limits leave no space for an older message.
+    func fills(_ limits: RetentionPolicy) -> Bool {
+        messages >= (limits.maxMessages ?? .max) || bytes >= (limits.maxBytes ?? .max)
+    }
 }
 
-/// The stored messages of one recipient, or of a `Pool`.
+/// The stored messages of one recipient, of a `Pool` or of a `Subtotal`.
 struct Tally: Sendable {
-    /// One for each `Standing`.
-    private var amounts = InlineArray<7, Amount>(repeating: .zero)
+    /// Most tallies have only one standing, which needs no array.
+    private var sole = (amount: Amount.zero, standing: Standing.unclaimed)
+    /// Empty, or one for each `Standing`. It then replaces `sole`.
+    private var amounts: [Amount] = []
     /// No counted message has a lower id.
     var firstID = UInt64.max
     /// The ledger's `version` when the amounts last changed.
     var version: UInt64 = 0
 
-    var isEmpty: Bool { amounts.indices.allSatisfy { amounts[$0] == .zero } }
+    var isEmpty: Bool { amounts.isEmpty && sole.amount == .zero }
 
     subscript(standing: Standing) -> Amount {
-        get { amounts[Int(standing.rawValue)] }
-        set { amounts[Int(standing.rawValue)] = newValue }
+        get {
+            guard amounts.isEmpty else { return amounts[Int(standing.rawValue)] }
+            return sole.standing == standing ? sole.amount : .zero
+        }
+        set {
+            guard newValue != self[standing] else { return }
+            if amounts.isEmpty, sole.standing == standing || sole.amount == .zero {
+                sole = (newValue, standing)
+                return
+            }
+            if amounts.isEmpty { amounts = Standing.allCases.map { self[$0] } }
+            amounts[Int(standing.rawValue)] = newValue
+            sole.amount = .zero
+            if amounts.allSatisfy({ $0 == .zero }) { amounts = [] }
+        }
     }
 
-    var stored: Amount { amounts.indices.reduce(.zero) { $0 + amounts[$1] } }
+    var stored: Amount { amounts.reduce(sole.amount, +) }
     /// See `Standing.yieldsSpace`.
     var yielding: Amount { self[.held] + self[.rejected] }
 
@@ -52,8 +72,29 @@ struct Tally: Sendable {
     }
 
     mutating func add(_ other: Tally) {
-        for position in amounts.indices { amounts[position] += other.amounts[position] }
+        for standing in Standing.allCases { self[standing] += other[standing] }
         firstID = min(firstID, other.firstID)
+    }
+}
+
+/// Names the tallies that count some messages a second time. They omit the finished ones.
+enum Subtotal: UInt8 {
+    /// The unhandled jobs of a queue with a size limit.
+    case queue = 2
+    /// See `LimitWindow`.
+    case window = 3
+    /// The window for the messages that yield their space.
+    case yieldingWindow = 4
+
+    static let windows = [window, yieldingWindow]
+
+    static func isKey(_ key: ExactText) -> Bool { Self(rawValue: key.text.utf8.first ?? 0) != nil }
+
+    func key(_ name: ExactText) -> ExactText { ExactText(String(UnicodeScalar(rawValue)) + name.text) }
+
+    /// The part of a tally that takes space in a window of this kind.
+    func amount(of tally: Tally, under rule: RetentionRule) -> Amount {
+        tally.kept(under: rule) + (self == .yieldingWindow ? tally.yielding : .zero)
     }
 }
 

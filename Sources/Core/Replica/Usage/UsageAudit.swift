@@ -25,10 +25,11 @@ extension UsageLedger {
     /// Both sides are compared at the end of time, because the ledger rounds its deadlines.
     func differenceFromScan(of log: SegmentedLog) throws -> String? {
         guard recount.isIdle, basis > 0 else { return nil }
+        if let difference = try subtotalDifference(from: log) { return difference }
         var aged = self
         aged.advance(to: .latest)
         var counted: [ExactText: Figures] = [:]
-        for (key, tally) in aged.tallies {
+        for (key, tally) in aged.tallies where !Subtotal.isKey(key) {
             counted[key] = Figures(
                 stored: tally.stored,
                 kept: tally.kept(under: rule(of: key)) + tally.yielding,
@@ -42,6 +43,22 @@ extension UsageLedger {
         else { return nil }
         return
             "at \(basis), the ledger has \(counted[key] as Any) for '\(key.text)', but the log \(scanned[key] as Any)"
+    }
+
+    private func subtotalDifference(from log: SegmentedLog) throws -> String? {
+        let counted = tallies.filter { Subtotal.isKey($0.key) }.map { ($0.key, $0.value.stored) }
+        guard !counted.isEmpty || !windows.isEmpty || state.consumers.hasLimitedQueue else { return nil }
+        var rest = Dictionary(uniqueKeysWithValues: counted)
+        let rules = PostingRules(state, precision: precision)
+        var reader = ItemReader(LogContents(state.broker), in: log)
+        try reader.visit(1...basis) { id, payload in
+            guard let posting = try rules.posting(of: id, payload), (posting.deadline ?? .max) > time else { return }
+            guard posting.standing != .finished, posting.standing != .scheduled else { return }
+            let keys = posting.queues + windowKeys(of: posting.recipient).filter { id > (windows[$0]?.after ?? .max) }
+            for key in keys { rest[key, default: .zero] -= Amount(messages: 1, bytes: payload.count) }
+        }
+        let wrong = rest.filter { $0.value != .zero }.sorted { $0.key < $1.key }
+        return wrong.isEmpty ? nil : "at \(basis), the subtotals exceed the log by \(wrong)"
     }
 
     private func scan(_ log: SegmentedLog) throws -> [ExactText: Figures] {
@@ -81,5 +98,24 @@ package struct ScanningSearch: RecipientSearch {
             if let envelope = try Command.envelope(of: payload), filter.matches(envelope) { ids.append(id) }
         }
         return last == nil || ids.count > limit ? nil : ids
+    }
+
+    package func messages(
+        to recipient: ExactText,
+        among ids: ClosedRange<UInt64>,
+        newestFirst: Bool,
+        limit: Int,
+        in contents: LogContents
+    ) -> (found: [EncodedMessage], checked: UInt64)? {
+        var found: [EncodedMessage] = []
+        var reader = ItemReader(contents, in: log)
+        let last = try? reader.visit(ids) { id, payload in
+            let isMatch = try Command.parties(of: payload).map { ExactText($0.recipient) } == recipient
+            if isMatch { found.append(EncodedMessage(id: id, payload: payload)) }
+        }
+        guard last != nil else { return nil }
+        if newestFirst { found.reverse() }
+        guard found.count > limit else { return (found, newestFirst ? ids.lowerBound : ids.upperBound) }
+        return (Array(found.prefix(limit)), found[limit - 1].id)
     }
 }

@@ -37,6 +37,9 @@ struct UsageLedger: Sendable {
 
         init(talliesMax: Int) { self.talliesMax = talliesMax }
 
+        /// Makes the ledger's version grow, even without a posting.
+        mutating func markChanged() { bytes += 1 }
+
         fileprivate static func bucket(of name: some Sequence<UInt8>) -> Int {
             Int(name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 } >> 50)
         }
@@ -74,6 +77,14 @@ struct UsageLedger: Sendable {
     /// No tally is empty.
     private(set) var tallies = SortedMap<ExactText, Tally>()
     private(set) var deadlines = SortedMap<Deadline, Amount>()
+    /// By the keys of their subtotals.
+    var windows = SortedMap<ExactText, LimitWindow>()
+    /// No window has a later cutoff.
+    var lastCutoff: UInt64 = 0
+    /// The recipients whose windows may have to open, move or end.
+    var unsettled = SortedMap<ExactText, Void>()
+    /// The last of those that `WindowUpdate` has visited; nil if it has finished its round.
+    var windowCursor: ExactText?
     /// The number of `finished` messages in all tallies.
     private(set) var finishedCount = 0
     /// The last record that removed users' text from the state.
@@ -115,7 +126,7 @@ struct UsageLedger: Sendable {
         guard filter.recipientNames.isEmpty else { return filter.recipientNames.filter { tallies[$0] != nil } }
         let prefix = filter.recipientPrefix ?? ""
         let longer = tallies.elements(after: prefix).prefix { $0.key.hasPrefix(prefix) }.map { $0.key }
-        return (tallies[prefix] == nil ? longer : [prefix] + longer).filter { !Pool.isKey($0) }
+        return (tallies[prefix] == nil ? longer : [prefix] + longer).filter { !Pool.isKey($0) && !Subtotal.isKey($0) }
     }
 
     // MARK: Changing
@@ -124,12 +135,27 @@ struct UsageLedger: Sendable {
     func post(_ posting: Posting, of id: UInt64, sign: Int = 1, by rules: PostingRules, to changes: inout Changes) {
         let slot = slot(for: posting.recipient, rules, &changes)
         add(posting, of: id, sign: sign, to: &changes, in: slot)
-        if rules.isPlain(posting) { changes.plainSlots[Changes.bucket(of: posting.recipient.text.utf8)] = Int32(slot) }
+        guard rules.isPlain(posting), windowKeys(of: posting.recipient).isEmpty else { return }
+        changes.plainSlots[Changes.bucket(of: posting.recipient.text.utf8)] = Int32(slot)
+    }
+
+    /// Adds a posting to the subtotals that include it, or cancels it.
+    func postSubtotals(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes) {
+        for key in posting.queues where recount.isCounted(id, of: key) {
+            add(posting, of: id, sign: sign, to: &changes, under: key)
+        }
+        for key in windowKeys(of: posting.recipient) where id > (windows[key]?.after ?? .max) {
+            if posting.standing != .scheduled { add(posting, of: id, sign: sign, to: &changes, under: key) }
+        }
+    }
+
+    func add(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes, under key: ExactText) {
+        add(posting, of: id, sign: sign, to: &changes, in: changes.slot(for: key))
     }
 
     /// Adds the reversal of a posting that the ledger has counted.
     func reverse(_ posting: Posting, of id: UInt64, in changes: inout Changes) {
-        add(posting, of: id, sign: -1, to: &changes, in: changes.slot(for: key(of: posting.recipient)))
+        add(posting, of: id, sign: -1, to: &changes, under: key(of: posting.recipient))
     }
 
     private func slot(for recipient: ExactText, _ rules: PostingRules, _ changes: inout Changes) -> Int {
@@ -203,10 +229,15 @@ struct UsageLedger: Sendable {
         removeTallies(others)
     }
 
-    private mutating func removeTallies(_ keys: Set<ExactText>) {
+    /// Also closes the windows of these keys.
+    mutating func removeTallies(_ keys: Set<ExactText>) {
         guard !keys.isEmpty else { return }
         version += 1
-        for key in keys { update(key) { $0 = Tally() } }
+        let keys = keys.union(keys.flatMap { windowKeys(of: $0) })
+        for key in keys {
+            update(key) { $0 = Tally() }
+            if windows[key] != nil { closeWindow(key) }
+        }
         for (entry, _) in deadlines where keys.contains(entry.key) { deadlines.remove(entry) }
     }
 
@@ -215,24 +246,29 @@ struct UsageLedger: Sendable {
         tallies.update(key, default: Tally()) { [version] tally in
             finished -= tally[.finished].messages
             body(&tally)
+            if Subtotal.isKey(key) { tally[.finished] = .zero }
             finished += tally[.finished].messages
             tally.version = version
             return !tally.isEmpty
         }
         finishedCount += finished
+        noteChange(of: key)
     }
 }
 
 /// The encoding of a complete ledger. It is derived data, so a release may change it together with the first byte.
 ///
 /// ```
-/// 3 │ precision (1) │ time (8) │ lastErasableRecord (8)
-/// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), an amount for each standing
+/// 4 │ precision (1) │ time (8) │ lastErasableRecord (8)
+/// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each standing (1), their amounts
 /// deadlines   count (8), each: time (8), key, standing (1), amount
+/// windows     count (8), each: key, after (8)
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
-    private static let encodingVersion: UInt8 = 3
+    private static let encodingVersion: UInt8 = 4
+    /// Version 0.5.0 had no windows, wrote every standing, and let a cleanup finish the results of jobs.
+    private static let versionWithoutWindows: UInt8 = 3
     /// Version 0.4.0 wrote a flag after the precision, had a single pool, and counted rejected messages as unclaimed.
     private static let earlierVersion: UInt8 = 2
 
@@ -243,7 +279,9 @@ extension UsageLedger {
         for (key, tally) in tallies {
             bytes.append(key.text, lengthBytes: 2)
             bytes.append(littleEndian: tally.firstID)
-            for standing in Standing.allCases { bytes.append(tally[standing]) }
+            let standings = Standing.allCases.filter { tally[$0] != .zero }
+            bytes.append(standings.reduce(UInt8(0)) { $0 | 1 << $1.rawValue })
+            for standing in standings { bytes.append(tally[standing]) }
         }
         bytes.append(littleEndian: UInt64(deadlines.count))
         for (entry, amount) in deadlines {
@@ -252,14 +290,21 @@ extension UsageLedger {
             bytes.append(entry.standing.rawValue)
             bytes.append(amount)
         }
-        return bytes + state.encodedAsCheckpoint
+        let open = windows.filter { tallies[$0.key] != nil }
+        bytes.append(littleEndian: UInt64(open.count))
+        for (key, window) in open {
+            bytes.append(key.text, lengthBytes: 2)
+            bytes.append(littleEndian: window.after ?? 0)
+        }
+        bytes += state.encodedAsCheckpoint
+        return bytes
     }
 
     init(decoding bytes: [UInt8]) throws(ByteCodingError) {
         var reader = ByteReader(bytes[...])
         let encoding = try reader.number(bytes: 1)
         let isEarlier = encoding == Self.earlierVersion
-        guard isEarlier || encoding == Self.encodingVersion else {
+        guard isEarlier || encoding == Self.versionWithoutWindows || encoding == Self.encodingVersion else {
             throw ByteCodingError("another release has saved the usage")
         }
         precision = Int(try reader.number(bytes: 1))
@@ -270,7 +315,8 @@ extension UsageLedger {
             let key = ExactText(try reader.text(lengthBytes: 2))
             var tally = Tally()
             tally.firstID = try reader.number(bytes: 8)
-            for standing in Standing.allCases where !isEarlier || standing != .rejected {
+            let bits: UInt64 = try encoding == Self.encodingVersion ? reader.number(bytes: 1) : isEarlier ? 0x3F : 0x7F
+            for standing in Standing.allCases where bits >> standing.rawValue & 1 == 1 {
                 tally[standing] = try reader.amount()
             }
             tallies.set(key, tally)
@@ -284,8 +330,15 @@ extension UsageLedger {
             }
             deadlines.set(Deadline(time: time, key: key, standing: standing), try reader.amount())
         }
+        for _ in 0..<(try encoding == Self.encodingVersion ? reader.number(bytes: 8) : 0) {
+            let key = ExactText(try reader.text(lengthBytes: 2))
+            let after = try reader.number(bytes: 8)
+            windows.set(key, LimitWindow(after: after, cutoff: after, newer: tallies[key] ?? Tally()))
+            lastCutoff = max(lastCutoff, after)
+        }
         state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
-        if isEarlier { keepOnlyNeededTallies() }
+        if encoding != Self.encodingVersion { keepOnlyNeededTallies() }
+        for (key, _) in tallies { noteChange(of: key) }
     }
 
     /// Converts an earlier ledger, so that its limits stay in force while the other recipients are counted again.
@@ -294,7 +347,8 @@ extension UsageLedger {
         let rules = PostingRules(state, precision: precision)
         resetAll { recipient, tally in
             let effect = RuleEffect(on: recipient, rules: state.broker.compaction.rules, [state.consumers])
-            return rules.pool(of: recipient) == nil && !(effect.mayReject && tally[.unclaimed].messages > 0)
+            let mayHaveRejected = effect.mayReject && tally[.unclaimed].messages > 0
+            return rules.pool(of: recipient) == nil && !mayHaveRejected && !Pool.isResult(recipient)
         }
     }
 }

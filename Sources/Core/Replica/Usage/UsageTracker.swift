@@ -26,6 +26,11 @@ final class UsageTracker: ReplicaComponent {
     private var recountBegan = Instant.zero
     private var nextRecount = Instant.zero
     private var nextSave = Instant.zero
+    /// The applied index at recent periodic checks, oldest first.
+    private var recentIndexes: [(at: Instant, index: UInt64)] = []
+    private var lastDisplaceable: UInt64 = 0
+    /// Whether the current round of `WindowUpdate`s must be followed by another.
+    private var hasMovingWindow = false
     /// See `LedgerAdvance.firstReleased`. The cleaner clears it.
     var firstReleased: UInt64?
 
@@ -118,14 +123,29 @@ final class UsageTracker: ReplicaComponent {
         if isDue || isRequested.next || isFarBehind { begin(applier.state) }
     }
 
+    /// A size limit hides a message only after two periodic checks, so that a subscriber that keeps up gets all of a
+    /// burst.
+    private func advanceDisplaceable(_ broker: Broker) {
+        let grace = settings.tuning.retentionCheck * 3 / 2
+        if recentIndexes.last?.index != broker.appliedIndex { recentIndexes.append((now, broker.appliedIndex)) }
+        let isAllOld = Expiry.after(grace * 2).moment(since: broker.latestStamp.timestamp) < clock.time
+        while let first = recentIndexes.first, isAllOld || now.since(first.at) >= grace {
+            lastDisplaceable = recentIndexes.removeFirst().index
+        }
+    }
+
     private func begin(_ state: ReplicatedState) {
+        // An update that a quota waits for must be quick.
+        let movesWindows = isDue
+        if movesWindows { advanceDisplaceable(state.broker) }
         isRequested = (next: false, current: isRequested.next)
         isDue = false
         defer { discardOffered() }
         let mayBeginRecount = now >= nextRecount
         let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
         let canSave = books?.needsSaving == true && now >= nextSave && !disk.isShortOfSpace
-        guard tracks(state.broker), isBehind(state.broker) || canRecount || canSave else { return }
+        let canMove = movesWindows && ledger?.unsettled.isEmpty == false
+        guard tracks(state.broker), isBehind(state.broker) || canRecount || canSave || canMove else { return }
         isUpdating = true
         let update = UsageUpdate(
             books: books,
@@ -135,7 +155,8 @@ final class UsageTracker: ReplicaComponent {
             tuning: tuning,
             mayBeginRecount: mayBeginRecount,
             maySave: !disk.isShortOfSpace,
-            isSaveAffordable: now >= nextSave
+            isSaveAffordable: now >= nextSave,
+            lastDisplaceable: movesWindows ? lastDisplaceable : nil
         )
         shell.begin(.updateUsage(update))
     }
@@ -159,6 +180,9 @@ final class UsageTracker: ReplicaComponent {
         }
         if let bytes = result.savedBytes { nextSave = now + tuning.pause(afterScanOf: bytes, under: options) }
         isDue = isDue || (!ledger.recount.isIdle && !result.isAhead)
+        hasMovingWindow = hasMovingWindow || result.hasMovingWindow
+        isDue = isDue || ((hasMovingWindow || ledger.windowCursor != nil) && !result.isAhead)
+        if ledger.windowCursor == nil { hasMovingWindow = false }
         return !isRequested.current
     }
 }

@@ -35,6 +35,8 @@ package struct UsageUpdate: Sendable {
         var savedBytes: Int?
         /// Whether the saved ledger is ahead of the applied state, as it can be after a restart. It can only wait then.
         var isAhead = false
+        /// See `WindowUpdate.isMoving`.
+        var hasMovingWindow = false
     }
 
     /// Nil for the first step, which loads the saved ledger.
@@ -49,6 +51,8 @@ package struct UsageUpdate: Sendable {
     let maySave: Bool
     /// Whether enough time has passed since the last save to pay for another one.
     var isSaveAffordable = false
+    /// See `WindowUpdate.init`. Nil leaves the windows where they are.
+    var lastDisplaceable: UInt64?
 
     /// A ledger whose time is this many milliseconds ahead has seen a wrong clock, and has finished messages too early.
     private static let clockErrorMax: UInt64 = 60_000
@@ -73,14 +77,29 @@ package struct UsageUpdate: Sendable {
         let earlier = previous?.ledger.recount
         let isRestarted = earlier?.isInProgress == true && !books.ledger.recount.isInProgress
         let recountedBytes = try isRestarted ? earlier?.scan?.bytesRead : continueRecount(of: &books.ledger, in: log)
+        let hasMovingWindow = try moveWindows(of: &books.ledger, search: search ?? ScanningSearch(log))
         let savedBytes = save(&books, in: directory)
         // A recount does not tell which messages have changed.
         return Result(
             books: books,
             firstReleased: recountedBytes == nil ? advance?.firstReleased : 1,
             recountedBytes: recountedBytes,
-            savedBytes: savedBytes
+            savedBytes: savedBytes,
+            hasMovingWindow: hasMovingWindow
         )
+    }
+
+    private func moveWindows(of ledger: inout UsageLedger, search: any RecipientSearch) throws -> Bool {
+        if ledger.unsettled.isEmpty { ledger.windowCursor = nil }
+        guard let lastDisplaceable, !ledger.unsettled.isEmpty else { return false }
+        let update = try WindowUpdate(
+            ledger,
+            lastDisplaceable: lastDisplaceable,
+            search: search,
+            bytesMax: tuning.readBytes
+        )
+        ledger = update.ledger
+        return update.isMoving
     }
 
     /// Nil if the ledger must be rebuilt.
@@ -121,6 +140,9 @@ package struct UsageUpdate: Sendable {
         if scan.cursor < scan.end {
             scan.cursor = try reader.visit(scan.cursor + 1...scan.end, bytesMax: tuning.readBytes) { id, payload in
                 if let posting = try rules.posting(of: id, payload) {
+                    for key in posting.queues where ledger.recount.isScanned(id, of: key) {
+                        ledger.add(posting, of: id, sign: 1, to: &changes, under: key)
+                    }
                     guard ledger.recount.isScanned(id, of: posting.recipient) else { return }
                     ledger.post(posting, of: id, by: rules, to: &changes)
                 } else if findsErasable, try ConsumerRecord(body: RecordPayload.body(of: payload)).removesText {

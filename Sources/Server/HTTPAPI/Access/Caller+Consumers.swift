@@ -76,7 +76,10 @@ extension Caller {
         }
         let hasNewFilter = old?.filter != new.filter
         if let time = new.removeHandled, hasNewFilter || (old?.removeHandled.map { time < $0 } ?? true) {
-            try requireDeletion(of: new.filter)
+            try requireControl(of: new.filter, because: "removeHandled deletes their messages")
+        }
+        if new.sizeLimits != (old?.sizeLimits ?? RetentionPolicy()) || (new.sizeLimits.limitsSize && hasNewFilter) {
+            try requireControl(of: new.filter, because: "maxMessages and maxBytes refuse their senders")
         }
         if new.keep != (old?.keep ?? false) || (new.keep && hasNewFilter), !hasWithinPrefix(.receive(nil)) {
             let detail =
@@ -88,9 +91,9 @@ extension Caller {
         if new.deadTo != old?.deadTo || (new.deadTo != nil && hasNewFilter) { try requireRedirect(to: new.deadTo) }
     }
 
-    /// `removeHandled` deletes the messages of any sender to the filter's recipients.
-    private func requireDeletion(of filter: MessageFilter) throws(Problem) {
-        let hint = " It must cover the recipients, because removeHandled deletes their messages."
+    /// Checks the scopes for a setting that affects the messages of any sender to the filter's recipients.
+    private func requireControl(of filter: MessageFilter, because reason: String) throws(Problem) {
+        let hint = " It must cover the recipients, because \(reason)."
         guard hasWithinPrefix(.receive(nil)) else { throw .scopeMissing(.receive(nil), hint: hint) }
         let names = filter.recipientNames
         let coversRecipients =

@@ -38,7 +38,8 @@ package struct SettingsPatch: Sendable {
             edits.append(try Self.edit(of: setting, in: given))
         }
         // An explicit `"keep":false` stays, so that validation rejects it.
-        if given["removeHandled"] != nil, given["keep"] == nil { edits.append { $0.keep = true } }
+        let impliesKeep = ["removeHandled", "maxMessages", "maxBytes"].contains { given[$0] != nil }
+        if impliesKeep, given["keep"] == nil { edits.append { $0.keep = true } }
         // Apply `maxLeased` last, because its default depends on `push`.
         if let limit = body["maxLeased"] {
             let number = limit.wholeNumber.map { Int($0) }
@@ -70,6 +71,9 @@ package struct SettingsPatch: Sendable {
         case .optionalNumber(let property, let range):
             let number = try fields.number(name, in: range)
             return { $0[keyPath: property] = number }
+        case .size(let property, let range):
+            let bytes = try fields.bytes(name, atLeast: UInt64(range.lowerBound)).map { Int($0) }
+            return { $0[keyPath: property] = bytes }
         case .flag(let property, _): return set(property, to: try fields.flag(name))
         case .number(let property, let range): return set(property, to: try fields.number(name, in: range))
         case .duration(let property, let range): return set(property, to: try fields.duration(name, in: range))
@@ -125,6 +129,14 @@ extension JSONFields {
             $0.text.map { ExactText($0) }
         }
         return names.map { Set($0).sorted() }
+    }
+
+    package func bytes(_ name: String, atLeast least: UInt64) throws(Problem) -> UInt64? {
+        try value(name, "a number of bytes, or a size such as \"64MiB\" or \"1GiB\", of at least \(least) bytes") {
+            value in
+            let size = value.text.flatMap { Int(shortSize: $0) }.map { UInt64($0) } ?? value.wholeNumber
+            return size.flatMap { (least...UInt64(Int.max)).contains($0) ? $0 : nil }
+        }
     }
 
     package func position(_ name: String) throws(Problem) -> ConsumerOperation.Position? {

@@ -23,7 +23,8 @@ extension [UInt8] {
                     json.add(attribute.text, values.map(\.text))
                 }
             }
-        case .optionalNumber(let property, _): if let number = settings[keyPath: property] { add(name, number) }
+        case .optionalNumber(let property, _), .size(let property, _):
+            if let number = settings[keyPath: property] { add(name, number) }
         case .flag(let property, let showsFalse):
             if showsFalse || settings[keyPath: property] { add(name, settings[keyPath: property]) }
         case .number(let property, _): add(name, settings[keyPath: property])

@@ -45,6 +45,8 @@ package final class MessageHandler: Sendable {
             exchange.refuse(Problem(.indexing, detail))
         case .catchingUp:
             exchange.refuse(Problem(.notCaughtUp, "This node is still receiving older messages. Use another node."))
+        case .beyondLimit:
+            exchange.refuse(.noLongerKept("The message is beyond a limit of its retention rule.", firstID: firstID))
         case .expired: exchange.refuse(.noLongerKept("The message has expired or was deleted.", firstID: firstID))
         case .unavailable(let reason): exchange.refuse(Problem(.engineUnavailable, reason))
         case .storage(let reason):

@@ -4,7 +4,7 @@ import Raft
 import Replica
 
 /// Finds the messages of some recipients in the message index, for the usage ledger. After any failure the ledger scans
-/// the log instead, which also reports corruption.
+/// the log instead, which also reports corruption, or retries with its next update.
 struct IndexedSearch: RecipientSearch {
     let reader: MessageReader
 
@@ -12,13 +12,33 @@ struct IndexedSearch: RecipientSearch {
     private static let unindexedMax: UInt64 = 20_000
 
     func ids(matching filter: MessageFilter, in contents: LogContents, through: UInt64, limit: Int) -> [UInt64]? {
-        guard let view = reader.view, view.position.rawValue + Self.unindexedMax >= through else { return nil }
-        var query = MessageQuery(filter, after: 0, through: through, limit: limit)
+        let query = MessageQuery(filter, after: 0, through: through, limit: limit)
+        guard let page = page(query, in: contents), !page.more else { return nil }
+        return page.messages.map(\.id)
+    }
+
+    func messages(
+        to recipient: ExactText,
+        among ids: ClosedRange<UInt64>,
+        newestFirst: Bool,
+        limit: Int,
+        in contents: LogContents
+    ) -> (found: [EncodedMessage], checked: UInt64)? {
+        let filter = MessageFilter(recipient: recipient.text)
+        var query = MessageQuery(filter, after: ids.lowerBound - 1, through: ids.upperBound, limit: limit)
+        query.order = newestFirst ? .descending : .ascending
+        query.allowsEncoded = true
+        return page(query, in: contents).map { ($0.encoded, $0.scannedThrough) }
+    }
+
+    private func page(_ query: MessageQuery, in contents: LogContents) -> QueryResult? {
+        guard let view = reader.view, view.position.rawValue + Self.unindexedMax >= query.through else { return nil }
+        var query = query
         query.withExpired = true
         let snapshot = MessageReader.Snapshot(contents: contents, isDeleted: { _ in false }, floor: contents.floor)
-        guard let page = try? reader.page(query, snapshots: { snapshot }), !page.more else { return nil }
         // The index forgets the entries that are cut, even if these contents still need them.
-        guard (try? reader.snapshot())?.contents.cutThrough == contents.cutThrough else { return nil }
-        return page.messages.map(\.id)
+        func isCurrent() -> Bool { (try? reader.snapshot())?.contents.cutThrough == contents.cutThrough }
+        guard isCurrent(), let page = try? reader.page(query, snapshots: { snapshot }), isCurrent() else { return nil }
+        return page
     }
 }

@@ -22,6 +22,7 @@ extension MessageReader {
         through: UInt64,
         limit: Int,
         at moment: Timestamp? = nil,
+        excess: MessageQuery.Excess = .included,
         completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void
     ) {
         precondition(filter.since == nil, "the index can't count by time")
@@ -30,6 +31,10 @@ extension MessageReader {
             var query = MessageQuery(filter, after: after, through: through, limit: limit)
             query.lane = lane
             query.time = moment
+            query.excess = excess
+            // A looser rule brings messages back, so such a range does not stay empty.
+            if let limits = limits(for: query) { return try count(query, within: limits) }
+            query.excess = .included
             var rest = query
             rest.after = emptyRanges.start(of: query)
             let result = try count(rest)
@@ -39,7 +44,7 @@ extension MessageReader {
         }
     }
 
-    private func countPages(_ query: MessageQuery) throws -> MessageCount {
+    func countPages(_ query: MessageQuery) throws -> MessageCount {
         var result = MessageCount(0, emptyThrough: query.after)
         var rest = query
         for _ in 0..<Self.countedPagesMax {

@@ -21,6 +21,7 @@ package final class MessageReader: Sendable {
     /// Every removed message up to this id is known to have expired.
     private let expired = Atomic<UInt64>(0)
     private let deleted = Mutex(IDSet())
+    let published = Mutex(PublishedLimits())
 
     /// How long a read is retried while trims keep interrupting it.
     private static let retryTime: Duration = .seconds(2)
@@ -95,6 +96,9 @@ package final class MessageReader: Sendable {
             if let message, message.hasExpired(at: time.now) || snapshot.isDeleted(id) {
                 throw ReadFailure.expired(sender: message.sender, recipient: message.recipient)
             }
+            if let message, let limits, limits.fate(of: message, at: time.now) != .kept {
+                throw ReadFailure.beyondLimit(message)
+            }
             return message
         }
     }
@@ -148,12 +152,18 @@ package final class MessageReader: Sendable {
         }
     }
 
-    func page(_ query: MessageQuery) throws -> QueryResult { try page(query, snapshots: snapshot) }
+    func page(_ query: MessageQuery) throws -> QueryResult {
+        guard let limits = limits(for: query) else { return try page(query, snapshots: snapshot) }
+        return try page(query, within: limits)
+    }
 
     /// After a trim, the page continues from its position with a new snapshot. A scan that started again could never
     /// finish if it takes longer than the time between trims.
-    func page(_ query: MessageQuery, snapshots: () throws -> Snapshot) throws -> QueryResult {
+    func page(_ query: MessageQuery, snapshots: () throws -> Snapshot, prepare: (inout PageBuilder) -> Void = { _ in })
+        throws -> QueryResult
+    {
         var page = PageBuilder(query: query, now: query.time ?? time.now)
+        prepare(&page)
         let whole = page.remaining
         do {
             try Self.untilIntact(logStart: { log.summary.base.index }, { try fill(&page, from: snapshots()) })

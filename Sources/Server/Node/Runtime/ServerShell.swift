@@ -74,6 +74,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     func restartStreams() { node.feed.cutOff() }
 
     func hide(_ deleted: IDSet) { reader.hide(deleted) }
+    func hide(beyond limits: RuleLimits?) { reader.hide(beyond: limits) }
     func enforce(_ list: RevocationList) { node.published.revocations.publish(list) }
 
     func publish(_ snapshot: ConsumerSnapshot) { node.publishedConsumers.withLock { $0 = snapshot } }

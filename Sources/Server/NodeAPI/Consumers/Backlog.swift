@@ -31,6 +31,8 @@ struct BacklogReader: Sendable {
     let snapshot: ConsumerSnapshot
     /// Until then, a count that stops early is continued. All consumers of a request share this time.
     var patienceEnd = MonotonicInstant.now + .seconds(1)
+    /// Whether to omit the messages beyond a limit even for a queue.
+    var hidesExcess = false
 
     /// The maximum number of empty pages to read. A page can be empty if many messages have expired.
     private static let emptyPagesMax = 4
@@ -51,9 +53,24 @@ struct BacklogReader: Sendable {
             let (counted, oldest) = try await countUnread(of: consumer)
             var backlog = counted
             backlog.expired = try await countExpired(besides: counted)
+            if try await hasHidden(besides: counted) { backlog.consumer.gap = true }
             backlogs.append(aged(backlog, oldestUnread: try await findOldest(oldest)))
         }
         return backlogs
+    }
+
+    /// Whether a limit hides unread messages of a consumer that has no totals to count them in.
+    private func hasHidden(besides backlog: Backlog) async throws -> Bool {
+        let consumer = backlog.consumer
+        guard !consumer.isWatched, snapshot.isLimited(consumer) else { return false }
+        guard !backlog.isLowerBound else { return false }
+        let stored = try await countUnread(of: consumer) { query in
+            var all = query
+            all.excess = .included
+            all.limit = backlog.unread + 1
+            return all
+        }
+        return stored.backlog.unread > backlog.unread
     }
 
     private func countExpired(besides backlog: Backlog) async throws -> UInt64 {
@@ -133,7 +150,11 @@ struct BacklogReader: Sendable {
     }
 
     func query(for consumer: Consumer, after: UInt64) -> MessageQuery {
-        MessageQuery(consumer.settings.filter, after: after, through: snapshot.log.applied, limit: Backlog.unreadMax)
+        let filter = consumer.settings.filter
+        var query = MessageQuery(filter, after: after, through: snapshot.log.applied, limit: Backlog.unreadMax)
+        // A queue's job stays in its backlog until it is counted as dropped.
+        query.excess = hidesExcess || !consumer.isWatched ? .hidden : .included
+        return query
     }
 
     func query(for consumer: Consumer, in cursor: LaneCursor, through: UInt64 = .max) -> MessageQuery {

@@ -63,16 +63,23 @@ extension ConsumerAttempt {
         var bytes = 0
         for id in ids where bytes < bytesMax {
             let result = try await awaiting { replica.message(id: id, completion: $0) }
-            let message: Message? = if case .failure(.expired) = result { nil } else { try result.get() }
+            let message: Message? =
+                switch result {
+                case .failure(.expired): nil
+                // The job stays in its queue until a lease or compaction drops it.
+                case .failure(.beyondLimit(let message)): message
+                default: try result.get()
+                }
             found.append(message)
             bytes += message?.contentBytes ?? 0
         }
         return found
     }
 
-    /// Reads a message, even if it is no longer live because it has expired or was deleted.
+    /// Reads a message, even if it is no longer live because of its expiry, a deletion or a limit.
     func storedMessage(_ id: UInt64) async throws -> (message: Message, isLive: Bool)? {
         let result = try await awaiting { replica.message(id: id, completion: $0) }
+        if case .failure(.beyondLimit(let message)) = result { return (message, false) }
         guard case .failure(.expired) = result else { return try result.get().map { ($0, true) } }
         var query = MessageQuery(after: id - 1, through: id, limit: 1)
         query.withExpired = true

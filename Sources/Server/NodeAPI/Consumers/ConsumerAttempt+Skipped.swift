@@ -14,43 +14,75 @@ extension ConsumerAttempt {
     ///
     /// - Parameters:
     ///   - last: later messages are not skipped.
-    ///   - filter: the messages that match it are not skipped.
+    ///   - settings: the new settings. The messages that match their filter are not skipped.
     package func countSkipped(
         of name: ExactText,
         in snapshot: ConsumerSnapshot,
         through last: UInt64 = .max,
-        except filter: MessageFilter? = nil
+        changingTo settings: ConsumerSettings? = nil
     ) async -> Departures {
-        guard let consumer = snapshot[name], consumer.isWatched, replica.status.countsDepartures else {
+        guard let consumer = snapshot[name], consumer.isWatched || settings?.isMonitored == true else {
             return Departures()
         }
-        guard caller.mayConsume(consumer.settings.filter), snapshot.mayHaveUnread(consumer) else {
-            return Departures()
+        return await count(consumer, in: snapshot, through: last, except: settings?.filter).departures
+    }
+
+    private func count(
+        _ consumer: Consumer,
+        in snapshot: ConsumerSnapshot,
+        through last: UInt64,
+        except filter: MessageFilter? = nil,
+        hidesExcess: Bool = false
+    ) async -> (departures: Departures, isExact: Bool) {
+        guard replica.status.countsDepartures, caller.mayConsume(consumer.settings.filter),
+            snapshot.mayHaveUnread(consumer)
+        else {
+            return (Departures(), true)
         }
         let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 2
-        let reader = BacklogReader(replica: replica, snapshot: snapshot, patienceEnd: deadline)
+        let reader = BacklogReader(
+            replica: replica,
+            snapshot: snapshot,
+            patienceEnd: deadline,
+            hidesExcess: hidesExcess
+        )
         var count = SkippedCount(reader: reader, consumer: consumer, last: last, newFilter: filter)
         do {
             try await count.run()
+            return (count.departures, true)
         } catch {
             node.logger.warning(
                 "failed to count all skipped messages, so the consumer's totals are too low",
                 metadata: ["consumer": "\(consumer.name.text)", "reason": "\(error)"]
             )
+            return (count.departures, false)
         }
-        return count.departures
     }
 
-    /// Counts the expired messages that an ack with `through` will pass. Other acks continue at once.
-    func countExpired(of name: ExactText, through: UInt64?, then next: @escaping @Sendable (UInt64) -> Void) {
-        guard let through else { return next(0) }
+    /// Counts the expired and hidden messages that an ack with `through` will pass. Other acks continue at once.
+    func countLost(of name: ExactText, through: UInt64?, then next: @escaping @Sendable (Departures) -> Void) {
+        guard let through else { return next(Departures()) }
         onPrimary {
             settings(of: name) { settings in
                 let isWatched = settings?.keep == true || replica.recentConsumers[name]?.isWatched == true
-                guard isWatched else { return next(0) }
-                runAsync { next(await countSkipped(of: name, in: try await snapshot(), through: through).expired) }
+                guard isWatched else { return next(Departures()) }
+                runAsync { next(await countLost(of: name, in: try await snapshot(), through: through)) }
             }
         }
+    }
+
+    private func countLost(of name: ExactText, in snapshot: ConsumerSnapshot, through last: UInt64) async -> Departures
+    {
+        guard let consumer = snapshot[name], consumer.isWatched else { return Departures() }
+        // Count the visible ones first, so that a message that expires in between is not taken for a hidden one.
+        let visible =
+            snapshot.isLimited(consumer) ? await count(consumer, in: snapshot, through: last, hidesExcess: true) : nil
+        let stored = await count(consumer, in: snapshot, through: last).departures
+        var lost = Departures(expired: stored.expired)
+        if let visible, visible.isExact {
+            lost.dropped = stored.skipped - min(stored.skipped, visible.departures.skipped)
+        }
+        return lost
     }
 }
 

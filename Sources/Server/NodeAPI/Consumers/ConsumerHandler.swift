@@ -46,7 +46,7 @@ struct ConsumerHandler: RouteHandler {
         let consumer = try step.caller.consumer(name, in: snapshot)
         let settings = try change(consumer.settings)
         guard settings.filter != consumer.settings.filter else { return nil }
-        return await step.countSkipped(of: name, in: snapshot, except: settings.filter)
+        return await step.countSkipped(of: name, in: snapshot, changingTo: settings)
     }
 
     /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.

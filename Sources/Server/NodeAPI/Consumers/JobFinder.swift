@@ -73,7 +73,10 @@ struct JobFinder: Sendable {
         guard open != nil || snapshot.isUnread(message, by: consumer) else {
             return try await finished(id, isLive ? message : nil)
         }
-        guard !isLive else { return FoundJob(id: id, stage: open.map { .open($0) } ?? .unread, message: message) }
+        // A job beyond a limit stays pending until a lease or compaction drops it.
+        guard !isLive, message.hasExpired(at: step.now) || snapshot.state.deleted.contains(id) else {
+            return FoundJob(id: id, stage: open.map { .open($0) } ?? .unread, message: message)
+        }
         // The worker of an expired message can still acknowledge it.
         if let open, open.state == .leased { return FoundJob(id: id, stage: .open(open)) }
         let hasExpired = message.hasExpired(at: step.now) && !snapshot.state.deleted.contains(id)

@@ -41,22 +41,22 @@ struct WorkHandler: RouteHandler {
         try acknowledge(ack, in: limited)
     }
 
-    private typealias Ack = @Sendable (_ send: [[UInt8]], _ expired: UInt64) -> ConsumerOperation
+    private typealias Ack = @Sendable (_ send: [[UInt8]], _ lost: Departures) -> ConsumerOperation
 
     private func acknowledge(_ ack: AckRequest, in call: RoutedRequest) throws(Problem) {
         let (through, from, leases) = (ack.through, ack.from, ack.leases)
         let worker = ack.next == nil ? nil : try call.workerName()
         let next: ConsumerOperation? = ack.next.map { .lease(max: $0.count, duration: $0.duration, worker: worker) }
-        let operation: Ack = { send, expired in
-            through.map { .ackThrough($0, from: from, send: send, expired: expired) } ?? .ack(leases, send: send)
+        let operation: Ack = { send, lost in
+            through.map { .ackThrough($0, from: from, send: send, lost: lost) } ?? .ack(leases, send: send)
         }
         let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
         guard let source = ack.send else {
             let name = try call.consumerName()
             let visible = call.caller.visibleFilters
             return try node.begin(call, isRepeatable: from == nil) { step in
-                step.countExpired(of: name, through: through) { expired in
-                    let ack = TypedRequest.consumer(name, .ignoringResult(operation([], expired)), visible: visible)
+                step.countLost(of: name, through: through) { lost in
+                    let ack = TypedRequest.consumer(name, .ignoringResult(operation([], lost)), visible: visible)
                     step.acknowledge(ack, next: next) { step, _, copies in
                         step.respond { .noContent.stored(copies: copies) }
                     }
@@ -82,7 +82,7 @@ struct WorkHandler: RouteHandler {
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
         let name = try call.consumerName()
         guard !body.isScheduled else {
-            let ack = (consumer: name, operation: operation([], 0), next: next)
+            let ack = (consumer: name, operation: operation([], Departures()), next: next)
             return try ScheduleHandler(node: node).schedule(
                 body.drafts(),
                 key: key,
@@ -95,8 +95,8 @@ struct WorkHandler: RouteHandler {
         let visible = call.caller.visibleFilters
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try node.begin(call, isRepeatable: key != nil) { step in
-            step.countExpired(of: name, through: through) { expired in
-                let ack = TypedOperation.sending(with: operation(payloads, expired))
+            step.countLost(of: name, through: through) { lost in
+                let ack = TypedOperation.sending(with: operation(payloads, lost))
                 let change = TypedRequest.consumer(name, ack, visible: visible)
                 step.acknowledge(change, key: key, next: next) { step, result, copies in
                     switch result {

@@ -30,11 +30,13 @@ struct EffectJudge {
     /// What can remove a message.
     private struct Exposure {
         let scope: NewerMessages.Scope
-        let isKept: Bool
-        /// Whether it is removed because no queue needs it.
-        let isCleaned: Bool
+        let terms: RemovalTerms
         /// `maxAge` includes the age at which it is cleaned.
         let limits: RetentionPolicy
+
+        var isKept: Bool { terms.standing == .unhandled }
+        /// Whether it is removed because no queue needs it.
+        var isCleaned: Bool { terms.standing == .handled && terms.releaseAge != nil }
 
         func isStricter(than other: Exposure) -> Bool {
             // However high a shared size limit is, other recipients can use it up.
@@ -184,24 +186,21 @@ struct EffectJudge {
         _ removal: RemovalRule,
         onceHandled: Bool
     ) -> Exposure {
-        let terms = removal.terms(of: message.id, envelope, stamp: message.hlc)
+        var terms = removal.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
         let scope = NewerMessages.Scope(of: message, terms)
         let isKept = !onceHandled && terms.standing == .unhandled
-        let isAwaited = terms.standing == .unhandled || terms.standing == .held
         let configured = setup.limits(of: terms.rule, isKept: isKept, yieldsSpace: terms.standing.yieldsSpace)
         var limits = terms.cleanupAge == nil ? configured : RetentionPolicy()
-        guard let age = terms.releaseAge, terms.standing == .handled || (onceHandled && isAwaited) else {
-            return Exposure(scope: scope, isKept: isKept, isCleaned: false, limits: limits)
-        }
-        limits.maxAge = UInt64(age / .milliseconds(1))
-        return Exposure(scope: scope, isKept: false, isCleaned: true, limits: limits)
+        if onceHandled, terms.standing == .unhandled || terms.standing == .held { terms.standing = .handled }
+        if terms.standing == .handled, let age = terms.releaseAge { limits.maxAge = UInt64(age / .milliseconds(1)) }
+        return Exposure(scope: scope, terms: terms, limits: limits)
     }
 
     private func exceeds(_ message: Message, _ exposure: Exposure, _ newer: NewerMessages?) -> Bool {
-        let limits = exposure.limits
-        let sent = min(message.timestamp, now).millisecondsSinceEpoch
-        if now.millisecondsSinceEpoch - sent >= limits.maxAge ?? .max { return true }
-        return newer?.fill(limits, in: exposure.scope) ?? false
+        let age = now.millisecondsSinceEpoch - min(message.timestamp, now).millisecondsSinceEpoch
+        let isOlderThanPolicy = exposure.scope.isShared && age >= exposure.limits.maxAge ?? .max
+        let isDisplaced = isOlderThanPolicy || newer?.fill(exposure.limits, in: exposure.scope) == true
+        return exposure.terms.fate(at: now, isDisplaced: isDisplaced) != .kept
     }
 
     private mutating func takeFromExcess(_ message: Message, _ exposure: Exposure) -> Bool {

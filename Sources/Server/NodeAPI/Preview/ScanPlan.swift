@@ -97,14 +97,6 @@ struct ScanPlan {
     }
 }
 
-extension RetentionRule {
-    var filter: MessageFilter {
-        var filter = MessageFilter(recipient: isPrefix ? nil : recipient.text)
-        if isPrefix, !recipient.text.isEmpty { filter.recipientPrefix = recipient }
-        return filter
-    }
-}
-
 extension MessageFilter {
     /// A filter for at least the messages that match this one but not `other`; nil if there can't be any.
     func subtracting(_ other: MessageFilter?) -> MessageFilter? {

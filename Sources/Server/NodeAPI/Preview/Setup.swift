@@ -37,11 +37,7 @@ struct Setup: Sendable {
         guard let rule else {
             return isKept ? RetentionPolicy(maxBytes: options.refusesWhenFull == true ? nil : policy.maxBytes) : policy
         }
-        guard !rule.isPaused else { return RetentionPolicy() }
-        let dropsExcess = isKept ? rule.whenFull == .drop : yieldsSpace || rule.whenFull != .refuse
-        var limits = dropsExcess ? rule.limits : RetentionPolicy()
-        limits.maxAge = isKept ? nil : rule.limits.maxAge
-        return limits
+        return rule.limits(removing: isKept ? .unhandled : yieldsSpace ? .held : .unclaimed)
     }
 }
 

@@ -82,11 +82,17 @@ extension Filling {
             "Unhandled messages fill it (\(count), including dead letters). Retry once its workers have caught up, "
                 + "discard its dead letters, or raise the limit (tandem retention show)."
         case .handled(let count):
-            "Handled messages fill it (\(count)), because its rule keeps them. Add untilHandled to the rule, or raise "
-                + "the limit (tandem retention show)."
+            "Handled messages fill it (\(count)), because its rule keeps them. Add untilHandled to the rule, or "
+                + "replace the rule with the queue's own maxMessages or maxBytes (tandem queue set)."
         case .unclaimed(let count):
             "Messages that no consumer with keep receives fill it (\(count)). Add such a consumer, delete them, give "
                 + "the rule a maxAge, or raise the limit (tandem retention show)."
+        case .queue(0):
+            "This request alone exceeds the maxMessages or maxBytes of its queue. Send less at once, or raise the limit "
+                + "(tandem queue set)."
+        case .queue(let count):
+            "Unhandled jobs fill its queue (\(count), including dead letters). Retry once the workers have caught up, "
+                + "discard the dead letters, or raise maxMessages or maxBytes (tandem queue set)."
         case .share:
             "Its unhandled messages exceed its share of the policy's maxBytes. Retry once its workers have caught up, "
                 + "or raise the limit (tandem retention show)."

@@ -105,14 +105,6 @@ extension JSONFields {
         }
     }
 
-    fileprivate func bytes(_ name: String, atLeast least: UInt64) throws(Problem) -> UInt64? {
-        try value(name, "a number of bytes, or a size such as \"64MiB\" or \"1GiB\", of at least \(least) bytes") {
-            value in
-            let size = value.text.flatMap { Int(shortSize: $0) }.map { UInt64($0) } ?? value.wholeNumber
-            return size.flatMap { (least...UInt64(Int.max)).contains($0) ? $0 : nil }
-        }
-    }
-
     fileprivate func choice<Choice: RawRepresentable<String> & CaseIterable>(_ name: String) throws(Problem) -> Choice?
     {
         let expected = Choice.allCases.map { "\"\($0.rawValue)\"" }.joined(separator: " or ")

@@ -35,6 +35,7 @@ final class SimulatedShell: ReplicaShell {
     func offer(_ applied: [Entry]) {}
     func advance(to index: UInt64, _ messages: [Message]?) {}
     func hide(_ deleted: IDSet) {}
+    func hide(beyond limits: RuleLimits?) {}
     func enforce(_ revocations: RevocationList) {}
 
     func publish(_ contents: LogContents, releasing entry: LogIndex) {}

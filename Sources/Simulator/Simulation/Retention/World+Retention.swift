@@ -41,8 +41,8 @@ extension World {
             let stub = entry.kind.holdsClientData && (try? Command.key(of: entry.payload)) != nil ? 200 : 0
             var isLive = state.consumers.needsRecord(id)
             if let message = Message(entry), prevailing.removedAt[id] == nil, !state.consumers.deleted.contains(id) {
-                let terms = removal.terms(of: id, message.envelope, stamp: message.hlc)
-                isLive = terms.releasedAt == nil || terms.standing == .held
+                let terms = removal.terms(of: id, message.envelope, stamp: message.hlc, expires: message.expires)
+                isLive = terms.fate(at: .latest, isDisplaced: false) != .finished
             }
             return bytes + stub + (isLive ? entry.payload.count + 200 : 0)
         }

@@ -34,5 +34,6 @@ struct JSONValue: CustomStringConvertible {
     subscript(index: Int) -> JSONValue { items.dropFirst(index).first ?? JSONValue(value: nil) }
 
     var items: [JSONValue] { (value as? [Any] ?? []).map(JSONValue.init(value:)) }
+    var isTrue: Bool { value as? Bool == true }
     var description: String { value.map { "\($0)" } ?? "absent" }
 }

@@ -7,7 +7,7 @@ package struct StreamStart: Sendable {
     /// Whether the client's last message was lost, so that the stream must begin with a gap event.
     package var isAfterLoss = false
     /// Gaps up to this id are not reported, because a client that starts at the oldest message has missed nothing.
-    var ignoresGapsThrough: UInt64 = 0
+    var ignoresGapsThrough: UInt64?
 }
 
 /// Streams of messages: `GET /messages` as server-sent events, or as lines with `follow=true`.
@@ -36,7 +36,7 @@ extension MessageHandler {
                 let isLost = view.isUnassigned(id)
                 let place = EventID(isLost ? view.lastCertain : id, epoch: view.epoch)
                 let skipsGaps = (after == 0 || read.selection.skipsGaps) && read.resumed == nil
-                let ignored = skipsGaps ? view.compactedThrough : 0
+                let ignored = skipsGaps ? view.compactedThrough : nil
                 return begin(StreamStart(after: place, isAfterLoss: isLost, ignoresGapsThrough: ignored))
             }
             guard case .since(let moment) = start else {
@@ -69,6 +69,7 @@ extension MessageHandler {
             memory: configuration.server.memory,
             filter: read.selection.filter,
             after: start.after.message,
+            skipsHidden: start.ignoresGapsThrough != nil,
             pageLimit: configuration.listLimitMax
         ) { follower, event in
             switch event {
@@ -84,7 +85,7 @@ extension MessageHandler {
             case .passed(let index):
                 return stream.write(form.place(EventID(index, epoch: epoch)), holding: nil) ? .proceed : .stop
             case .forgotten(let index):
-                guard index > start.ignoresGapsThrough else { return .proceed }
+                guard index > (start.ignoresGapsThrough ?? 0) else { return .proceed }
                 return stream.write(form.gap(through: EventID(index, epoch: epoch)), holding: nil) ? .proceed : .stop
             case .ended:
                 stream.finish()

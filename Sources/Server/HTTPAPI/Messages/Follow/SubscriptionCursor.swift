@@ -40,6 +40,8 @@ package final class SubscriptionCursor: Sendable {
         var delivered: UInt64
         /// The greatest position that the client knows from a message or a `passed` event.
         var announced: UInt64
+        /// Whether the pages have yet to pass the messages that limits hid before the receiver started.
+        var skipsHidden: Bool
         /// Everything up to here is applied.
         var applied: UInt64 = 0
         var phase = Phase.reading
@@ -85,6 +87,7 @@ package final class SubscriptionCursor: Sendable {
         memory: MemoryBudget,
         filter: MessageFilter,
         after position: UInt64,
+        skipsHidden: Bool = false,
         pageLimit: Int,
         receive: @escaping @Sendable (SubscriptionCursor, Event) -> Reply
     ) {
@@ -93,7 +96,7 @@ package final class SubscriptionCursor: Sendable {
         self.filter = filter
         self.pageLimit = pageLimit
         self.receive = receive
-        state = Mutex(State(position: position, delivered: position, announced: position))
+        state = Mutex(State(position: position, delivered: position, announced: position, skipsHidden: skipsHidden))
     }
 
     package func start() {
@@ -218,6 +221,7 @@ package final class SubscriptionCursor: Sendable {
             if state.position < state.applied { return state.position + 1...state.applied }
             state.phase = .live
             state.hasCaughtUp = true
+            state.skipsHidden = false
             return nil
         }
         guard let next else { return }
@@ -230,13 +234,17 @@ package final class SubscriptionCursor: Sendable {
         )
         query.isForFollower = true
         query.endsBeforeGap = true
+        query.excess = state.withLock(\.skipsHidden) ? .hidden : .reportedAsGap
         source.page(query) { [self] in deliver($0) }
     }
 
     private func deliver(_ result: Result<QueryResult, ReadFailure>) {
         switch result {
         case .success(let page):
-            state.withLock { $0.position = max($0.position, page.scannedThrough) }
+            state.withLock {
+                $0.position = max($0.position, page.scannedThrough)
+                $0.skipsHidden = $0.skipsHidden && page.precedesGap
+            }
             if let index = page.forgottenThrough, case .stop = receive(self, .forgotten(through: index)) {
                 stop()
             } else if page.messages.isEmpty {
@@ -247,7 +255,7 @@ package final class SubscriptionCursor: Sendable {
         case .failure(.overloaded), .failure(.indexing):
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.retryPause) { [self] in resume() }
         case .failure(.repairing), .failure(.catchingUp), .failure(.expired), .failure(.unavailable),
-            .failure(.storage):
+            .failure(.storage), .failure(.beyondLimit):
             offer(.ended)
         }
     }

@@ -71,6 +71,8 @@ extension MessageHandler {
                 case .success: absent()
                 case .failure(.expired(let sender, let recipient))
                 where !caller.mayRead(to: ExactText(recipient), from: ExactText(sender)): absent()
+                case .failure(.beyondLimit(let message))
+                where !caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)): absent()
                 case .failure(let failure): refuse(exchange, failure, firstID: view.firstID)
                 }
             }

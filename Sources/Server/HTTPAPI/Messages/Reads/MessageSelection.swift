@@ -155,6 +155,7 @@ package struct MessageSelection: Hashable, Sendable {
             limit: limit ?? listLimit
         )
         query.endsBeforeGap = missesMessages
+        query.excess = missesMessages ? .reportedAsGap : .hidden
         return query
     }
 

@@ -1,0 +1,74 @@
+package import Messaging
+
+/// What retention does with a message. Deletion and expiry override it.
+package enum Fate: Equatable, Sendable {
+    case kept
+    /// No reader is meant to receive the message any more, so its removal is not reported as a gap.
+    case finished
+    /// The message exceeds a limit of this rule. The empty name stands for the policy.
+    case beyondLimit(rule: ExactText)
+    /// Only consumers without `keep` still need the message, and they may not hold it any longer.
+    case abandoned
+
+    static let beyondPolicy = Fate.beyondLimit(rule: "")
+
+    package var leavesGap: Bool { if case .beyondLimit = self { true } else { false } }
+}
+
+/// What keeps one message, and until when. Times are in milliseconds since 1970.
+package struct RemovalTerms: Sendable {
+    let sent: Timestamp
+    package var rule: RetentionRule?
+    package var standing = Standing.unclaimed
+    /// The `keep` consumers that have not handled the message.
+    var awaiting: [ExactText] = []
+    /// The longest `removeHandled` that covers the message; nil if there is none, or if a rule overrides it.
+    package var cleanupAge: Duration?
+
+    package var followsPolicy: Bool { rule == nil && cleanupAge == nil }
+    /// The age from which the message is removed, if a `keep` consumer or a cleanup covers it and none awaits it.
+    package var releaseAge: Duration? { rule?.removesHandled == true ? .zero : cleanupAge }
+
+    /// From when the message may be removed as handled, unless it is held. Zero means at once, whatever the clock says.
+    var releasedAt: UInt64? {
+        guard standing == .handled || standing == .held, let age = releaseAge else { return nil }
+        return age == .zero ? 0 : sent.millisecondsSinceEpoch + UInt64(age / .milliseconds(1))
+    }
+
+    /// From when the rule's `maxAge` removes the message.
+    var tooOldAt: UInt64? { rule?.limits(removing: standing).maxAge.map { sent.millisecondsSinceEpoch + $0 + 1 } }
+
+    /// The verdict that readers, leases, the preview and the cleaner share.
+    ///
+    /// - Parameters:
+    ///   - now: nil while the clock may be wrong, which suspends removal by age.
+    ///   - isDisplaced: whether newer messages fill the size limit of the rule. Under the policy: whether the message
+    ///     is beyond the policy's cutoff for its standing.
+    ///   - isShortOfSpace: if so, a consumer without `keep` holds no message, because it must never cause a refused
+    ///     write.
+    package func fate(at now: Timestamp?, isDisplaced: Bool, isShortOfSpace: Bool = false) -> Fate {
+        guard !followsPolicy else { return isDisplaced ? .beyondPolicy : .kept }
+        let time = now?.millisecondsSinceEpoch ?? 0
+        let exceedsSize = isDisplaced && rule?.limits(removing: standing).limitsSize == true
+        let exceedsLimit = exceedsSize || (tooOldAt ?? .max) <= time
+        if let releasedAt {
+            guard releasedAt <= time else { return .kept }
+            guard standing == .held else { return .finished }
+            return isShortOfSpace || exceedsLimit ? .abandoned : .kept
+        }
+        guard let rule, exceedsLimit else { return .kept }
+        return .beyondLimit(rule: rule.name)
+    }
+}
+
+extension RetentionRule {
+    /// The limits that remove messages of this standing. The others refuse senders, or give way to `keep`.
+    package func limits(removing standing: Standing) -> RetentionPolicy {
+        guard !isPaused else { return RetentionPolicy() }
+        let isProtected = standing == .unhandled
+        let dropsExcess = isProtected ? whenFull == .drop : standing.yieldsSpace || whenFull != .refuse
+        var removing = dropsExcess ? limits : RetentionPolicy()
+        removing.maxAge = isProtected ? nil : limits.maxAge
+        return removing
+    }
+}

@@ -1,0 +1,106 @@
+import MessageQueries
+import Messaging
+import Raft
+import Replica
+import Storage
+import Synchronization
+
+// Reads that omit the messages beyond the limits of retention rules.
+extension MessageReader {
+    struct PublishedLimits {
+        var limits: RuleLimits?
+        /// Caches the last id before a second since 1970.
+        var places: [UInt64: UInt64] = [:]
+    }
+
+    private static let placesMax = 1000
+
+    var limits: RuleLimits? { published.withLock { $0.limits } }
+
+    func hide(beyond limits: RuleLimits?) { published.withLock { $0 = PublishedLimits(limits: limits) } }
+
+    /// Nil if no limit concerns the query.
+    func limits(for query: MessageQuery) -> RuleLimits? {
+        guard query.excess != .included, let limits, limits.mayHideMessages(of: query.filter) else { return nil }
+        return limits
+    }
+
+    func page(_ query: MessageQuery, within limits: RuleLimits) throws -> QueryResult {
+        let now = time.now
+        let extent = try extent(of: query, limits, at: now)
+        var visible = query
+        var lastHidden: UInt64 = 0
+        if query.order == .descending {
+            visible.after = extent.allThrough
+        } else if query.excess == .reportedAsGap, query.after < extent.allThrough {
+            lastHidden = try lastGap(of: query, through: extent.allThrough, limits, at: now)
+        }
+        var result = try page(visible, snapshots: snapshot) { page in
+            if query.order == .ascending { page.skip(to: extent.allThrough) }
+            page.lastHidden = lastHidden
+            page.visibility = { message in
+                switch limits.fate(of: message, at: now) {
+                case .kept: .visible
+                case .beyondLimit where query.excess == .reportedAsGap: .gap
+                case .beyondLimit, .finished, .abandoned: .hidden
+                }
+            }
+        }
+        if query.order == .ascending, result.scannedThrough < extent.someThrough { result.precedesGap = true }
+        return result
+    }
+
+    /// Reads only the messages that may or may not be hidden. The index counts the later ones.
+    func count(_ query: MessageQuery, within limits: RuleLimits) throws -> MessageCount {
+        var doubtful = query
+        doubtful.through = try extent(of: query, limits, at: time.now).someThrough
+        let first = try countPages(doubtful)
+        guard first.stoppedAt == nil, first.count < query.limit else { return first }
+        var rest = query
+        rest.after = doubtful.through
+        rest.limit -= first.count
+        var total = try count(rest)
+        total.count += first.count
+        if first.count > 0 { total.emptyThrough = first.emptyThrough }
+        return total
+    }
+
+    /// The last of the hidden messages that leaves a gap; 0 if there is none. If unsure, it reports a gap.
+    private func lastGap(of query: MessageQuery, through last: UInt64, _ limits: RuleLimits, at now: Timestamp) throws
+        -> UInt64
+    {
+        var hidden = MessageQuery(query.filter, after: query.after, through: last, order: .descending, limit: 1)
+        // The last message settles it, unless it is a handled job.
+        for limit in [1, 1000] {
+            hidden.limit = limit
+            let found = try page(hidden)
+            if let lost = found.messages.first(where: { limits.fate(of: $0, at: now).leavesGap }) { return lost.id }
+            guard found.more else { return 0 }
+        }
+        return last
+    }
+
+    /// The result lies within the query's range.
+    private func extent(of query: MessageQuery, _ limits: RuleLimits, at now: Timestamp) throws -> RuleLimits.Extent {
+        var extent = try limits.extent(of: query.filter) { age in
+            let second = (now.millisecondsSinceEpoch - min(age, now.millisecondsSinceEpoch)) / 1000
+            let earlier = try place(beforeSecond: second, limits)
+            return try earlier...max(earlier, place(beforeSecond: second + 1, limits))
+        }
+        extent.allThrough = max(query.after, min(extent.allThrough, query.through))
+        extent.someThrough = max(query.after, min(extent.someThrough, query.through))
+        return extent
+    }
+
+    private func place(beforeSecond second: UInt64, _ limits: RuleLimits) throws -> UInt64 {
+        if let known = published.withLock({ $0.places[second] }) { return known }
+        let last = min(limits.appliedIndex, log.summary.last.index.rawValue)
+        let moment = Timestamp(millisecondsSinceEpoch: second * 1000)
+        let place = try snapshot().contents.place(before: moment, through: last, in: log)
+        published.withLock {
+            if $0.places.count >= Self.placesMax { $0.places = [:] }
+            $0.places[second] = place
+        }
+        return place
+    }
+}

@@ -1,0 +1,156 @@
+import Foundation
+import ProcessTestSupport
+import TandemClient
+import TandemHTTPClient
+import TandemTesting
+import XCTest
+
+/// Limits on real nodes, beside so much live data that compaction does not pay.
+final class RetentionLimitTests: SystemTestCase {
+    private static let http = HTTPClient(name: "limits")
+    private var cluster: ThrowawayCluster?
+
+    override func tearDown() async throws {
+        await cluster?.stop(printingLogs: testRun?.totalFailureCount != 0)
+    }
+
+    /// Returns a backup, if there is one.
+    private func start(nodes: Int, ballast: Int = 4) async throws -> (ThrowawayCluster, API) {
+        let cluster = try await ThrowawayCluster.start(nodes: nodes, flags: TestEnvironment.steady)
+        self.cluster = cluster
+        let primary = try await cluster.primary()
+        let node = API(url: cluster.url(of: cluster.nodes.first { $0 != primary } ?? primary), client: Self.http)
+        for _ in 0..<ballast { try await send([String(repeating: "x", count: 100_000)], to: "other", on: node) }
+        return (cluster, node)
+    }
+
+    private func eventually(_ expected: String, line: UInt = #line, _ read: () async throws -> String) async throws {
+        let deadline = ContinuousClock.now + .seconds(30)
+        while case let found = try await read(), found != expected {
+            guard ContinuousClock.now < deadline else { return XCTAssertEqual(found, expected, line: line) }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    @discardableResult
+    private func send(_ contents: some Sequence, to recipient: String, on node: API, status: Int = 201) async throws
+        -> [String]
+    {
+        let batch = contents.map { #"{"sender":"a","recipient":"\#(recipient)","content":"\#($0)"}"# }
+        return try await node.expect(status, "POST /messages", "[\(batch.joined(separator: ","))]").items.map {
+            "\($0.id)"
+        }
+    }
+
+    /// The contents of all pages.
+    private func list(_ query: String, on node: API) async throws -> String {
+        var contents: [String] = []
+        var target = "/messages?\(query)"
+        while true {
+            let page = try await node.expect(200, "GET \(target)")
+            contents += page.messages.items.map { "\($0.content)" }
+            guard page.more.isTrue else { return contents.joined(separator: " ") }
+            target = "\(page.next)"
+        }
+    }
+
+    private func usage(of recipient: String, on node: API) async throws -> String {
+        let report = try await node.expect(200, "GET /retention/usage")
+        return report.recipients.items.first { "\($0.recipient)" == recipient }.map { "\($0.messages)" } ?? "none"
+    }
+
+    private func handleJobs(of queue: String, on node: API) async throws {
+        let leased = try await node.expect(200, "POST /consumers/\(queue)/lease?wait=20s", #"{"max":100}"#)
+        let leases = leased.deliveries.items.map { "\($0.lease)" }
+        try await node.expect(204, "POST /consumers/\(queue)/ack", #"{"leases":\#(leases)}"#)
+    }
+
+    func testLimitsHoldOnEveryNodeAlsoAfterAFailoverAndARestart() async throws {
+        let (cluster, backup) = try await start(nodes: 3)
+        try await backup.expect(200, "PUT /retention/rules/rooms", #"{"recipientPrefix":"room.","maxMessages":3}"#)
+        try await backup.expect(200, "PUT /retention/rules/codes", #"{"recipient":"code","maxAge":"1s"}"#)
+        try await backup.expect(
+            201,
+            "PUT /consumers/jobs",
+            #"{"recipient":"jobs","removeHandled":"1d","maxMessages":3}"#
+        )
+        try await backup.expect(201, "PUT /consumers/loose", #"{"recipient":"loose"}"#)
+        try await send(1...5, to: "room.x", on: backup)
+        let code = try await send([1], to: "code", on: backup)[0]
+        try await send(1...3, to: "jobs", on: backup)
+        try await send(1...50, to: "loose", on: backup)
+        try await backup.expect(200, "PATCH /consumers/loose", #"{"match":{"kind":"new"},"removeHandled":"1d"}"#)
+
+        func check(_ names: [String]) async throws {
+            for node in names.map({ API(url: cluster.url(of: $0), client: Self.http) }) {
+                try await eventually("200") { "\(try await node.get("/retention/usage").status)" }
+                try await eventually("3 4 5") { try await list("recipient=room.x&consistency=stale", on: node) }
+                try await eventually("3") { try await usage(of: "room.x", on: node) }
+                try await eventually("") { try await list("recipient=code", on: node) }
+                try assertProblem(try await node.get("/messages/\(code)"), 410, mentions: "retention rule")
+                try await send([4], to: "jobs", on: node, status: 507)
+                try await handleJobs(of: "jobs", on: node)
+                try await send(1...3, to: "jobs", on: node)
+                try await eventually("50") { "\(try await node.expect(200, "GET /consumers/loose").totals.skipped)" }
+            }
+        }
+        try await check(cluster.nodes)
+        let primary = try await cluster.primary()
+        try await cluster.kill(primary)
+        _ = try await cluster.primary()
+        try await check(cluster.nodes.filter { $0 != primary })
+        try await cluster.restart(primary)
+        try await check([primary])
+    }
+
+    func testReadersLearnOfHiddenMessagesAndALooserRuleBringsThemBack() async throws {
+        let (_, node) = try await start(nodes: 1)
+        try await node.expect(
+            200,
+            "PUT /retention/rules/rooms",
+            #"{"recipientPrefix":"room.","maxMessages":2,"whenFull":"drop"}"#
+        )
+        try await node.expect(201, "PUT /consumers/room.x", #"{"recipient":"room.x"}"#)
+        try await node.expect(201, "PUT /consumers/room.y", #"{"recipient":"room.y","keep":true}"#)
+        let ids = try await send(1...4, to: "room.x", on: node) + send(5...8, to: "room.y", on: node)
+        try await eventually("7 8") { try await list("recipient=room.y", on: node) }
+        let lists = [
+            "recipientPrefix=room.&limit=1": "3 4 7 8", "recipient=room.x&order=desc&limit=1": "4 3",
+            "recipient=room.x&after=\(ids[1])": "3 4", "consumer=room.x": "3 4",
+        ]
+        for (query, expected) in lists { try await eventually(expected) { try await list(query, on: node) } }
+        try assertProblem(
+            try await node.get("/messages?recipient=room.x&after=\(ids[0])"),
+            410,
+            mentions: "after=\(ids[1])"
+        )
+        try assertProblem(try await node.get("/messages?sender=a&after=\(ids[3])"), 410, mentions: "after=\(ids[5])")
+
+        let mailbox = try await node.expect(200, "GET /consumers/room.x")
+        XCTAssertEqual("\(mailbox.unread)", "2")
+        XCTAssertTrue(mailbox.gap.isTrue)
+        try await node.expect(204, "POST /consumers/room.y/ack", #"{"through":\#(ids[7])}"#)
+        try await eventually("2") { "\(try await node.expect(200, "GET /consumers/room.y").totals.dropped)" }
+
+        try await node.expect(200, "PATCH /retention/rules/rooms", #"{"maxMessages":3}"#)
+        try await eventually("2 3 4") { try await list("recipient=room.x", on: node) }
+    }
+
+    func testResultOutlivesTheCleanupOfAnotherQueue() async throws {
+        let (_, node) = try await start(nodes: 1, ballast: 0)
+        try await node.expect(
+            201,
+            "PUT /consumers/audit",
+            #"{"recipientPrefix":"shop.","match":{"kind":"audit"},"removeHandled":"0s"}"#
+        )
+        try await node.expect(
+            201,
+            "POST /messages",
+            #"{"sender":"shop.mail","recipient":"shop.mail.results.7","content":"sent","expires":"1d"}"#
+        )
+        try await send([String(repeating: "x", count: 50_000)], to: "shop.other", on: node)
+        // A change of the rules makes the cleaner look at once.
+        try await node.expect(200, "PUT /retention/rules/other", #"{"recipient":"other"}"#)
+        try await eventually("sent") { try await list("recipientPrefix=shop.", on: node) }
+    }
+}

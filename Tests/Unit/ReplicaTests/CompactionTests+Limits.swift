@@ -1,0 +1,129 @@
+import Consumers
+import Messaging
+import Raft
+import Storage
+import XCTest
+
+@testable import Replica
+
+/// Limits that hold before compaction, and the size limits of queues.
+extension CompactionTests {
+    /// Stores so much live data that compaction does not pay.
+    private func addBallast() throws { try send(150, to: "audit") }
+
+    private func visible(_ recipient: String) throws -> [UInt64] {
+        let limits = replica.core.applier.limits
+        let live = try stored(recipient).filter { !replica.core.applier.consumers.deleted.contains($0.id) }
+        return live.filter { (limits?.fate(of: $0, at: replica.core.clock.time) ?? .kept) == .kept }.map(\.id)
+    }
+
+    private func departures(of name: ExactText) -> Departures { replica.core.consumers.snapshot.departures(of: name) }
+
+    func testSizeLimitFollowsSendsDeletionsAndItsRule() throws {
+        try addBallast()
+        try setRule("room") { $0.limits.maxMessages = 3 }
+        try send(6, to: "room")
+        let ids = try stored("room").map(\.id)
+        try run(for: 1, step: 1)
+        XCTAssertEqual(try visible("room"), ids, "a subscriber has time for a burst")
+        try run(for: 3, step: 1)
+        XCTAssertEqual(try visible("room"), Array(ids[3...]))
+        XCTAssertEqual(replica.core.cleaning.usage?.recipients.last?.amount.messages, 3)
+        let saved = try UsageLedger(decoding: ledger.encoded)
+        XCTAssertEqual(saved.windows.map(\.value.cutoff), [ids[2]])
+
+        try setRule("room") { $0.limits.maxMessages = 2 }
+        XCTAssertEqual(try visible("room"), Array(ids[4...]))
+        try perform(.deleteMessage(ids[5]))
+        try run(for: 2)
+        XCTAssertEqual(try visible("room"), Array(ids[3...4]))
+        try setRule("room") { $0.limits.maxBytes = 1024 }
+        try run(for: 2)
+        XCTAssertEqual(try visible("room"), Array(ids[1...4]))
+        try createQueue("room", settles: false)
+        XCTAssertEqual(try visible("room"), Array(ids[...4]), "keep protects at once")
+        try change(.removeRule("room"))
+        try run(for: 2)
+        XCTAssertTrue(try ledger.windows.isEmpty && ledger.unsettled.isEmpty)
+    }
+
+    func testLeaseDropsAndCountsTheJobsBeyondALimit() throws {
+        try addBallast()
+        try createQueue("jobs")
+        try send(6, to: "jobs")
+        let ids = try stored("jobs").map(\.id)
+        try perform(.consumer("jobs", .nack(lease(1, from: "jobs"))))
+        try setRule("jobs") { ($0.limits.maxMessages, $0.whenFull) = (2, .drop) }
+        try run(for: 4)
+        XCTAssertEqual(try lease(10, from: "jobs").map(\.id), Array(ids[4...]))
+        XCTAssertEqual(departures(of: "jobs").dropped, 4)
+        XCTAssertEqual(replica.core.retention.unhandledRemovals.total, 4)
+        XCTAssertEqual(replica.core.consumers.snapshot.outcome(of: ids[1], live: nil, in: "jobs"), .dropped)
+        XCTAssertEqual(try stored("jobs").count, 6)
+
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
+        try run(for: 60)
+        XCTAssertEqual(try stored("jobs").count, 2)
+        XCTAssertEqual(departures(of: "jobs").dropped, 4, "compaction does not count them again")
+    }
+
+    func testEmptyLeaseCountsTheJobsThatAreTooOld() throws {
+        try addBallast()
+        try createQueue("codes", keep: false)
+        try setRule("codes") { $0.limits.maxAge = 1000 }
+        try send(3, to: "codes")
+        try run(for: 2)
+        XCTAssertEqual(try lease(10, from: "codes"), [])
+        XCTAssertEqual(departures(of: "codes").dropped, 3)
+    }
+
+    func testQueueLimitCountsOnlyItsOwnUnhandledJobs() throws {
+        for searches in [false, true] {
+            try start(format: .latest) { $0.talliesMax = 0 }
+            hasSearch = searches
+            try createQueue("slow") { $0.recipientPrefix = "shop." }
+            try createQueue("shop") { $0.recipientPrefix = "shop." }
+            try send(2, to: "shop.a")
+            try run(for: 2)
+            try update("shop") { $0.maxMessages = 3 }
+            try assertAccepts("shop.b")
+            try assertRefuses("shop.c", .queue(3))
+            try assertAccepts("other")
+            try handle(3, of: "shop")
+            try send(3, to: "shop.c")
+            try assertRefuses("shop.a", .queue(3))
+            try update("shop") { ($0.maxMessages, $0.maxBytes) = (nil, 1400) }
+            try assertAccepts("shop.a")
+            try assertRefuses("shop.a", .queue(4))
+        }
+    }
+
+    func testQueueLimitRequiresTheSeventhFormat() throws {
+        try start(format: .sixth)
+        try createQueue("jobs")
+        XCTAssertNil(try update("jobs") { $0.maxMessages = 3 })
+    }
+
+    /// The cleaner counts from the log, and readers from the windows. An erasure shows what the cleaner keeps.
+    func testReadersSeeWhatCompactionWouldKeepAfterRandomChanges() throws {
+        for seed in 1...UInt64(8) {
+            var random = SplitMix64(seed: seed)
+            try start(format: .latest) { $0.talliesMax = [0, 100][Int(seed % 2)] }
+            hasSearch = seed > 4
+            try addBallast()
+            for step in 0..<50 {
+                try changeAtRandom(&random)
+                if step % 7 == 0 { try update("jobs") { $0.maxMessages = $0.keep && step % 3 > 0 ? 20 : nil } }
+                if step % 7 == 0 { try setRule("jobs") { $0.limits.maxMessages = 2 + seed % 3 } }
+                if random.next(below: 2) == 0 { try run(for: 2) }
+                guard try ledger.basis == broker.appliedIndex else { continue }
+                XCTAssertNil(try ledger.differenceFromScan(of: replica.directory.log), "seed \(seed), step \(step)")
+            }
+            try run(for: 6)
+            let shown = try visible("jobs")
+            try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
+            try run(for: 60, step: 4)
+            XCTAssertEqual(try stored("jobs").map(\.id), shown, "seed \(seed)")
+        }
+    }
+}
