@@ -146,6 +146,9 @@ export interface QueueSettings {
   /** The limit on leases for all workers together, such as `"10/s"` or `"500/h"`. */
   rate?: string;
   ratePerGroup?: string;
+  /** Refuse senders at this number or size, such as `"1GiB"`, of unhandled jobs. */
+  maxMessages?: number;
+  maxBytes?: number | string;
   /** Default: `"1d"`. */
   removeHandled?: Duration | null;
   /** The cluster fails an attempt that runs for longer. */

@@ -24,6 +24,12 @@ const REMOVE_HANDLED = { name: "removeHandled", label: "Remove handled jobs at t
 const KEEP = { name: "keep", label: "Keep unhandled jobs, whatever their age", kind: "flag" }
 
 /** @type {Setting[]} */
+const SIZE = [
+  { name: "maxMessages", label: "Job limit", hint: "No limit", kind: "number" },
+  { name: "maxBytes", label: "Size limit", hint: "No limit, or such as 1GiB" },
+]
+
+/** @type {Setting[]} */
 const DELIVERY = [
   { name: "lease", label: "Lease", hint: "30s" },
   { name: "timeout", label: "Timeout of an attempt", hint: "No limit" },
@@ -91,7 +97,7 @@ function queueControls(values, recipientsHint) {
   const mayRemove = "removeHandled" in safeDefaults()
   const filter = controls(filterSettings(recipientsHint), values)
   const cleanup = controls([...mayRemove ? [REMOVE_HANDLED] : [], ...mayKeep() ? [KEEP] : []], values)
-  const delivery = controls(DELIVERY, values)
+  const delivery = controls([...mayRemove ? SIZE : [], ...DELIVERY], values)
   const push = controls(may("admin") ? PUSH : [], values.push ?? {})
   const restriction = !mayKeep() ? "Your token can't make a queue keep unhandled jobs or remove handled ones."
     : !mayRemove && "Your token can't make a queue remove handled jobs. That also needs the scope send."

@@ -57,6 +57,8 @@ class QueueSettings(TypedDict, total=False):
     collapse: bool | None
     rate: str | None
     rate_per_group: str | None
+    max_messages: int | None
+    max_bytes: int | str | None
     remove_handled: Duration | None
     keep: bool | None
     paused: bool | None

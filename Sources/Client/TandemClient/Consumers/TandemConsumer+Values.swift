@@ -27,6 +27,10 @@ extension TandemConsumer {
         public var rate: String?
         /// The limit on new leases for the messages of one group.
         public var ratePerGroup: String?
+        /// Refuses senders while the queue has this many unhandled jobs. Setting it also sets `keep`.
+        public var maxMessages: Int? { didSet { keep = keep || maxMessages != nil } }
+        /// The same for the size of those jobs.
+        public var maxBytes: Int? { didSet { keep = keep || maxBytes != nil } }
         /// Protects unhandled and dead messages from the retention limits on age and count.
         public var keep = false
         /// Stops leases and pushes.
@@ -112,6 +116,7 @@ extension TandemConsumer {
         private enum CodingKeys: String, CodingKey {
             case recipient, sender, attempts, maxLeased, ordered, keep, paused, deadTo, labels, push
             case recipients, recipientPrefix, match, maxLeasedPerGroup, maxBatchPerGroup, rate, ratePerGroup
+            case maxMessages, maxBytes
             case collapseFlag = "collapse"
             case delayText = "delay"
             case removeHandledText = "removeHandled"

@@ -72,6 +72,12 @@ struct ConsumerOptions: ParsableArguments {
     @Option("Remove messages once they are this old and no consumer needs them. Implies --keep true.")
     var removeHandled: Cleanup?
 
+    @Option("Refuse senders at this many unhandled jobs; 0 means no limit. Implies --keep true.", valueName: "count")
+    var maxMessages: Int?
+
+    @Option("Refuse senders at this size of the unhandled jobs; 0 means no limit. Implies --keep true.")
+    var maxBytes: ByteCount?
+
     @Option("Stop leases and pushes.", valueName: "true|false")
     var paused: Bool?
 
@@ -106,7 +112,7 @@ struct ConsumerOptions: ParsableArguments {
         let hasPush = arguments.contains { $0 == "--push" || $0.hasPrefix("--push=") }
         let always = [
             "to", "to-prefix", "match", "from", "delay", "label", "rate", "remove-handled", "collapse", "push",
-            "job-timeout",
+            "job-timeout", "max-messages", "max-bytes",
         ]
         return Set(always + (hasPush ? [] : ["push-secret", "push-header", "push-body", "push-rate"]))
     }
@@ -180,6 +186,8 @@ struct ConsumerOptions: ParsableArguments {
         if let ratePerGroup { settings.ratePerGroup = ratePerGroup == "off" ? nil : ratePerGroup }
         if !label.isEmpty { settings.labels = labels(changing: settings.labels ?? [:]) }
         if let removeHandled { settings.removeHandled = removeHandled.age }
+        if let maxMessages { settings.maxMessages = maxMessages == 0 ? nil : maxMessages }
+        if let bytes = maxBytes?.bytes { settings.maxBytes = bytes == 0 ? nil : bytes }
         if let keep { settings.keep = keep }
         if let paused { settings.paused = paused }
     }
@@ -203,7 +211,9 @@ struct ConsumerOptions: ParsableArguments {
             "job-timeout": settings.timeout?.text,
             "delay": settings.delay?.text, "collapse": settings.collapse ? true : nil, "rate": settings.rate,
             "rate-per-group": settings.ratePerGroup, "label": labels.isEmpty ? nil : labels, "keep": settings.keep,
-            "remove-handled": settings.removeHandled?.text, "paused": settings.paused, "dead-to": settings.deadTo,
+            "remove-handled": settings.removeHandled?.text, "max-messages": settings.maxMessages,
+            "max-bytes": settings.maxBytes.map { ByteCount(bytes: $0).text },
+            "paused": settings.paused, "dead-to": settings.deadTo,
             "push": settings.push?.url, "push-body": settings.push?.body, "push-rate": settings.push?.rate,
         ]
     }
