@@ -12,6 +12,8 @@ struct ConsumerChecker {
     private let times: TimeBounds
     /// Whether all clocks show the true time, so that a new primary notices every lease that it inherits.
     private let hasExactClocks: Bool
+    /// The jobs that the current batch reports as beyond a limit. `CarryChecker` verifies that they are.
+    private var drops: [(queue: ExactText, ids: [UInt64])] = []
     private var index: UInt64 = 0
     private var format: Format = .first
     /// The timestamp of the current record.
@@ -79,6 +81,8 @@ struct ConsumerChecker {
             let record = try? ConsumerRecord(body: RecordPayload.body(of: entry.payload))
             require(record != nil, .appliedDifferently, "the record can't be decoded")
             recordTime = Command.stamp(of: entry.payload)?.timestamp ?? .latest
+            let rest = oracle.applied[(Int(index) - 1)...]
+            drops += rest.prefix(rest.prefix(while: \.continues).count + 1).flatMap(\.drops)
             for change in record?.changes ?? [] { apply(change) }
         } else if entry.kind == .membership {
             format = MembershipCoding.format(of: entry.payload)
@@ -98,6 +102,7 @@ struct ConsumerChecker {
     private mutating func endBatch() {
         require(derived.isEmpty, .notStoredOnce, "the batch has no ack, schedule or dead letter for \(derived)")
         derived = []
+        drops = []
         for number in repeatedSchedules {
             let isKeyKept = !isRemoved(number) || (schedules[number] != nil && logged.contains(number))
             require(!isKeyKept, .notStoredOnce, "schedule \(number) is stored again")
@@ -182,7 +187,7 @@ struct ConsumerChecker {
         for cursor in moved { consumer.cursors[cursor.lane] = cursor.after == LaneCursor.finished ? nil : cursor.after }
         for message in undelivered(by: consumer, through: frontier)
         where message.id <= (consumer.cursors[message.lane] ?? frontier) {
-            requireGone(message.id, "\(name) skips \(message.id) in its lane")
+            requireGone(message.id, from: name, "\(name) skips \(message.id) in its lane")
         }
         consumer.after = max(consumer.after, consumer.cursors.values.min() ?? frontier)
         consumers[name] = consumer
@@ -258,7 +263,7 @@ struct ConsumerChecker {
         let hasCollapsed = settings.collapse && isWorker && previous == nil && group?.text.isEmpty == false
         for earlier in settings.ordered || hasCollapsed ? undelivered(by: consumer, through: id - 1) : []
         where earlier.lane.group == group {
-            requireGone(earlier.id, "\(id) overtakes \(earlier.id) in a group of \(name)")
+            requireGone(earlier.id, from: name, "\(id) overtakes \(earlier.id) in a group of \(name)")
         }
         guard settings.ordered else { return }
         // Only earlier messages of the same lease request may be leased, and no earlier one may be left behind.
@@ -299,14 +304,16 @@ struct ConsumerChecker {
         let isDiscarded =
             (isDead && history.discardingConsumers.contains(name))
             || (isDead && history.discards.contains(id))
-        if !isDiscarded { requireGone(id, "\(name) closes \(id) without an ack") }
+        if !isDiscarded { requireGone(id, from: name, "\(name) closes \(id) without an ack") }
     }
 
     private mutating func closeUnread(_ id: UInt64, of name: ExactText) {
         guard let consumer = consumers[name], consumer.isUnread(id) else { return }
         consumers[name]?.delivered.insert(id)
         let live = messages.values.lazy.filter { [deleted] in !deleted.contains($0.id) }
-        if !consumer.mayCollapse(messages[id], among: live) { requireGone(id, "\(name) closes the unread \(id)") }
+        if !consumer.mayCollapse(messages[id], among: live) {
+            requireGone(id, from: name, "\(name) closes the unread \(id)")
+        }
     }
 
     /// Returns whether the batch has a copy of the dead message.
@@ -339,7 +346,7 @@ struct ConsumerChecker {
         for (name, consumer) in consumers.sorted(by: { $0.key < $1.key }) where consumer.settings.keep {
             requireNoneUnread(name, through: last)
             for id in consumer.open.keys.sorted() where id <= last {
-                requireGone(id, "retention removes \(id), which is open in \(name)")
+                requireGone(id, from: name, "retention removes \(id), which is open in \(name)")
             }
         }
         index += 1
@@ -348,26 +355,23 @@ struct ConsumerChecker {
     private func requireNoneUnread(_ name: ExactText, through last: UInt64) {
         guard let consumer = consumers[name] else { return }
         for message in undelivered(by: consumer, through: last) {
-            requireGone(message.id, "\(name) skips \(message.id)")
+            requireGone(message.id, from: name, "\(name) skips \(message.id)")
         }
     }
 
     /// The matching messages after the consumer's position that it has never leased.
     private func undelivered(by consumer: ConsumerModel, through last: UInt64) -> [Message] {
-        guard last > consumer.after else { return [] }
-        let ids: [UInt64] = (consumer.after + 1...last).filter {
-            !consumer.delivered.contains($0) && !consumer.optional.contains($0)
-        }
-        return ids.filter { matches($0, consumer.settings) }.compactMap { messages[$0] }
+        consumer.owed(through: last).filter { matches($0, consumer.settings) }.compactMap { messages[$0] }
     }
 
     private func matches(_ id: UInt64, _ settings: ConsumerSettings) -> Bool {
         messages[id].map { settings.filter.matches($0.envelope) } ?? false
     }
 
-    /// A consumer may drop a message only if it was removed, deleted or has expired.
-    private func requireGone(_ id: UInt64, _ explanation: @autoclosure () -> String) {
-        guard !trimsAnywhere, !isRemoved(id), !deleted.contains(id) else { return }
+    /// A consumer may drop a message only if it was removed or deleted, has expired, or is beyond a limit.
+    private func requireGone(_ id: UInt64, from name: ExactText, _ explanation: @autoclosure () -> String) {
+        let isDropped = drops.contains { $0.queue == name && $0.ids.contains(id) }
+        guard !trimsAnywhere, !isRemoved(id), !deleted.contains(id), !isDropped else { return }
         guard let expires = messages[id]?.expires else { return require(false, .messageSkipped, explanation()) }
         require(expires <= latestTime, .expiredEarly, "\(explanation()), although it expires at \(expires)")
     }

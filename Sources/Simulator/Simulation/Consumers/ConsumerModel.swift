@@ -34,6 +34,11 @@ struct ConsumerModel {
 
     func isUnread(_ id: UInt64) -> Bool { id > after && !delivered.contains(id) }
 
+    /// The ids after the position that the consumer must lease if they match.
+    func owed(through last: UInt64) -> [UInt64] {
+        last > after ? (after + 1...last).filter { isUnread($0) && !optional.contains($0) } : []
+    }
+
     /// Whether one of these messages replaces the given one.
     func mayCollapse(_ message: Message?, among stored: some Sequence<Message>) -> Bool {
         guard settings.collapse, let message, message.group != nil else { return false }

@@ -1,4 +1,5 @@
 import Consumers
+import Messaging
 import Raft
 
 extension ConsumerSettings {
@@ -10,7 +11,7 @@ extension ConsumerSettings {
         return .success(changed)
     }
 
-    /// Sometimes adds `collapse` and rates, which require the fifth format.
+    /// Sometimes adds `collapse`, rates and a size limit.
     mutating func drawPacing(with random: inout SplitMix64) {
         if maxBatchPerGroup == nil, random.hits(permille: 200) {
             collapse = true
@@ -18,5 +19,7 @@ extension ConsumerSettings {
         }
         if random.hits(permille: 120) { rate = LeaseRate(5, per: .milliseconds(20)) }
         if random.hits(permille: 120) { ratePerGroup = LeaseRate(2, per: .milliseconds(15)) }
+        // The limit is never reached, but the ledger's count for it is audited.
+        if keep, filter.restrictsRecipients, random.hits(permille: 400) { maxMessages = 1_000_000 }
     }
 }

@@ -1,121 +1,115 @@
 import Consumers
 import Messaging
 import Raft
-import Replica
 
-/// Replays a committed log, and checks that each carry keeps its survivors intact and removes only what it may.
+/// Replays a committed log, and holds every removal to the promises of retention:
+///
+/// 1. A survivor is unchanged, and a removed message never returns.
+/// 2. An unhandled job is stored or counted.
+/// 3. A job of a `keep` consumer is lost only to a size limit that drops.
+/// 4. A message stays until a cleanup or a limit allows its removal.
+/// 5. Readers learn of every message that a limit removes.
+/// 6. A lease drops only jobs that have been beyond a limit of their rule.
 struct CarryChecker {
     private let oracle: Oracle
-    private var state = ReplicatedState()
-    private var messages: [Message] = []
-    /// The consumers that ever had `keep`. A consumer may lose `keep` between a scan and the resulting carry.
-    private var keepers: [MessageFilter] = []
-    /// For each consumer, the position at which it was created, and the last entry that defined it or made it seek.
-    private var consumers: [ExactText: (start: UInt64, changed: UInt64)] = [:]
-    /// Every `removeHandled` that a consumer ever had.
-    private var cleanups: [(recipients: MessageFilter, start: UInt64, age: Duration)] = []
-    /// The filters that each consumer has had with `removeHandled`. A new age applies to all of them.
-    private var cleanedFilters: [ExactText: [MessageFilter]] = [:]
+    private var expected = Expectations()
+    private var index: UInt64 = 0
+    /// An upper bound on the primary's time when it wrote the current entry.
+    private var time = Timestamp.latest
 
     static func check(_ oracle: Oracle, times: TimeBounds) {
         var checker = CarryChecker(oracle: oracle)
         for entry in oracle.applied {
-            if let message = Message(entry) { checker.messages.append(message) }
-            checker.check(entry, at: times.latestTime(of: entry))
+            checker.index = entry.index.rawValue
+            checker.time = times.latestTime(of: entry)
+            if entry.kind == .record, let carry = try? Carry(payload: entry.payload) { checker.check(carry) }
+            for (queue, ids) in entry.drops { checker.check(dropOf: ids, by: queue) }
+            checker.expected.record(entry)
         }
     }
 
-    private mutating func check(_ entry: Entry, at time: Timestamp) {
-        let index = entry.index.rawValue
-        let before = state
-        // Ignore errors, because the oracle already reports entries that can't be applied.
-        try? state.apply(entry)
-        guard entry.kind == .record else { return }
-        guard let carry = try? Carry(payload: entry.payload) else {
-            let changes = (try? ConsumerRecord(body: RecordPayload.body(of: entry.payload)))?.changes ?? []
-            for change in changes { record(change, at: index) }
-            return
-        }
+    private func promise(_ text: String, _ isKept: Bool, for id: UInt64, _ rule: Violation.Rule) {
+        if !isKept { oracle.violation(rule, "entry \(index) breaks a promise for message \(id): \(text)") }
+    }
+
+    private func check(_ carry: Carry) {
         for item in carry.items {
-            if oracle.isRemoved(item.id, at: index) {
-                oracle.violation(.removedReappears, "the carry at \(index) has \(item.id)")
-            } else if item.payload != oracle.applied[Int(item.id) - 1].payload {
-                oracle.violation(.survivorChanged, "the carry at \(index) changes \(item.id)")
+            promise(
+                "a removed message never returns",
+                !oracle.isRemoved(item.id, at: index),
+                for: item.id,
+                .removedReappears
+            )
+            promise("a survivor is unchanged", item.payload == payload(of: item.id), for: item.id, .survivorChanged)
+        }
+        for message in expected.messages where carry.ids.contains(message.id) && oracle.removedAt[message.id] == index {
+            if !expected.deleted.contains(message.id), !message.hasExpired(at: time) {
+                check(removalOf: message, by: carry)
             }
         }
-        let keeping = KeepingConsumers(before.consumers)
-        for message in messages where carry.ids.contains(message.id) && oracle.removedAt[message.id] == index {
-            check(removalOf: message, by: carry, before, keeping, at: time)
+    }
+
+    private func check(removalOf message: Message, by carry: Carry) {
+        let id = message.id
+        let rule = expected.rule(for: message)
+        let owed = expected.queues(owed: id)
+        let isGap = (carry.gaps[rule?.name ?? ""] ?? 0) >= id
+        for (name, queue) in owed {
+            // A consumer without `keep` that appears or rewinds during a sweep does not stop its carries.
+            let needsNoCount = !queue.settings.keep && (isGap || queue.changedAt > id)
+            promise(
+                "an unhandled job is stored or counted",
+                carry.losses[name] != nil || needsNoCount,
+                for: id,
+                .gapUnreported
+            )
+        }
+        let isProtected = owed.values.contains { $0.settings.keep }
+        guard isProtected || !mayCleanUp(message, under: rule) else { return }
+        let text = isProtected ? "keep gives way only to a limit that drops" : "a message within its limits stays"
+        promise(text, isBeyondLimit(message, of: rule, isProtected: isProtected), for: id, .removedWrongly)
+        promise("readers learn of a removal by a limit", isGap, for: id, .gapUnreported)
+    }
+
+    /// `TotalsChecker` checks that these jobs are counted.
+    private func check(dropOf ids: [UInt64], by name: ExactText) {
+        let isProtected = expected.queues[name]?.settings.keep == true
+        for message in expected.messages where ids.contains(message.id) {
+            let isAllowed = expected.everyRule[message.id, default: []].contains {
+                isBeyondLimit(message, of: $0, isProtected: isProtected)
+            }
+            promise("a lease drops only jobs beyond a limit", isAllowed, for: message.id, .removedWrongly)
         }
     }
 
-    private mutating func record(_ change: ConsumerChange, at index: UInt64) {
-        switch change {
-        case .define(let new):
-            let start = consumers[new.name]?.start ?? new.after
-            consumers[new.name] = (start, index)
-            if new.settings.keep { keepers.append(new.settings.filter) }
-            guard let age = new.settings.removeHandled else { return }
-            cleanedFilters[new.name, default: []].append(new.settings.filter)
-            cleanups += cleanedFilters[new.name, default: []].map { ($0, start, age) }
-        case .seek(let name, _): consumers[name]?.changed = index
-        case .remove(let name):
-            consumers[name] = nil
-            cleanedFilters[name] = nil
-        default: break
-        }
-    }
+    private func payload(of id: UInt64) -> [UInt8] { oracle.applied[Int(id) - 1].payload }
 
-    private func mayCleanUp(_ message: Message, at time: Timestamp) -> Bool {
-        cleanups.contains { recipients, start, age in
+    private func mayCleanUp(_ message: Message, under rule: RetentionRule?) -> Bool {
+        if let rule {
+            return !rule.isPaused && rule.untilHandled && expected.everyKeeper.contains { $0.matches(message) }
+        }
+        return expected.everyCleanup.contains { recipients, start, age in
             let isOldEnough = age == .zero || Expiry.after(age).moment(since: message.timestamp) <= time
             return recipients.includes(recipient: message.recipient) && message.id > start && isOldEnough
         }
     }
 
-    private func check(
-        removalOf message: Message,
-        by carry: Carry,
-        _ before: ReplicatedState,
-        _ keeping: KeepingConsumers,
-        at time: Timestamp
-    ) {
-        guard !before.consumers.deleted.contains(message.id), !message.hasExpired(at: time) else { return }
-        let rule = before.broker.compaction.rules.rule(for: message.recipient)
-        let limits = rule?.limits ?? before.broker.retention ?? RetentionPolicy()
-        let awaiting = keeping.awaiting(message.id, message.envelope)
-        let hadKeeper = keepers.contains { $0.matches(message.envelope) }
-        let place = "the carry at \(state.broker.appliedIndex) removes \(message)"
-        let mayRemoveHandled =
-            rule.map { !$0.isPaused && $0.untilHandled && hadKeeper } ?? mayCleanUp(message, at: time)
-        if mayRemoveHandled, awaiting.isEmpty {
-            // A consumer without `keep` that appears or rewinds during a sweep does not stop its carries.
-            let others = keeping.othersAwaiting(message.id, message.envelope).filter { name in
-                carry.losses[name] == nil && (consumers[name]?.changed ?? .max) < message.id
-            }
-            let isGap = LogContents(state.broker).lastRemoved(for: message.recipient) >= message.id
-            if !others.isEmpty, !isGap { oracle.violation(.gapUnreported, "\(place), which \(others) need") }
-            return
+    /// - Parameter rule: nil for the policy, which spares the jobs of a queue with `removeHandled`.
+    private func isBeyondLimit(_ message: Message, of rule: RetentionRule?, isProtected: Bool) -> Bool {
+        let hasCleanup = expected.queues.values.contains {
+            $0.settings.removeHandled != nil && $0.filteredAt < message.id && $0.settings.filter.matches(message)
         }
-        let hasCleanup = rule == nil && keeping.removalAge(of: message.id, message.envelope, stamp: message.hlc) != nil
-
-        let newer = messages.filter {
+        guard !(rule?.isPaused ?? hasCleanup) else { return false }
+        let limits = rule?.limits ?? expected.policy
+        let newer = expected.messages.filter {
             $0.id > message.id && (rule == nil || $0.recipient == message.recipient)
         }
-        let newerBytes = newer.reduce(0) { $0 + oracle.applied[Int($1.id) - 1].payload.count }
+        let newerBytes = newer.reduce(0) { $0 + payload(of: $1.id).count }
         let isTooMany = newer.count >= (limits.maxMessages ?? .max)
         // Accept any removal under the policy's size limit, which also counts records and carried copies.
         let isTooLarge = limits.maxBytes.map { rule == nil || newerBytes >= $0 } ?? false
-        let isTooOld =
-            limits.maxAge.map { message.timestamp.millisecondsSinceEpoch + $0 < time.millisecondsSinceEpoch } ?? false
-        let overridesKeep = rule.map { $0.whenFull == .drop && (isTooMany || isTooLarge) } ?? isTooLarge
-        let isAllowed =
-            rule?.isPaused != true && !hasCleanup
-            && (awaiting.isEmpty ? isTooMany || isTooLarge || isTooOld : overridesKeep)
-        if !isAllowed { oracle.violation(.removedWrongly, "\(place) under \(rule as Any), \(limits); \(awaiting)") }
-        let isReported =
-            LogContents(state.broker).lastRemoved(for: message.recipient) >= message.id
-            && awaiting.allSatisfy { carry.losses[$0] != nil }
-        if !isReported { oracle.violation(.gapUnreported, place) }
+        guard !isProtected else { return rule.map { $0.whenFull == .drop && (isTooMany || isTooLarge) } ?? isTooLarge }
+        let sent = message.timestamp.millisecondsSinceEpoch
+        return isTooMany || isTooLarge || limits.maxAge.map { sent + $0 < time.millisecondsSinceEpoch } == true
     }
 }

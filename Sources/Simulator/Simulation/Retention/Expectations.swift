@@ -1,0 +1,133 @@
+import Consumers
+import Messaging
+import Raft
+
+/// What users have asked for and are owed, according to a committed log. It uses none of the replica's decisions.
+struct Expectations {
+    struct Queue {
+        var settings: ConsumerSettings
+        /// The position at which it was created.
+        let start: UInt64
+        /// The last entry that gave it a filter, and the last that defined it or made it seek.
+        var filteredAt: UInt64
+        var changedAt: UInt64
+        var unread: Set<UInt64> = []
+        var open: Set<UInt64> = []
+        /// The filters that it has had with `removeHandled`. A new age applies to all of them.
+        var cleanedFilters: [MessageFilter] = []
+    }
+
+    private(set) var messages: [Message] = []
+    private(set) var deleted: Set<UInt64> = []
+    private(set) var queues: [ExactText: Queue] = [:]
+    private(set) var policy = RetentionPolicy()
+    private var rules: [ExactText: RetentionRule] = [:]
+
+    // A decision can rest on settings that have changed before its entry, so these lists only grow.
+    /// The rules that each message has had.
+    private(set) var everyRule: [UInt64: Set<RetentionRule>] = [:]
+    private(set) var everyKeeper: [MessageFilter] = []
+    private(set) var everyCleanup: [(recipients: MessageFilter, start: UInt64, age: Duration)] = []
+
+    /// The most specific rule.
+    func rule(for message: Message) -> RetentionRule? {
+        func rank(_ rule: RetentionRule) -> Int { rule.isPrefix ? rule.recipient.text.utf8.count : .max }
+        return rules.values.filter { $0.filter.matches(message) }.max { rank($0) < rank($1) }
+    }
+
+    /// The queues that have yet to handle a message.
+    func queues(owed id: UInt64) -> [ExactText: Queue] {
+        queues.filter { $0.value.unread.contains(id) || $0.value.open.contains(id) }
+    }
+
+    mutating func record(_ entry: Entry) {
+        if let message = Message(entry) {
+            messages.append(message)
+            recordRule(of: message)
+            for (name, queue) in queues where queue.settings.filter.matches(message) {
+                queues[name]?.unread.insert(message.id)
+            }
+        }
+        for change in entry.consumerChanges { record(change, at: entry.index.rawValue) }
+        guard entry.kind == .directive else { return }
+        switch try? Directive(payload: entry.payload) {
+        case .retain(let new), .configure(let new, _): policy = new
+        case .removeRule(let name): rules[name] = nil
+        case .setRule(let rule): rules[rule.name] = rule
+        default: return
+        }
+        for message in messages { recordRule(of: message) }
+    }
+
+    private mutating func recordRule(of message: Message) {
+        if let rule = rule(for: message) { everyRule[message.id, default: []].insert(rule) }
+    }
+
+    private mutating func record(_ change: ConsumerChange, at index: UInt64) {
+        switch change {
+        case .define(let new): define(new, at: index)
+        case .remove(let name): queues[name] = nil
+        case .seek(let name, let after):
+            guard var queue = queues[name] else { return }
+            queue.unread = ids(matching: queue.settings.filter, after: after)
+            queue.open = []
+            queue.changedAt = index
+            queues[name] = queue
+        case .open(let name, let opened): queues[name]?.open.formUnion(opened.map(\.id))
+        case .close(let name, let ids, _): finish(ids, of: name)
+        case .ackThrough(let name, let last): finish(Array(0...last), of: name)
+        case .deleteMessage(let id): deleted.insert(id)
+        default: break
+        }
+    }
+
+    private mutating func finish(_ ids: [UInt64], of name: ExactText) {
+        queues[name]?.unread.subtract(ids)
+        queues[name]?.open.subtract(ids)
+    }
+
+    private mutating func define(_ new: Consumer, at index: UInt64) {
+        let filter = new.settings.filter
+        var queue =
+            queues[new.name]
+            ?? Queue(
+                settings: new.settings,
+                start: new.after,
+                filteredAt: index,
+                changedAt: index,
+                unread: ids(matching: filter, after: new.after)
+            )
+        if filter != queue.settings.filter {
+            // Earlier messages that only the new filter matches are not promised.
+            queue.unread.formIntersection(ids(matching: filter, after: 0))
+            queue.filteredAt = index
+        }
+        queue.settings = new.settings
+        queue.changedAt = index
+        if new.settings.keep { everyKeeper.append(filter) }
+        if let age = new.settings.removeHandled {
+            queue.cleanedFilters.append(filter)
+            everyCleanup += queue.cleanedFilters.map { ($0, queue.start, age) }
+        }
+        queues[new.name] = queue
+    }
+
+    private func ids(matching filter: MessageFilter, after: UInt64) -> Set<UInt64> {
+        Set(messages.filter { $0.id > after && filter.matches($0) }.map(\.id))
+    }
+}
+
+extension Entry {
+    /// Ignores errors, because the oracle already reports entries that can't be applied.
+    fileprivate var consumerChanges: [ConsumerChange] {
+        guard kind == .record, !Carry.isCarry(payload) else { return [] }
+        return (try? ConsumerRecord(body: RecordPayload.body(of: payload)))?.changes ?? []
+    }
+
+    /// The jobs that leases have dropped at a limit.
+    var drops: [(queue: ExactText, ids: [UInt64])] {
+        consumerChanges.compactMap {
+            if case .history(.exit(let name, let ids, .beyondLimit)) = $0 { (name, ids) } else { nil }
+        }
+    }
+}
