@@ -5,6 +5,7 @@ These are promises to users, and not copies of the node's rules:
 - A change loses, repeats and exposes the jobs that the command has counted.
 - `tandem apply` does none of that without `--force`.
 - A queue without open jobs accepts one.
+- A rule's limits hold for readers without compaction.
 """
 
 import copy
@@ -13,7 +14,7 @@ import re
 from collections.abc import Callable
 
 from driver import FAILED, FILTER_FIELDS, RECIPIENTS, Driver
-from jobs import JSON, PENDING, Consumer, covers, require
+from jobs import JSON, PENDING, Consumer, Message, covers, require
 from session import require_within
 
 COUNTS = {
@@ -175,4 +176,26 @@ class Changes(Driver):
         for kind in "wwwwwx":
             is_empty = not any(map(self.model.is_protected, self.model.stored(recipient)))
             is_stored = self.store([self.draft([recipient]) | {"attributes": {"kind": kind}}])
-            require(is_stored or not is_empty, "quota", f"{recipient} has no open job, but refuses one")
+            has_full_queue = self.model.overfills_queue([Message(0, recipient, "a", kind)], certain=False)
+            require(is_stored or has_full_queue or not is_empty, "quota", f"the empty {recipient} refuses a job")
+
+    def await_limits(self) -> None:
+        model = self.model
+
+        def check() -> None:
+            self.observe()
+            listed = [m for m in model.stored() if not (m.is_hidden or model.may_have_expired(m))]
+            ruled = [m for m in listed if model.rule(m.recipient) and not model.is_finished(m, certain=False)]
+            overdue = [m.id for m in ruled if model.is_beyond_limit(m, certain=True)]
+            require(not overdue, "cleanup", f"messages {overdue} are listed beyond their limit")
+
+        self.eventually(check)
+
+    def limit_room(self) -> None:
+        """Exceeds a limit beside so much live data that compaction does not pay."""
+        recipient = self.random.choice(RECIPIENTS)
+        limits: list[JSON] = [{"maxMessages": 2}, {"maxMessages": 3, "whenFull": "drop"}, {"maxAge": "1s"}]
+        self.add_filler(1, 20000)
+        self.put_rule(recipient, {"recipient": recipient} | self.random.choice(limits))
+        self.store([self.draft([recipient]) for _ in range(5)])
+        self.await_limits()

@@ -63,13 +63,10 @@ class Driver(Workers):
 
     def store(self, drafts: list[JSON]) -> bool:
         response = self.call("POST", "/messages", drafts, also=507)
-        must_refuse = may_refuse = False
-        for recipient in {draft["recipient"] for draft in drafts}:
-            rule = self.model.rule(recipient) or {}
-            if rule.get("whenFull") == "refuse" and not rule.get("paused"):
-                space = rule["maxMessages"] - sum(draft["recipient"] == recipient for draft in drafts)
-                must_refuse |= self.is_counted and len(self.model.counted(recipient, certain=True)) > space
-                may_refuse |= len(self.model.counted(recipient, certain=False)) > space
+        batch = [Message(0, each["recipient"], each["sender"], each["attributes"]["kind"]) for each in drafts]
+        checks = self.model.overfills_recipient, self.model.overfills_queue
+        must_refuse = self.is_counted and any(check(batch, True) for check in checks)
+        may_refuse = any(check(batch, False) for check in checks)
         if self.status == 507:
             require(may_refuse, "quota", f"the quota has space, but: {response}")
             return False
@@ -104,7 +101,7 @@ class Driver(Workers):
             self.call("DELETE", f"/messages/{message.id}", also=404)
             if self.status == 404:
                 self.observe()
-                require(not message.is_stored, "status", f"message {message.id} is listed, but can't be deleted")
+                require(message.is_hidden or not message.is_stored, "status", f"{message.id} can't be deleted")
             self.model.delete(message)
 
     # Consumers
@@ -148,6 +145,8 @@ class Driver(Workers):
             settings |= {"push": {"url": self.node.receiver.url, "headers": {"A": "b"}}, "paused": True, "lease": "1h"}
             if "maxLeasedPerGroup" not in settings and self.uses("ordered", 0.6):
                 settings |= {"ordered": True, "attempts": 0}
+        if settings["keep"] and self.uses("queueLimits", 0.2):
+            settings["maxMessages"] = choice([6, 15])
         # A consumer with the name of its recipient is stored differently, as a mailbox.
         name = str(choice([name, settings.get("recipient", name)]))
         if len(self.model.consumers) < 6 and name not in self.model.consumers:
@@ -347,7 +346,7 @@ class Driver(Workers):
             add_garbage()
             self.observe()
             model.advance(model.began, model.ended)
-            listed = [message for message in model.stored() if not model.may_have_expired(message)]
+            listed = [m for m in model.stored() if not (model.may_have_expired(m) or m.is_hidden)]
             overdue = [m.id for m in listed if model.is_finished(m) or model.is_beyond_limit(m, certain=True)]
             require(not overdue, "cleanup", f"messages {overdue} are not removed")
 

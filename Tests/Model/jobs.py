@@ -55,6 +55,10 @@ class Message:
     is_at_risk: bool = False
     # Whether it has been beyond the size limit of its current rule. The node may act on that later.
     was_excess: bool = False
+    # Whether a limit of a rule may have covered it at some time. A lease may then have dropped its jobs.
+    was_limited: bool = False
+    # Whether the last listing omitted it because of such a limit. It may return unless compaction has removed it.
+    is_hidden: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)
 

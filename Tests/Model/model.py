@@ -90,7 +90,8 @@ class Model:
         # An exact name overrides every prefix, and a longer prefix a shorter one.
         self.rules = sorted(rules, key=lambda rule: ("recipient" not in rule, -len(rule.get("recipientPrefix", ""))))
         for message, rule in before.items():
-            message.was_excess &= rule == self.rule(message.recipient)
+            limit = (self.rule(message.recipient) or {}).get("maxMessages", math.inf)
+            message.was_excess &= limit <= (rule or {}).get("maxMessages", 0)
 
     def removal_ages(self, message: Message, certain: bool) -> set[str]:
         """The values of `removeHandled` that certainly or possibly apply to the message."""
@@ -143,7 +144,29 @@ class Model:
         """The messages that certainly or possibly count towards the size limit of the recipient's rule."""
         kept = [m for m in self.stored(recipient) if self.is_protected(m) or not self.is_cleaned(m, certain)]
         kept = [m for m in kept if self.is_protected(m) or not self.is_rejected(m, not certain)]
-        return [m for m in kept if not (self.may_have_expired(m) if certain else self.has_expired(m))]
+        return [m for m in kept if not (self.may_have_expired(m) or m.is_hidden if certain else self.has_expired(m))]
+
+    def overfills_recipient(self, batch: list[Message], certain: bool) -> bool:
+        """Whether the batch certainly or possibly exceeds the quota of a rule."""
+        for recipient, count in collections.Counter(message.recipient for message in batch).items():
+            rule = self.rule(recipient) or {}
+            is_quota = rule.get("whenFull") == "refuse" and not rule.get("paused")
+            if is_quota and len(self.counted(recipient, certain)) + count > rule["maxMessages"]:
+                return True
+        return False
+
+    def overfills_queue(self, batch: list[Message], certain: bool) -> bool:
+        """The same for a queue's `maxMessages`, which counts only its own unhandled jobs."""
+        for each in self.consumers.values():
+            count = sum(map(each.matches, batch))
+            jobs = [job for job in each.having(*PENDING) if not (job.doubts or self.may_have_expired(job.message))]
+            unhandled = len(jobs) if certain else each.bounds(PENDING)[1]
+            if count and unhandled + count > each.settings.get("maxMessages", math.inf):
+                return True
+        return False
+
+    def may_be_hidden(self, message: Message) -> bool:
+        return self.rule(message.recipient) is not None and self.is_beyond_limit(message, certain=False)
 
     # Time and compaction
 
@@ -158,6 +181,7 @@ class Model:
         for message in stored:
             is_droppable = self.is_beyond_limit(message, certain=False)
             message.is_at_risk = message.is_at_risk or is_droppable or self.is_finished(message, certain=False)
+            message.was_limited |= self.may_be_hidden(message)
             if is_droppable:
                 for consumer, job in self.pending(message):
                     job.doubts |= {"dropped"} if consumer.keeps or consumer.has_workers else {"dropped", "absent"}
@@ -196,18 +220,22 @@ class Model:
         for id in listed:
             message = self.messages[id]
             require(message.is_stored and not self.has_expired(message), "return", f"message {id} is listed again")
-            message.is_at_risk = False
+            message.is_at_risk = message.is_hidden = False
         for message in self.stored():
             if message.id in listed or self.may_have_expired(message):
                 continue
             names = [consumer.name for consumer, _ in self.pending(message)]
             need = f"{' and '.join(names)} had not handled it" if names else "nothing allows that"
             require(message.is_at_risk, "loss", f"message {message.id} was removed, but {need}")
+            message.is_hidden = self.may_be_hidden(message)
+            if message.is_hidden:
+                continue
             message.is_stored = False
             for _, job in self.pending(message):
                 job.state = "vanished"
         for consumer in self.consumers.values():
             for job in [*consumer.jobs.values(), *consumer.former]:
                 if job.message.id in listed:
-                    job.doubts -= RACES
+                    may_be_dropped = job.message.was_limited and job.state not in PENDING
+                    job.doubts -= RACES - {"dropped"} if may_be_dropped else RACES
                 require(job.outcomes, "order", f"{consumer.name} has passed over message {job.message.id}")

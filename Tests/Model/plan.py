@@ -8,7 +8,7 @@ from driver import Driver
 
 # What messages, consumers and rules may use, besides the steps.
 OPTIONS = "groups priorities expiry delays withoutKeep ordered deadTo push removeHandled limits quotas".split()
-OPTIONS += ["collapse", "rates"]
+OPTIONS += ["collapse", "rates", "queueLimits"]
 # Figures that version 0.3.0 lacks. Version 0.4.0 lacks only the last.
 FIGURES = ["totals", "states", "outcomes"]
 
@@ -26,6 +26,7 @@ OPTIONAL_STEPS: dict[Step, int] = {
     Changes.rename: 1,
     Changes.cover_dead_letters: 1,
     Changes.reject_under_quota: 1,
+    Changes.limit_room: 1,
     Driver.return_result: 2,
     Changes.lower_rate: 1,
     Driver.tune: 2,

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
-from jobs import JSON, PENDING, Consumer, Job, Message, Violation, covers, require
+from jobs import EARLY, JSON, PENDING, Consumer, Job, Message, Violation, covers, require
 from model import Model
 from node import Node
 
@@ -102,7 +102,19 @@ class Session:
                 self.scheduled.remove(fields["scheduled"])
                 self.model.accept(parse_message(fields))
         self.model.began, self.model.ended = began, time.time()
+        self.model.advance(began, self.model.ended)
+        self.find_dropped()
         self.model.observe({fields["id"] for fields in listed})
+
+    def find_dropped(self) -> None:
+        """A listing can't tell whether a queue has dropped a job beyond a limit, so this asks the queue."""
+        for consumer in self.model.consumers.values():
+            for job in consumer.having(*PENDING):
+                if job.message.was_limited and job.doubts:
+                    status, report = self.node.request("GET", f"/consumers/{consumer.name}/messages/{job.message.id}")
+                    has_left = status == 404 or report["state"] == "done"
+                    if has_left and job.message.expires > time.time() + EARLY:
+                        job.state = "vanished"
 
     def await_background(self) -> None:
         """Waits for scheduled messages and for moves to `deadTo`, so that the model knows every message."""
@@ -195,10 +207,10 @@ class Session:
             expired = sum(map(model.may_have_expired, stored)) + model.unseen_copies[recipient]
             lingering = 0 if model.trusts_clock else expired
             held = {m for m in possible if model.pending(m)} - unhandled
-            # Beyond a size limit, the report does not know which of the newest messages are the unhandled ones.
-            limit = (model.rule(recipient) or {}).get("maxMessages", len(certain))
+            # The report omits what readers no longer see, unless that takes a trusted clock.
+            listed = [m for m in possible if not (m.is_hidden and model.trusts_clock)]
             figures = {
-                "messages": (min(len(certain), max(limit, len(unhandled.intersection(certain)))), len(possible)),
+                "messages": (len(certain), len(listed)),
                 "unhandledMessages": (len(unhandled.intersection(certain)), len(unhandled)),
             }
             if "totals" in self.features:
