@@ -9,17 +9,17 @@ import XCTest
 /// Effects that must wait until an entry is applied or durable.
 final class AppliedEntriesTests: XCTestCase {
     /// A replica that applies two entries per turn.
-    private func slowReplica(_ members: [NodeID]) throws -> ReplicaOnPaper {
+    private func slowReplica(_ members: [NodeID]) throws -> TestReplica {
         var tuning = ReplicaSettings.Tuning()
         tuning.appliedPerTurnMax = 2
-        return try ReplicaOnPaper(members, tuning: tuning)
+        return try TestReplica(members, tuning: tuning)
     }
 
     private func drafts(_ count: Int) -> [Draft] {
         (0..<count).map { Draft(sender: "a", recipient: "b", content: "\($0)") }
     }
 
-    private func write(_ drafts: [Draft], _ replica: ReplicaOnPaper, _ told: Told<WriteOutcome>) -> ReplicaInput {
+    private func write(_ drafts: [Draft], _ replica: TestReplica, _ told: Told<WriteOutcome>) -> ReplicaInput {
         .write(
             ClientWrite(
                 payloads: Command.unstampedPayloads(of: drafts),
@@ -55,7 +55,7 @@ final class AppliedEntriesTests: XCTestCase {
     func testPrimaryIsReadyOnlyOnceEarlierTermsAreApplied() throws {
         var tuning = ReplicaSettings.Tuning()
         tuning.appliedPerTurnMax = 1
-        var replica = try ReplicaOnPaper(["a"], format: .third, tuning: tuning, hasMessage: true)
+        var replica = try TestReplica(["a"], format: .third, tuning: tuning, hasMessage: true)
         replica.core.campaign()
         replica.turn(.diskWork(.keys(KeyTable())))
         try replica.writeAll()
@@ -84,7 +84,7 @@ final class AppliedEntriesTests: XCTestCase {
         let first = try replica.directory.log.entry(at: 1)
         let new = entries(4, after: first)
         let request = AppendEntries(term: 2, previous: first.id, entries: new, commit: 1)
-        replica.turn(ReplicaOnPaper.asked(.appendEntries(request), Told()))
+        replica.turn(TestReplica.asked(.appendEntries(request), Told()))
         try replica.writeAll()
 
         let told = Told<ReadOutcome>()
@@ -94,22 +94,22 @@ final class AppliedEntriesTests: XCTestCase {
         )
         guard case .readIndex(let read) = question.request else { return XCTFail("\(question)") }
         let reply = ReadIndex.Reply(term: 2, round: read.round, index: 3)
-        replica.turn(ReplicaOnPaper.answered(question, .readIndex(reply)))
+        replica.turn(TestReplica.answered(question, .readIndex(reply)))
         XCTAssertTrue(told.all.isEmpty, "\(told.all)")
 
         let more = AppendEntries(term: 2, previous: new[3].id, entries: [], commit: 5)
-        replica.turn(ReplicaOnPaper.asked(.appendEntries(more), Told()))
+        replica.turn(TestReplica.asked(.appendEntries(more), Told()))
         guard case .readable(let last)? = told.all.first else { return XCTFail("\(told.all)") }
         XCTAssertEqual(last, 3)
     }
 
     /// Otherwise readers would combine the new state with the old log.
     func testSnapshotIsRestoredOnlyOnceDurable() throws {
-        var replica = try ReplicaOnPaper(["a", "b", "c"])
+        var replica = try TestReplica(["a", "b", "c"])
         let first = try replica.directory.log.entry(at: 1)
         let new = entries(3, after: first)
         let request = AppendEntries(term: 2, previous: first.id, entries: Array(new.prefix(2)), commit: 3)
-        replica.turn(ReplicaOnPaper.asked(.appendEntries(request), Told()))
+        replica.turn(TestReplica.asked(.appendEntries(request), Told()))
         try replica.writeAll()
         XCTAssertEqual(replica.core.applier.broker.appliedIndex, 3)
 
@@ -122,9 +122,9 @@ final class AppliedEntriesTests: XCTestCase {
             state: state.encodedAsBase
         )
         let more = AppendEntries(term: 2, previous: new[1].id, entries: [new[2]], commit: 3)
-        replica.turn(ReplicaOnPaper.asked(.appendEntries(more), Told()))
+        replica.turn(TestReplica.asked(.appendEntries(more), Told()))
         let install = InstallSnapshot(term: 2, snapshot: snapshot)
-        replica.turn(ReplicaOnPaper.asked(.installSnapshot(install), Told()))
+        replica.turn(TestReplica.asked(.installSnapshot(install), Told()))
         XCTAssertEqual(replica.shell.written.count, 2)
         try replica.write(1)
         XCTAssertEqual(replica.core.applier.broker.appliedIndex, 3)
@@ -133,7 +133,7 @@ final class AppliedEntriesTests: XCTestCase {
     }
 
     func testTrimNeverRemovesRetainedMessages() throws {
-        var replica = try ReplicaOnPaper(["a"], format: .second, segmentBytes: 4096)
+        var replica = try TestReplica(["a"], format: .second, segmentBytes: 4096)
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
@@ -158,13 +158,13 @@ final class AppliedEntriesTests: XCTestCase {
     }
 
     /// The index of the requested trim, if any.
-    private func trimmed(_ replica: ReplicaOnPaper) -> LogIndex? {
+    private func trimmed(_ replica: TestReplica) -> LogIndex? {
         for case .trim(let index, _, _, _) in replica.shell.work { return index }
         return nil
     }
 
     func testRevocationIsEnforcedBeforeLaterMessagesAreVisible() throws {
-        var replica = try ReplicaOnPaper(["a"], format: .third)
+        var replica = try TestReplica(["a"], format: .third)
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()

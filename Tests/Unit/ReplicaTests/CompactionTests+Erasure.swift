@@ -96,12 +96,12 @@ extension CompactionTests {
 
     func testCutoffOutlastsOnlyChangesOfOtherRules() throws {
         try setRule("chat") { $0.limits.maxMessages = 5 }
-        let cutoffs = Cutoffs(terms: RetentionTerms(broker), ruled: ["chat": 7], unruled: 3)
+        let cutoffs = Cutoffs(settings: RetentionSettings(broker), ruled: ["chat": 7], unruled: 3)
         try setRule("other")
-        XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).ruled, ["chat": 7])
-        XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).unruled, 0)
+        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker)).ruled, ["chat": 7])
+        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker)).unruled, 0)
         try setRule("chat") { $0.limits.maxMessages = 50 }
-        XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).ruled, [:])
+        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker)).ruled, [:])
     }
 
     func testErasureRemovesASingleMessageBeyondALargeLimit() throws {

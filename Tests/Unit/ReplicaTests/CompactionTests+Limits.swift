@@ -44,7 +44,7 @@ extension CompactionTests {
         XCTAssertEqual(try visible("room"), Array(ids[...4]), "keep protects at once")
         try change(.removeRule("room"))
         try run(for: 2)
-        XCTAssertTrue(try ledger.windows.isEmpty && ledger.unsettled.isEmpty)
+        XCTAssertTrue(try ledger.windows.isEmpty && ledger.dirtyRecipients.isEmpty)
     }
 
     func testLeaseDropsAndCountsTheJobsBeyondALimit() throws {

@@ -150,11 +150,11 @@ extension CompactionTests {
     func testWriteWaitsForItsQuotaWhileTheLedgerLoads() throws {
         try setQuota("jobs", 2)
         try send(2, to: "jobs")
-        let old: ReplicaOnPaper = replica
+        let old: TestReplica = replica
         try old.directory.close()
         let storage = StorageSettings(preparesInBackground: false)
         let directory = try DataDirectory.open(on: old.disk, node: "a", incarnation: Incarnation(1), settings: storage)
-        replica = try ReplicaOnPaper(directory, on: old.disk, settings: old.core.settings, now: old.now)
+        replica = try TestReplica(directory, on: old.disk, settings: old.core.settings, now: old.now)
         replica.core.campaign()
         var updates: [DiskWork] = []
         for second in 0..<12 {

@@ -46,7 +46,7 @@ extension CompactionTests {
             log: replica.directory.log,
             base: replica.directory.base,
             through: broker.appliedIndex,
-            cluster: ReplicaOnPaper.cluster,
+            cluster: TestReplica.cluster,
             format: .latest,
             epoch: 0,
             now: replica.core.clock.time
@@ -57,7 +57,7 @@ extension CompactionTests {
         _ = try restorer.finish()
 
         let disk = target.restartProcess()
-        replica = try ReplicaOnPaper(open(disk), on: disk, settings: replica.core.settings, now: replica.now)
+        replica = try TestReplica(open(disk), on: disk, settings: replica.core.settings, now: replica.now)
         replica.core.campaign()
     }
 }

@@ -32,7 +32,7 @@ extension CompactionTests {
         guard case .committed = outcome else { return XCTFail("\(outcome)", line: line) }
     }
 
-    func assertRefuses(_ recipient: String, _ filling: Filling, line: UInt = #line) throws {
+    func assertRefuses(_ recipient: String, _ filling: QuotaRefusal, line: UInt = #line) throws {
         let outcome = try send(to: recipient)
         guard case .notAccepted(.recipientFull(recipient, filling)) = outcome else {
             return XCTFail("\(outcome)", line: line)
@@ -176,7 +176,7 @@ extension CompactionTests {
     func testIdleNodeTakesNoSampleUntilItsClockIsTrusted() throws {
         var tuning = ReplicaSettings.Tuning()
         tuning.cleaning.sampleCount = 4
-        replica = try ReplicaOnPaper(["a"], format: .latest, tuning: tuning, isNewCluster: false)
+        replica = try TestReplica(["a"], format: .latest, tuning: tuning, isNewCluster: false)
         replica.shell.isClockSynchronized = false
         replica.core.campaign()
         try run(for: 1)
@@ -218,7 +218,7 @@ extension CompactionTests {
         try send(to: "jobs")
         replica.turn(after: .seconds(2))
         for case .updateUsage(let update) in replica.shell.work {
-            let ledger = try update.run(in: replica.directory).books.ledger
+            let ledger = try update.run(in: replica.directory).snapshot.ledger
             XCTAssertEqual(ledger.tallies["audit"]?.version, try self.ledger.tallies["audit"]?.version)
             return XCTAssertEqual(ledger.tallies["jobs"]?[.unhandled].messages, 1)
         }
@@ -228,14 +228,14 @@ extension CompactionTests {
     /// The first update of a restarted node. It can count only one slice, so it is complete only if it uses the file.
     func ledgerAfterRestart() throws -> UsageLedger {
         let update = UsageUpdate(
-            books: nil,
+            snapshot: nil,
             state: replica.core.applier.state,
             now: nil,
             tuning: replica.core.settings.tuning.cleaning,
             mayBeginRecount: true,
             maySave: false
         )
-        return try update.run(in: replica.directory).books.ledger
+        return try update.run(in: replica.directory).snapshot.ledger
     }
 
     func testRestartedNodeContinuesFromTheSavedLedgerEvenAfterTrims() throws {

@@ -9,7 +9,7 @@ import XCTest
 
 /// The cleaner on a single node, with the disk work run by hand.
 final class CompactionTests: XCTestCase {
-    var replica: ReplicaOnPaper!
+    var replica: TestReplica!
     /// The most space that was in use on a limited disk. Nil if the replica does not learn how much is left.
     var peakBytes: Int?
     /// How long a write may wait for a primary. It is zero for a forwarded one.
@@ -26,7 +26,7 @@ final class CompactionTests: XCTestCase {
         tuning.cleaning.blockBytes = 2000
         tuning.cleaning.sampleCount = 32
         configure(&tuning.cleaning)
-        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, segmentBytes: segmentBytes)
+        replica = try TestReplica(["a"], format: format, tuning: tuning, segmentBytes: segmentBytes)
         replica.core.campaign()
         try run(for: 1)
     }

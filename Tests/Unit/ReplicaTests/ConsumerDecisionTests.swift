@@ -254,7 +254,7 @@ final class ConsumerDecisionTests: XCTestCase {
 
     func testNewPrimaryServesNoConsumerRequestUntilItsFirstEntryIsApplied() throws {
         let queue = try ConsumerFixture()
-        queue.replica = try ReplicaOnPaper(["a"], format: .third, hasMessage: true)
+        queue.replica = try TestReplica(["a"], format: .third, hasMessage: true)
         queue.replica.core.campaign()
         let told = queue.start(.put(.init(), start: .latest))
         try queue.settle()

@@ -8,7 +8,7 @@ import XCTest
 
 /// A single primary with the consumer "q" for the recipient "q".
 final class ConsumerFixture {
-    var replica: ReplicaOnPaper
+    var replica: TestReplica
     private(set) var lastCall: UInt64 = 0
     /// The records that reads do not find.
     var lostRecords: Set<UInt64> = []
@@ -22,7 +22,7 @@ final class ConsumerFixture {
         raft: RaftSettings = RaftSettings(),
         _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws {
-        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, raft: raft, retention: retention)
+        replica = try TestReplica(["a"], format: format, tuning: tuning, raft: raft, retention: retention)
         replica.core.campaign()
         try settle()
         var settings = ConsumerSettings(recipient: "q")

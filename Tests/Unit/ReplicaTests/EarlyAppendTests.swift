@@ -10,20 +10,20 @@ final class EarlyAppendTests: XCTestCase {
     /// Consecutive appends of term 2, with one entry each.
     private var appends: [ReplicaInput] = []
 
-    private func makeBackup() throws -> ReplicaOnPaper {
-        let replica = try ReplicaOnPaper(["a", "b", "c"])
+    private func makeBackup() throws -> TestReplica {
+        let replica = try TestReplica(["a", "b", "c"])
         var previous = try replica.directory.log.entry(at: 1)
         for _ in 0..<20 {
             let id = EntryID(term: 2, index: previous.index.next)
             let entry = Entry(id: id, kind: .command, payload: [7], after: previous.chain)
             let append = AppendEntries(term: 2, previous: previous.id, entries: [entry], commit: 1)
-            appends.append(ReplicaOnPaper.asked(.appendEntries(append), told))
+            appends.append(TestReplica.asked(.appendEntries(append), told))
             previous = entry
         }
         return replica
     }
 
-    private func deliver(_ numbers: some Sequence<Int>, to replica: inout ReplicaOnPaper) throws {
+    private func deliver(_ numbers: some Sequence<Int>, to replica: inout TestReplica) throws {
         for number in numbers { replica.turn(appends[number]) }
         try replica.writeAll()
     }

@@ -11,8 +11,8 @@ final class FateTests: XCTestCase {
         var age: UInt64? = 0
         var isDisplaced = false
         var isShortOfSpace = false
-        /// The other standings are kept.
-        let fates: [Standing: Fate]
+        /// The other categories are kept.
+        let fates: [RetentionCategory: Fate]
     }
 
     private func rule(
@@ -32,8 +32,8 @@ final class FateTests: XCTestCase {
 
     func testFateOfEveryStanding() {
         let beyond = Fate.beyondLimit(rule: "r")
-        let unprotected: [Standing: Fate] = [.handled: beyond, .unclaimed: beyond]
-        let released: [Standing: Fate] = [.handled: .finished, .held: .abandoned]
+        let unprotected: [RetentionCategory: Fate] = [.handled: beyond, .unclaimed: beyond]
+        let released: [RetentionCategory: Fate] = [.handled: .finished, .held: .abandoned]
         let cases = [
             Case(age: 1 << 40, fates: [:]),
             Case(
@@ -83,14 +83,14 @@ final class FateTests: XCTestCase {
                 rule: each.rule,
                 cleanupAge: each.cleanup
             )
-            var standings: [Standing] = [.unhandled, .handled, .unclaimed]
-            if terms.releaseAge != nil { standings.append(.held) }
-            if each.rule?.isQueueQuota == true { standings.append(.rejected) }
-            for standing in standings {
-                terms.standing = standing
+            var categories: [RetentionCategory] = [.unhandled, .handled, .unclaimed]
+            if terms.releaseAge != nil { categories.append(.held) }
+            if each.rule?.isQueueQuota == true { categories.append(.rejected) }
+            for category in categories {
+                terms.category = category
                 let now = each.age.map { Timestamp(millisecondsSinceEpoch: 5 + $0) }
                 let fate = terms.fate(at: now, isDisplaced: each.isDisplaced, isShortOfSpace: each.isShortOfSpace)
-                XCTAssertEqual(fate, each.fates[standing] ?? .kept, "case \(number), \(standing)")
+                XCTAssertEqual(fate, each.fates[category] ?? .kept, "case \(number), \(category)")
             }
         }
     }

@@ -7,7 +7,7 @@ import XCTest
 
 final class GroupFormatTests: XCTestCase {
     func testGroupAndPriorityAreRefusedOnEveryPathInFormat3() throws {
-        var replica = try ReplicaOnPaper(["a"], format: .third)
+        var replica = try TestReplica(["a"], format: .third)
         replica.core.campaign()
         for _ in 0..<3 {
             replica.turn()

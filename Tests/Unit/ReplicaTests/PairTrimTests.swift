@@ -9,7 +9,7 @@ import XCTest
 
 /// The primary of a pair or of three voters, whose peers are played by the test.
 final class PairTrimTests: XCTestCase {
-    private var replica: ReplicaOnPaper!
+    private var replica: TestReplica!
     /// Whether the backup stops answering when a carry is sent to it.
     private var losesCarries = true
     private var unanswered: [OutboundRPC] = []
@@ -70,7 +70,7 @@ final class PairTrimTests: XCTestCase {
 
     /// Elects the first member, and stores a message for `audit` and then 30 for `chat`.
     private func start(_ members: [NodeID]) throws {
-        replica = try ReplicaOnPaper(members, format: .latest, segmentBytes: 8192)
+        replica = try TestReplica(members, format: .latest, segmentBytes: 8192)
         replica.core.campaign()
         try run(until: broker.appliedIndex > 1)
         let written = Told<WriteOutcome>()
@@ -103,7 +103,7 @@ final class PairTrimTests: XCTestCase {
             if losesCarries, message.receiver.id == "b", !unanswered.isEmpty || hasCarry(message.request) {
                 unanswered.append(message)
             } else if let reply = agreement(with: message.request) {
-                replica.turn(ReplicaOnPaper.answered(message, reply, from: message.receiver, reads: .latest))
+                replica.turn(TestReplica.answered(message, reply, from: message.receiver, reads: .latest))
             }
         }
     }

@@ -16,8 +16,8 @@ final class RecordStorageTests: XCTestCase {
         return .create("keeper", settings)
     }
 
-    private func primary() throws -> ReplicaOnPaper {
-        var replica = try ReplicaOnPaper(["a"], format: .third, segmentBytes: 4096)
+    private func primary() throws -> TestReplica {
+        var replica = try TestReplica(["a"], format: .third, segmentBytes: 4096)
         replica.core.campaign()
         try replica.settle()
         return replica
@@ -57,20 +57,20 @@ final class RecordStorageTests: XCTestCase {
         let stripped = try XCTUnwrap(replica.directory.base(for: witness.identity)).state
         XCTAssertFalse(stripped.contains("private".utf8))
         XCTAssertEqual(try replica.directory.base(for: replica.core.context.identity), base)
-        XCTAssertNil(try replica.directory.base(for: ReplicaOnPaper.peer))
+        XCTAssertNil(try replica.directory.base(for: TestReplica.peer))
         let outcome = DiskWork.readBase(term: 2, to: "w", epoch: .initial, forWitness: true).run(in: replica.directory)
         {}
         guard case .sendToWitness(.installSnapshot(let install), _, _) = outcome else { return XCTFail("\(outcome)") }
         XCTAssertEqual(install.snapshot.state, stripped)
 
-        var backup = try ReplicaOnPaper(["a", "b", "c"], format: .third)
+        var backup = try TestReplica(["a", "b", "c"], format: .third)
         let snapshot = Snapshot(
             last: base.entry,
             chain: base.chain,
             membership: backup.core.node.membership,
             state: base.state
         )
-        backup.turn(ReplicaOnPaper.asked(.installSnapshot(InstallSnapshot(term: 2, snapshot: snapshot)), Told()))
+        backup.turn(TestReplica.asked(.installSnapshot(InstallSnapshot(term: 2, snapshot: snapshot)), Told()))
         try backup.settle()
         XCTAssertEqual(backup.applied.encodedAsBase, base.state)
     }
@@ -214,7 +214,7 @@ final class RecordStorageTests: XCTestCase {
     }
 }
 
-extension ReplicaOnPaper {
+extension TestReplica {
     fileprivate var applied: ReplicatedState { core.applier.state }
 
     fileprivate func append(_ drafts: [Draft], _ changes: [ConsumerChange]) {

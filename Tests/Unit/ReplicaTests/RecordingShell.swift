@@ -41,7 +41,7 @@ final class RecordingShell: ReplicaShell {
 }
 
 /// A replica whose clock, disk and network are driven by the test.
-struct ReplicaOnPaper {
+struct TestReplica {
     static let cluster = ClusterID(high: 1, low: 2)
 
     private static let start = Instant(nanoseconds: 1_000_000_000)
@@ -141,7 +141,7 @@ struct ReplicaOnPaper {
 }
 
 // Inputs from peers.
-extension ReplicaOnPaper {
+extension TestReplica {
     /// The second member.
     static let peer = MemberIdentity(id: "b", incarnation: 2)
 

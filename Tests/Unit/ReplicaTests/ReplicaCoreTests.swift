@@ -7,7 +7,7 @@ import XCTest
 
 /// How a replica handles its inputs, turn by turn.
 final class ReplicaCoreTests: XCTestCase {
-    private func write(_ replica: ReplicaOnPaper, hold: Duration = .seconds(1), _ told: Told<WriteOutcome>)
+    private func write(_ replica: TestReplica, hold: Duration = .seconds(1), _ told: Told<WriteOutcome>)
         -> ReplicaInput
     {
         .write(
@@ -22,7 +22,7 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testWriteIsAcknowledgedOnceDurable() throws {
-        var replica = try ReplicaOnPaper(["a"])
+        var replica = try TestReplica(["a"])
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
@@ -38,7 +38,7 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testShutdownDoesNotRejectAProposedChange() throws {
-        var replica = try ReplicaOnPaper(["a"])
+        var replica = try TestReplica(["a"])
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
@@ -51,7 +51,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     /// Votes and entries are written in order, so entries that don't fit would keep the node from voting.
     func testAppendWithMessagesIsRejectedOnAFullDisk() throws {
-        var replica = try ReplicaOnPaper(["a", "b", "c"])
+        var replica = try TestReplica(["a", "b", "c"])
         var diskSpace = replica.directory.diskSpace
         (diskSpace.acceptsProposals, diskSpace.segmentBytes, diskSpace.preparedBytes) = (false, 100, 0)
         let first = try replica.directory.log.entry(at: 1)
@@ -64,7 +64,7 @@ final class ReplicaCoreTests: XCTestCase {
         let told = Told<RPCDisposition>()
         func append(_ entries: [Entry]) -> ReplicaInput {
             let request = AppendEntries(term: 2, previous: first.id, entries: entries, commit: 1)
-            return ReplicaOnPaper.asked(.appendEntries(request), told)
+            return TestReplica.asked(.appendEntries(request), told)
         }
         replica.turn(.diskSpace(diskSpace), append([entry]))
         guard case .unavailable(let reason)? = told.all.last else { return XCTFail("\(told.all)") }
@@ -77,7 +77,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     /// The disk is full only until the oldest messages are deleted.
     func testWriteWaitsWhileRetentionFreesSpace() throws {
-        var replica = try ReplicaOnPaper(["a"], format: .second)
+        var replica = try TestReplica(["a"], format: .second)
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
@@ -107,7 +107,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     /// Otherwise a node that crashes and restarts alone would not know which of its messages are committed.
     func testCheckpointIsSavedWhenIdle() throws {
-        var replica = try ReplicaOnPaper(["a"])
+        var replica = try TestReplica(["a"])
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
@@ -119,7 +119,7 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testExpiredMessageIsAcceptedOnlyIfItRetriesAStoredWrite() throws {
-        var replica = try ReplicaOnPaper(["a"], format: .second)
+        var replica = try TestReplica(["a"], format: .second)
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
@@ -150,7 +150,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     func testRetentionOptionsThatDifferFromTheClusterPolicyWarnOnce() throws {
         let own = RetentionPolicy(maxMessages: 10)
-        var replica = try ReplicaOnPaper(["a"], format: .second, retention: own)
+        var replica = try TestReplica(["a"], format: .second, retention: own)
         replica.core.campaign()
         for _ in 1...3 {
             replica.turn()
@@ -170,7 +170,7 @@ final class ReplicaCoreTests: XCTestCase {
     /// The first boot may have ended before the retention policy was persisted.
     func testEmptyClusterAdoptsRetentionOptionsAfterRestart() throws {
         let own = RetentionPolicy(maxMessages: 10)
-        var replica = try ReplicaOnPaper(["a"], format: .second, retention: own, isNewCluster: false)
+        var replica = try TestReplica(["a"], format: .second, retention: own, isNewCluster: false)
         replica.core.campaign()
         for _ in 1...3 {
             replica.turn(after: .seconds(2))
@@ -182,7 +182,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     /// Adopting them would delete messages that were meant to be kept forever.
     func testClusterWithMessagesIgnoresRetentionOptions() throws {
-        var replica = try ReplicaOnPaper(
+        var replica = try TestReplica(
             ["a"],
             format: .second,
             retention: RetentionPolicy(maxMessages: 1),
@@ -199,7 +199,7 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testWriteWaitingForALeaderIsRejectedOnceNoQuorumIsReachable() throws {
-        var replica = try ReplicaOnPaper(["a", "b", "c"])
+        var replica = try TestReplica(["a", "b", "c"])
         let held = Told<WriteOutcome>()
         replica.turn(write(replica, held))
         XCTAssertTrue(held.all.isEmpty, "a leader may still be elected")
@@ -208,7 +208,7 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testWriteWithoutAPrimaryIsHeldUntilItsDeadline() throws {
-        var replica = try ReplicaOnPaper(["a", "b", "c"])
+        var replica = try TestReplica(["a", "b", "c"])
         let told = Told<WriteOutcome>()
         replica.turn(write(replica, hold: .milliseconds(100), told))
         XCTAssertLessThanOrEqual(replica.core.nextDeadline, replica.now + .milliseconds(100))
@@ -220,7 +220,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     /// A new incarnation may have another address than the old one.
     func testLateResultFromOldIncarnationDoesNotChangeThePeerAddress() throws {
-        var replica = try ReplicaOnPaper(["a", "b", "c"])
+        var replica = try TestReplica(["a", "b", "c"])
         var message = OutboundRPC(
             number: 1000,
             receiver: MemberIdentity(id: "b", incarnation: 9),
@@ -237,10 +237,10 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testVoteIsGrantedOnlyOnceDurable() throws {
-        var replica = try ReplicaOnPaper(["a", "b", "c"])
+        var replica = try TestReplica(["a", "b", "c"])
         let told = Told<RPCDisposition>()
         let vote = RequestVote(term: 2, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
-        replica.turn(after: .seconds(1), ReplicaOnPaper.asked(.requestVote(vote), told))
+        replica.turn(after: .seconds(1), TestReplica.asked(.requestVote(vote), told))
         XCTAssertTrue(told.all.isEmpty)
         try replica.writeAll()
         guard case .answer(let answer)? = told.all.first, case .reply(.requestVote(let reply)) = answer.content else {

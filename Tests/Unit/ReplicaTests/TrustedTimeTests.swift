@@ -39,7 +39,7 @@ final class TrustedTimeTests: XCTestCase {
     }
 
     func testExchangeFromBeforeTheProcessStartedIsIgnored() throws {
-        let replica = try ReplicaOnPaper(["a", "b", "c"])
+        let replica = try TestReplica(["a", "b", "c"])
         let wall: Int64 = replica.core.context.wall
         for (peer, time) in [(NodeID("b"), wall - Self.day), (NodeID("c"), wall)] {
             replica.core.clock.record(

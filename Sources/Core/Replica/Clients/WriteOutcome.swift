@@ -29,7 +29,7 @@ package enum NotAccepted: Error, Hashable {
     /// Too few nodes have free disk space.
     case diskFull
     /// This recipient has reached its quota.
-    case recipientFull(String, Filling)
+    case recipientFull(String, QuotaRefusal)
     /// A message has expired, and nothing is stored under the write's key.
     case expired
     /// Some members run a release that lacks a feature.

@@ -43,9 +43,9 @@ final class Cleaner: ReplicaComponent {
         var obstacle: CleaningStatus.Obstacle?
         var erasure = ErasureSchedule()
         var recovery = ReserveRecovery()
-        /// The last id for which the policy was enforced under `policyTerms`.
+        /// The last id for which the policy was enforced under `policySettings`.
         var policyCursor: UInt64 = 0
-        var policyTerms = RetentionTerms()
+        var policySettings = RetentionSettings()
         var isPolicyDue = false
         /// The floor that was last announced to witnesses.
         var announcedFloor: UInt64 = 0
@@ -69,8 +69,8 @@ final class Cleaner: ReplicaComponent {
     private var totals = CleaningStatus()
 
     /// A run carries this fraction of the debt. A client's write waits for the carries ahead of it, so many small runs
-    /// delay it less than one run that repays a burst.
-    private static let installments = 32
+    /// delay it less than one run that catches up after a burst.
+    private static let debtDivisor = 32
     private static let usualTrimDelay = Duration.seconds(60)
 
     init(
@@ -226,8 +226,9 @@ final class Cleaner: ReplicaComponent {
         -> CleaningRun
     {
         let measurements = term.measurements
-        if case let terms = RetentionTerms(state.broker), terms != term.policyTerms {
-            (term.policyTerms, term.policyCursor) = (terms, 0)
+        if case let current = RetentionSettings(state.broker), current != term.policySettings {
+            term.policySettings = current
+            term.policyCursor = 0
         }
         if steps.contains(.sample) { measurements.beginSample(state.broker, hasTime: clock.retentionTime != nil) }
         if steps.contains(.compact) { measurements.repeatSample() }
@@ -276,7 +277,7 @@ final class Cleaner: ReplicaComponent {
 
     /// How many bytes the next run may copy.
     private var writeBudget: Int {
-        let usual = isBehind ? .max : (pass?.debt ?? 0) / Self.installments
+        let usual = isBehind ? .max : (pass?.debt ?? 0) / Self.debtDivisor
         // On a full disk, a run must be small compared with a new segment, whose end it could leave unused.
         let bytes = disk.isReserveLow ? min(disk.spareBytes / 4, log.largestSegmentBytes) / 64 : usual
         return min(max(bytes, tuning.writeBytes.lowerBound), tuning.writeBytes.upperBound)
@@ -317,7 +318,7 @@ final class Cleaner: ReplicaComponent {
 
         // The shares, the estimate and the target stay valid until a rule or the policy changes.
         guard result.basis >= fence.lastRuleChange else { return wake(for: .progress) }
-        if let survey = result.survey, survey.terms == RetentionTerms(state.broker) {
+        if let survey = result.survey, survey.settings == RetentionSettings(state.broker) {
             quotas.beyondShare = survey.beyondShare
         }
         if let estimate = result.estimate { measurements.liveBytes = estimate.liveBytes }

@@ -39,7 +39,7 @@ enum CleanerTask: Equatable {
         var isBehind = false
     }
 
-    /// A run without progress causes no further one, except to continue a scan. So an idle cleaner comes to rest.
+    /// A run without progress causes no further one, except to continue a scan. An idle cleaner therefore stops.
     static func next(in situation: Situation) -> CleanerTask {
         if situation.isErasureDue { return .beginErasure }
         if situation.isFloorUnannounced { return .announceFloor }

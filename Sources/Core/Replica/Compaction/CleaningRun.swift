@@ -54,7 +54,7 @@ package struct CleaningRun: Sendable {
         var isScanComplete = false
     }
 
-    /// How far the cleaner has come, and where it is going.
+    /// The cleaner's progress and targets.
     struct Position {
         /// The last id for which the retention policy has been enforced.
         var policyCursor: UInt64 = 0
@@ -100,7 +100,7 @@ package struct CleaningRun: Sendable {
         var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: position.target, scan: scan)
         let enforcesPolicy = steps.contains(.enforcePolicy)
         var judge = judge
-        judge.cutoffs = judge.cutoffs.valid(under: RetentionTerms(broker))
+        judge.cutoffs = judge.cutoffs.valid(under: RetentionSettings(broker))
         // A consumer that retains the whole log may have rewound to before the policy's cursor.
         judge.policyThrough = min(policyCursor, heldAfter)
 
@@ -112,7 +112,7 @@ package struct CleaningRun: Sendable {
         if steps.contains(.sample) || (enforcesPolicy && judge.isOverBudget) {
             let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
             result.estimate = estimate
-            let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? lastResort(estimate, in: log)
+            let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? fullDiskTarget(estimate, in: log)
             result.target = max(result.target, target ?? 0)
         }
 
@@ -140,12 +140,12 @@ package struct CleaningRun: Sendable {
 
     private func enforcePolicy(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
         var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
-        // Copies in id order free no segment, so a full disk can't afford them.
+        // Copies in id order free no segment, so they are not allowed on a full disk.
         sweep.mayCarry = allowance.mayCarry && allowance.spareBytes == nil
         result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
         try sweep.absorbSmallBlocks()
         result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
-        result.take(sweep)
+        result.add(sweep)
     }
 
     private func compact(through target: UInt64, _ judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result)
@@ -163,7 +163,7 @@ package struct CleaningRun: Sendable {
             result.lacksSpace = !fits && !awaitsTrim(log)
         }
         try sweep.compact(through: last)
-        result.take(sweep)
+        result.add(sweep)
     }
 
     private func survivors(through end: UInt64, in log: SegmentedLog, _ judge: RetentionJudge, fitIn bytes: Int) throws
@@ -199,7 +199,7 @@ package struct CleaningRun: Sendable {
 
     /// Frees any space at any cost while the disk is full. Otherwise a small queue beside much live data would drain,
     /// but never accept a job again. Each such pass removes messages or finishes a segment, so the passes end.
-    private func lastResort(_ estimate: GarbageEstimate, in log: SegmentedLog) -> UInt64? {
+    private func fullDiskTarget(_ estimate: GarbageEstimate, in log: SegmentedLog) -> UInt64? {
         guard allowance.isDiskFull, steps.contains(.sample), !awaitsTrim(log) else { return nil }
         // The entries that are cut take space until the rest of their segment is cut too.
         let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
@@ -281,7 +281,7 @@ extension CleaningRun.Result {
         }
     }
 
-    fileprivate mutating func take(_ sweep: Sweep) {
+    fileprivate mutating func add(_ sweep: Sweep) {
         carries = sweep.carries
         casualties = sweep.casualties.sorted { $0.id < $1.id }
         removedMessages = sweep.removedMessages

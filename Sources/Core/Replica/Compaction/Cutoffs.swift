@@ -1,7 +1,7 @@
 import Messaging
 
 /// The operator's settings that decide what retention removes.
-struct RetentionTerms: Equatable, Sendable {
+struct RetentionSettings: Equatable, Sendable {
     let rules: RetentionRules
     let policy: RetentionPolicy?
     let options: RetentionOptions
@@ -16,7 +16,7 @@ struct RetentionTerms: Equatable, Sendable {
 /// For each recipient, the id of the newest message that exceeds its limits. A `LimitScan` finds these ids.
 struct Cutoffs: Sendable {
     /// The settings under which the scan began.
-    var terms = RetentionTerms()
+    var settings = RetentionSettings()
     /// The cutoffs that result from the limits of retention rules.
     var ruled: [ExactText: UInt64] = [:]
     /// The same for the messages that yield their space. These count for no other cutoff.
@@ -27,11 +27,11 @@ struct Cutoffs: Sendable {
     var unruled: UInt64 = 0
 
     /// The cutoffs that still apply. After a change, these are the ones of the recipients whose rule is the same.
-    func valid(under current: RetentionTerms) -> Cutoffs {
-        guard current != terms else { return self }
+    func valid(under current: RetentionSettings) -> Cutoffs {
+        guard current != settings else { return self }
         func unchanged(_ cutoffs: [ExactText: UInt64]) -> [ExactText: UInt64] {
-            cutoffs.filter { terms.rules.rule(for: $0.key.text) == current.rules.rule(for: $0.key.text) }
+            cutoffs.filter { settings.rules.rule(for: $0.key.text) == current.rules.rule(for: $0.key.text) }
         }
-        return Cutoffs(terms: current, ruled: unchanged(ruled), yielding: unchanged(yielding))
+        return Cutoffs(settings: current, ruled: unchanged(ruled), yielding: unchanged(yielding))
     }
 }

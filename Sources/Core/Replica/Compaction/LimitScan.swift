@@ -4,8 +4,10 @@ import Storage
 /// Finds the cutoffs of the size limits that are exceeded. It counts the messages from the newest one backwards, a
 /// slice at a time, until each limit is reached.
 ///
-/// The ledger only chooses the limits to check. A cutoff removes messages for good, so it rests on the log alone. A
-/// scan outlasts changes of the rules. It then counts only the messages whose rule is the same as when it began, which
+/// The ledger only chooses the limits to check. Unlike a `LimitWindow`, the scan reads only the log: its removals are
+/// permanent, and it must free a full disk even if the message index has failed.
+///
+/// A scan continues when rules change. It then counts only the messages whose rule is the same as when it began, which
 /// can only lower a cutoff.
 struct LimitScan: Sendable {
     /// The messages that one limit covers.
@@ -39,16 +41,16 @@ struct LimitScan: Sendable {
     /// The ids after this one are counted.
     private var cursor = UInt64.max
 
-    init(_ limits: [Scope: Limit], under terms: RetentionTerms) {
+    init(_ limits: [Scope: Limit], under settings: RetentionSettings) {
         open = limits
-        cutoffs = Cutoffs(terms: terms)
+        cutoffs = Cutoffs(settings: settings)
     }
 
     /// Counts the next slice. Returns whether the scan is complete.
     mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int) throws -> Bool {
         var reader = ItemReader(LogContents(judge.state.broker), in: log)
         defer { bytesRead += reader.bytesRead }
-        let hasSameRules = judge.state.broker.compaction.rules == cutoffs.terms.rules
+        let hasSameRules = judge.state.broker.compaction.rules == cutoffs.settings.rules
         cursor = min(cursor, judge.state.broker.appliedIndex)
         while !open.isEmpty, cursor > 0 {
             guard reader.bytesRead < bytesMax else { return false }
@@ -59,7 +61,7 @@ struct LimitScan: Sendable {
                 let verdict = try judge.verdict(on: id, payload)
                 guard verdict.fate != .finished, let message = verdict.message else { return }
                 let hasSameRule =
-                    hasSameRules || message.terms.rule == cutoffs.terms.rules.rule(for: message.recipient.text)
+                    hasSameRules || message.terms.rule == cutoffs.settings.rules.rule(for: message.recipient.text)
                 if hasSameRule { found.append((id, payload.count, message)) }
             }
             for (id, bytes, message) in found.reversed() { count(id, bytes: bytes, message) }
@@ -71,7 +73,7 @@ struct LimitScan: Sendable {
     private mutating func count(_ id: UInt64, bytes: Int, _ message: RetentionJudge.Facts) {
         let isUnhandled = !message.awaiting.isEmpty
         guard message.terms.followsPolicy else {
-            let yieldsSpace = message.terms.standing.yieldsSpace
+            let yieldsSpace = message.terms.category.yieldsSpace
             count(id, bytes, !yieldsSpace, in: .yielding(message.recipient))
             if !yieldsSpace { count(id, bytes, isUnhandled, in: .ruled(message.recipient)) }
             return

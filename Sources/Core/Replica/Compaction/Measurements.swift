@@ -65,7 +65,7 @@ final class Measurements: ReplicaComponent {
     /// - Parameter isBusy: whether clients are writing.
     func isSampleDue(_ broker: Broker, isBusy: Bool, hasTime: Bool, on disk: DiskSpaceMonitor) -> Bool {
         guard let last = lastSample else { return true }
-        // A sample that serves only a report yields to clients, for a minute by default.
+        // While clients write, postpone a sample that only feeds a report, by default for a minute.
         let keepsAll = broker.compaction.rules.isEmpty && !broker.hasPolicyLimits
         let hasOnlyLiveMessages = keepsAll && !usage.mayHaveExpired && usage.ledger?.state.hasRecords == false
         // An erasure paces itself by the live size, and can begin at any time.
@@ -97,7 +97,7 @@ final class Measurements: ReplicaComponent {
 
     func isSurveyDue(_ broker: Broker) -> Bool {
         guard let ledger = usage.ledger, !ledger.recount.isRebuilding else { return false }
-        guard let last = lastSurvey, let survey, survey.terms == RetentionTerms(ledger.state.broker) else {
+        guard let last = lastSurvey, let survey, survey.settings == RetentionSettings(ledger.state.broker) else {
             return true
         }
         // An erasure also depends on records and directives, which change no tally.
@@ -125,7 +125,8 @@ final class Measurements: ReplicaComponent {
     private var needsScan: Bool {
         guard let survey, !survey.limits.isEmpty else { return false }
         guard let lastScan else { return true }
-        let hasSameBasis = survey.terms == cutoffs.terms && (survey.finishedErasure ?? scannedErasure) == scannedErasure
+        let hasSameBasis =
+            survey.settings == cutoffs.settings && (survey.finishedErasure ?? scannedErasure) == scannedErasure
         return survey.limitsVersion > lastScan.version || !hasSameBasis
     }
 
@@ -133,7 +134,7 @@ final class Measurements: ReplicaComponent {
         guard scan == nil else { return true }
         guard needsScan else { return false }
         guard let last = lastScan else { return true }
-        // Time or writes must pay for the previous scan.
+        // Rate-limit scans: wait for a time or for writes in proportion to the size of the last one.
         let cost = disk.isShortOfSpace ? lastScanBytes / 10 : lastScanBytes
         let hasPaused = now.since(last.at) >= tuning.pause(afterScanOf: cost, under: broker.compaction.options)
         let growthMax = cutoffs.unprotected.isEmpty ? max(cost / 2, urgentGrowth(broker)) : urgentGrowth(broker)
@@ -143,7 +144,7 @@ final class Measurements: ReplicaComponent {
     /// Returns the scan in progress, or else a new one.
     func continueScan() -> LimitScan? {
         guard scan == nil, let survey else { return scan }
-        scan = LimitScan(survey.limits, under: survey.terms)
+        scan = LimitScan(survey.limits, under: survey.settings)
         (hasExcess, scannedErasure) = (false, survey.finishedErasure)
         lastScan = Mark(at: now, appended: appended, version: survey.limitsVersion)
         return scan

@@ -72,7 +72,7 @@ struct RetentionJudge: Sendable {
 
     private func cutoff(for message: Facts) -> UInt64 {
         guard message.terms.followsPolicy else {
-            return (message.terms.standing.yieldsSpace ? cutoffs.yielding : cutoffs.ruled)[message.recipient] ?? 0
+            return (message.terms.category.yieldsSpace ? cutoffs.yielding : cutoffs.ruled)[message.recipient] ?? 0
         }
         // If consumers retain the whole log, unhandled messages get no further protection here: only `maxBytes` can
         // move `policyThrough` past them.
@@ -82,10 +82,11 @@ struct RetentionJudge: Sendable {
     }
 
     /// The consumers that must learn of a message's removal, because they have not handled it; nil if there are none.
-    func losers(of item: Carry.Item, _ verdict: Verdict) throws -> (envelope: Envelope, names: [ExactText])? {
+    func affectedConsumers(of item: Carry.Item, _ verdict: Verdict) throws -> (envelope: Envelope, names: [ExactText])?
+    {
         let isOrdinary = verdict.fate == .kept || (verdict.fate == .finished && !verdict.hasExpired)
-        let mayHaveLosers = state.consumers.hasWatchedConsumer || verdict.fate == .abandoned
-        guard !isOrdinary, mayHaveLosers, let envelope = try item.envelope else { return nil }
+        let mayAffectConsumers = state.consumers.hasWatchedConsumer || verdict.fate == .abandoned
+        guard !isOrdinary, mayAffectConsumers, let envelope = try item.envelope else { return nil }
         let names =
             switch verdict.fate {
             case .abandoned: keeping.othersAwaiting(item.id, envelope)

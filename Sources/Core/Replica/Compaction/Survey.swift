@@ -1,9 +1,9 @@
 import Consumers
 import Messaging
 
-/// What the primary concludes from the `UsageLedger`. A survey visits every recipient, but reads nothing.
+/// The usage report and the exceeded limits, computed from the `UsageLedger` without reading the log.
 struct Survey: Sendable {
-    let terms: RetentionTerms
+    let settings: RetentionSettings
     private(set) var usage: StorageUsage
     /// The size limits that are exceeded.
     private(set) var limits: [LimitScan.Scope: LimitScan.Limit] = [:]
@@ -27,7 +27,7 @@ struct Survey: Sendable {
 
     init(of ledger: UsageLedger, at time: Timestamp) {
         let broker = ledger.state.broker
-        terms = RetentionTerms(broker)
+        settings = RetentionSettings(broker)
         usage = StorageUsage(measuredAt: time)
         finishedErasure = LogContents(broker).isErasing ? nil : broker.compaction.erasureIndex
         basis = ledger.basis
@@ -92,11 +92,11 @@ struct Survey: Sendable {
     }
 
     private mutating func checkShares(of protected: [(key: ExactText, tally: Tally)]) {
-        guard let most = terms.policy?.maxBytes,
+        guard let most = settings.policy?.maxBytes,
             let share = Self.fairShare(of: Int(clamping: most / 2), among: protected.map { $0.tally[.unhandled].bytes })
         else { return }
         for (recipient, tally) in protected where tally[.unhandled].bytes > share {
-            if terms.options.refusesWhenFull == true {
+            if settings.options.refusesWhenFull == true {
                 beyondShare.insert(recipient)
             } else {
                 let limit = LimitScan.Limit(RetentionPolicy(maxBytes: UInt64(share)))

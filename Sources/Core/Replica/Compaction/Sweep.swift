@@ -38,7 +38,7 @@ struct Sweep {
 
     /// The most bytes that one read takes. It is small, because the next run reads again what this one leaves unused.
     private static let readStep: Int = 128 << 10
-    /// What a casualty takes from the read budget. This bounds the turn in which the replica counts them.
+    /// The read budget that each lost job uses. This bounds the turn in which the replica counts them.
     private static let casualtyBytes = 1024
 
     init(_ log: SegmentedLog, judge: RetentionJudge, tuning: CleaningTuning, writeBudget: Int) {
@@ -170,7 +170,7 @@ struct Sweep {
         var removedByPolicy: Set<UInt64> = []
         for item in block.items {
             let verdict = try judge.verdict(on: item.id, item.payload)
-            carry.take(item, verdict, losers: try recordLosers(of: item, verdict), storedAt: index)
+            carry.add(item, verdict, affectedConsumers: try recordLosses(of: item, verdict), storedAt: index)
             if verdict.fate != .kept, item.isMessage { removed += 1 }
             if verdict.fate == .beyondPolicy { removedByPolicy.insert(item.id) }
         }
@@ -179,9 +179,9 @@ struct Sweep {
         return removed
     }
 
-    /// Adds the casualties of a verdict, and returns the consumers that get a gap.
-    private mutating func recordLosers(of item: Carry.Item, _ verdict: RetentionJudge.Verdict) throws -> [ExactText] {
-        guard let (envelope, names) = try judge.losers(of: item, verdict) else { return [] }
+    /// Records the jobs that a verdict removes unhandled, and returns the consumers that get a gap.
+    private mutating func recordLosses(of item: Carry.Item, _ verdict: RetentionJudge.Verdict) throws -> [ExactText] {
+        guard let (envelope, names) = try judge.affectedConsumers(of: item, verdict) else { return [] }
         if judge.writesFifthFormat {
             // Without a trusted clock, a limit also removes messages that are already reported as expired.
             let hasExpired = verdict.hasExpired || (verdict.message?.expires ?? .latest) <= judge.reportTime
@@ -261,8 +261,8 @@ struct Sweep {
             let isKept = verdicts[position].fate == .kept
             let bytes = (isKept ? item.byteCount : 0) + (stubs[position] == nil ? 0 : KeyStub.byteCount)
             if bytes > 0, openBytes > 0, openBytes + bytes > blockBytes { closeBlock(at: item.id - 1) }
-            let losers = try recordLosers(of: item, verdicts[position])
-            open.take(item, verdicts[position], losers: losers, storedAt: item.id)
+            let affectedConsumers = try recordLosses(of: item, verdicts[position])
+            open.add(item, verdicts[position], affectedConsumers: affectedConsumers, storedAt: item.id)
             if let stub = stubs[position] { open.stubs.append(stub) }
             openBytes += bytes
             writeBudget -= bytes
@@ -304,15 +304,15 @@ extension Carry {
     /// Adds a retained item to the carry, or records the effects of removing it.
     ///
     /// - Parameter index: the log entry that holds the item now.
-    fileprivate mutating func take(
+    fileprivate mutating func add(
         _ item: Item,
         _ verdict: RetentionJudge.Verdict,
-        losers: [ExactText],
+        affectedConsumers: [ExactText],
         storedAt index: UInt64
     ) {
         guard verdict.fate != .kept else { return items.append(item) }
         residue = max(residue, index)
         if case .beyondLimit(let rule) = verdict.fate { gaps[rule] = item.id }
-        for name in losers { losses[name, default: 0] += 1 }
+        for name in affectedConsumers { losses[name, default: 0] += 1 }
     }
 }

@@ -19,7 +19,7 @@ package enum Fate: Equatable, Sendable {
 package struct RemovalTerms: Sendable {
     let sent: Timestamp
     package var rule: RetentionRule?
-    package var standing = Standing.unclaimed
+    package var category = RetentionCategory.unclaimed
     /// The `keep` consumers that have not handled the message.
     var awaiting: [ExactText] = []
     /// The longest `removeHandled` that covers the message; nil if there is none, or if a rule overrides it.
@@ -31,29 +31,29 @@ package struct RemovalTerms: Sendable {
 
     /// From when the message may be removed as handled, unless it is held. Zero means at once, whatever the clock says.
     var releasedAt: UInt64? {
-        guard standing == .handled || standing == .held, let age = releaseAge else { return nil }
+        guard category == .handled || category == .held, let age = releaseAge else { return nil }
         return age == .zero ? 0 : sent.millisecondsSinceEpoch + UInt64(age / .milliseconds(1))
     }
 
     /// From when the rule's `maxAge` removes the message.
-    var tooOldAt: UInt64? { rule?.limits(removing: standing).maxAge.map { sent.millisecondsSinceEpoch + $0 + 1 } }
+    var tooOldAt: UInt64? { rule?.limits(removing: category).maxAge.map { sent.millisecondsSinceEpoch + $0 + 1 } }
 
     /// The verdict that readers, leases, the preview and the cleaner share.
     ///
     /// - Parameters:
     ///   - now: nil while the clock may be wrong, which suspends removal by age.
     ///   - isDisplaced: whether newer messages fill the size limit of the rule. Under the policy: whether the message
-    ///     is beyond the policy's cutoff for its standing.
+    ///     is beyond the policy's cutoff for its category.
     ///   - isShortOfSpace: if so, a consumer without `keep` holds no message, because it must never cause a refused
     ///     write.
     package func fate(at now: Timestamp?, isDisplaced: Bool, isShortOfSpace: Bool = false) -> Fate {
         guard !followsPolicy else { return isDisplaced ? .beyondPolicy : .kept }
         let time = now?.millisecondsSinceEpoch ?? 0
-        let exceedsSize = isDisplaced && rule?.limits(removing: standing).limitsSize == true
+        let exceedsSize = isDisplaced && rule?.limits(removing: category).limitsSize == true
         let exceedsLimit = exceedsSize || (tooOldAt ?? .max) <= time
         if let releasedAt {
             guard releasedAt <= time else { return .kept }
-            guard standing == .held else { return .finished }
+            guard category == .held else { return .finished }
             return isShortOfSpace || exceedsLimit ? .abandoned : .kept
         }
         guard let rule, exceedsLimit else { return .kept }
@@ -62,11 +62,11 @@ package struct RemovalTerms: Sendable {
 }
 
 extension RetentionRule {
-    /// The limits that remove messages of this standing. The others refuse senders, or give way to `keep`.
-    package func limits(removing standing: Standing) -> RetentionPolicy {
+    /// The limits that remove messages of this category. The others refuse senders, or give way to `keep`.
+    package func limits(removing category: RetentionCategory) -> RetentionPolicy {
         guard !isPaused else { return RetentionPolicy() }
-        let isProtected = standing == .unhandled
-        let dropsExcess = isProtected ? whenFull == .drop : standing.yieldsSpace || whenFull != .refuse
+        let isProtected = category == .unhandled
+        let dropsExcess = isProtected ? whenFull == .drop : category.yieldsSpace || whenFull != .refuse
         var removing = dropsExcess ? limits : RetentionPolicy()
         removing.maxAge = isProtected ? nil : limits.maxAge
         return removing

@@ -2,7 +2,7 @@ package import Consumers
 package import Messaging
 
 /// Why a message is stored. The raw values are saved in the usage file.
-package enum Standing: UInt8, CaseIterable, Sendable {
+package enum RetentionCategory: UInt8, CaseIterable, Sendable {
     /// A `keep` consumer has not handled the message.
     case unhandled = 0
     /// All `keep` consumers that match the message have handled it, or `removeHandled` covers it and no consumer
@@ -19,7 +19,7 @@ package enum Standing: UInt8, CaseIterable, Sendable {
     /// No queue's filter matches the message, and `removeHandled` would remove it but for a quota with `untilHandled`.
     case rejected = 6
 
-    /// Whether the message takes none of its rule's size limit, and stays only while the others leave space for it.
+    /// Whether the message has a low priority under a size limit: it never displaces one of another category.
     package var yieldsSpace: Bool { self == .held || self == .rejected }
 }
 
@@ -55,21 +55,21 @@ package final class RemovalRule: Sendable {
         if case .none = terms.rule { terms.cleanupAge = cleanupAge }
         terms.awaiting = keeping.awaiting(id, envelope)
         guard terms.awaiting.isEmpty else {
-            terms.standing = .unhandled
+            terms.category = .unhandled
             return
         }
         guard terms.cleanupAge != nil || keeping.receive(envelope) else {
-            if cleanupAge != nil, terms.rule?.isQueueQuota == true { terms.standing = .rejected }
+            if cleanupAge != nil, terms.rule?.isQueueQuota == true { terms.category = .rejected }
             return
         }
-        terms.standing = .handled
+        terms.category = .handled
         guard terms.releaseAge != nil else { return }
-        if !keeping.othersAwaiting(id, envelope).isEmpty { terms.standing = .held }
+        if !keeping.othersAwaiting(id, envelope).isEmpty { terms.category = .held }
     }
 }
 
-/// What the standings and deadlines of a recipient's messages take from its rule. If this changes, the ledger must
-/// count them again.
+/// The parts of a rule that decide the categories and deadlines of a recipient's messages. If they change, the ledger
+/// must count those messages again.
 struct RuleEffect: Equatable {
     private let maxAge: UInt64?
     private let mayHold: Bool

@@ -41,7 +41,7 @@ final class RetentionController: ReplicaComponent {
         if usage.releasedThrough(broker) != released { schedule.mayTrim = true }
         // A carry during the update makes the search for cutoffs fail, so repeat it.
         let wasOvertaken = usage.releasedThrough(broker) < LogContents(broker).cutThrough
-        if wasOvertaken, usage.ledger?.unsettled.isEmpty == false { usage.tick() }
+        if wasOvertaken, usage.ledger?.dirtyRecipients.isEmpty == false { usage.tick() }
     }
 
     func propose(_ directive: Directive, for ticket: Ticket) {

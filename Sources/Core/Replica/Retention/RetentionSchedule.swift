@@ -8,7 +8,7 @@ struct RetentionSchedule {
     /// The size limit at the last check, and whether this node was the leader then.
     private var (lastBytesMax, wasLeading): (UInt64?, Bool) = (nil, false)
     /// When retention last deleted messages.
-    private var forgotAt: Instant?
+    private var lastRemovalAt: Instant?
     /// Whether a check is in progress on the primary.
     var isChecking = false
     /// Whether the log is being trimmed.
@@ -26,12 +26,12 @@ struct RetentionSchedule {
     mutating func recordUnfinishedCheck() { nextCheck = .zero }
 
     mutating func recordForgotten(now: Instant) {
-        forgotAt = now
+        lastRemovalAt = now
         mayTrim = true
     }
 
     /// Whether messages were deleted recently, so that nodes may still be freeing disk space.
-    func isRemoving(now: Instant) -> Bool { forgotAt.map { now.since($0) < Self.removalTime } ?? false }
+    func isRemoving(now: Instant) -> Bool { lastRemovalAt.map { now.since($0) < Self.removalTime } ?? false }
 
     /// Whether a check is due and none is in progress.
     ///

@@ -46,10 +46,10 @@ package final class RuleLimits: LeaseLimits, Sendable {
         guard let rule = removal.rules.rule(for: message.recipient), rule.hasLimits else { return .kept }
         let (own, yielding) = cutoffs(of: ExactText(message.recipient), under: rule)
         // A handled message within the limits stays readable until compaction removes it.
-        let weakest = RemovalTerms(sent: message.timestamp, rule: rule, standing: .rejected)
+        let weakest = RemovalTerms(sent: message.timestamp, rule: rule, category: .rejected)
         guard weakest.fate(at: now, isDisplaced: message.id <= yielding) != .kept else { return .kept }
         let terms = latest().terms(of: message.id, message.envelope, stamp: message.hlc, expires: message.expires)
-        return terms.fate(at: now, isDisplaced: message.id <= (terms.standing.yieldsSpace ? yielding : own))
+        return terms.fate(at: now, isDisplaced: message.id <= (terms.category.yieldsSpace ? yielding : own))
     }
 
     private func cutoffs(of recipient: ExactText, under rule: RetentionRule) -> (own: UInt64, yielding: UInt64) {

@@ -30,7 +30,7 @@ struct LedgerAdvance {
     private var touched: [ClosedRange<UInt64>] = []
     /// The consumers that were defined, removed or moved, and whether their position has jumped.
     private var consumers: [ExactText: Bool] = [:]
-    /// Whether the messages that a consumer closes may change their standing.
+    /// Whether the messages that a consumer closes may change their category.
     private var isClaiming: [ExactText: Bool] = [:]
     private var formerFilters: [HybridTimestamp] = []
     /// The queues with a size limit whose claims have changed, each with the first id that it may await.
@@ -78,7 +78,7 @@ struct LedgerAdvance {
         if !self.ledger.recount.isIdle { recountChangedQueues() }
         let changedRules = ruleNames.flatMap { name in [old, new].compactMap { $0.broker.compaction.rules[name] } }
         for rule in changedRules {
-            for recipient in ledger.recipients(matching: rule.filter) { self.ledger.noteChange(of: recipient) }
+            for recipient in ledger.recipients(matching: rule.filter) { self.ledger.markDirty(of: recipient) }
         }
     }
 
@@ -132,7 +132,7 @@ struct LedgerAdvance {
     private mutating func read(_ entry: Entry, id: UInt64) throws {
         let isStoredMessage = if case .command = entry.kind { !entry.payloadElsewhere } else { false }
         if isStoredMessage, !newRules.deleted.contains(id), try changes.addIfPlain(entry.payload) { return }
-        if entry.kind == .directive { return note(try Directive(payload: entry.payload), at: id) }
+        if entry.kind == .directive { return collect(try Directive(payload: entry.payload), at: id) }
         guard entry.kind.holdsClientData, !entry.payloadElsewhere else { return }
         if entry.kind == .record, Carry.isCarry(entry.payload) {
             let carry = try Carry(payload: entry.payload)
@@ -142,11 +142,11 @@ struct LedgerAdvance {
         try postNew(id, entry.payload, sign: 1)
         guard entry.kind == .record else { return }
         let record = try ConsumerRecord(body: RecordPayload.body(of: entry.payload))
-        for change in record.changes { note(change) }
+        for change in record.changes { collect(change) }
         if record.removesText { ledger.lastErasableRecord = id }
     }
 
-    private mutating func note(_ directive: Directive, at index: UInt64) {
+    private mutating func collect(_ directive: Directive, at index: UInt64) {
         switch directive {
         case .forget(let last) where last > 0: removals.append(Removal(Carry(ids: 1...min(last, index - 1))))
         case .setRule(let rule): ruleNames.insert(rule.name)
@@ -155,8 +155,8 @@ struct LedgerAdvance {
         }
     }
 
-    /// Leasing a message does not change its standing. A consumer that skips a message that it needed also closes it.
-    private mutating func note(_ change: ConsumerChange) {
+    /// Leasing a message does not change its category. A consumer that skips a message that it needed also closes it.
+    private mutating func collect(_ change: ConsumerChange) {
         switch change {
         case .close(let name, let ids, _):
             if isClaiming[name] == nil { isClaiming[name] = old.claim(of: name) != nil }
@@ -236,7 +236,7 @@ struct LedgerAdvance {
                 // A revised message may belong in another tally, even with the same posting.
                 guard before != after || revised.contains(id) else { return }
                 replace(before, with: after, of: id)
-                guard firstReleased == nil, let before, before.standing == .unhandled || revised.contains(id) else {
+                guard firstReleased == nil, let before, before.category == .unhandled || revised.contains(id) else {
                     return
                 }
                 if new.broker.compaction.rules.rule(for: before.recipient.text) == nil { firstReleased = id }

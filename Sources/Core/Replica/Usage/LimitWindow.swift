@@ -1,7 +1,7 @@
 import Consumers
 import Messaging
 
-/// The newest messages of a recipient, as many as fill the size limit of its rule. They displace all older ones.
+/// A sliding window over a recipient's newest messages that fills the size limit of its rule. Older ones are hidden.
 ///
 /// A `Subtotal` counts the messages in the window, so moving it reads only those that enter or leave. Its final place
 /// depends on the stored messages alone, and is therefore the same on every node.
@@ -48,13 +48,13 @@ extension UsageLedger {
         return kind.amount(of: tally, under: rule).fills(rule.limits)
     }
 
-    /// Called after a change of a tally or its rule.
-    mutating func noteChange(of key: ExactText) {
+    /// Schedules an update of a recipient's windows after a change of its tally or its rule.
+    mutating func markDirty(of key: ExactText) {
         guard state.broker.compaction.rules.hasLimits || !windows.isEmpty, !Pool.isKey(key), !Subtotal.isKey(key) else {
             return
         }
         let isFull = rule(of: key).map { rule in Subtotal.windows.contains { needsWindow($0, for: key, under: rule) } }
-        if isFull == true || !windowKeys(of: key).isEmpty { unsettled.set(key, ()) }
+        if isFull == true || !windowKeys(of: key).isEmpty { dirtyRecipients.set(key, ()) }
     }
 
     /// Readers keep the last cutoff until the window is in place again.
@@ -62,7 +62,7 @@ extension UsageLedger {
         guard var window = windows[key] else { return }
         window.after = nil
         windows.set(key, window)
-        unsettled.set(ExactText(String(key.text.unicodeScalars.dropFirst())), ())
+        dirtyRecipients.set(ExactText(String(key.text.unicodeScalars.dropFirst())), ())
     }
 
     /// A recipient's tally without the messages that its size limit hides.
@@ -70,9 +70,9 @@ extension UsageLedger {
         var visible = tally
         for kind in Subtotal.windows where windows.cutoff(kind, of: recipient, under: rule) > 0 {
             let newer = windows[kind.key(recipient)]?.newer ?? tally
-            for standing in Standing.allCases where kind == .window || standing.yieldsSpace {
-                let terms = RemovalTerms(sent: .latest, rule: rule, standing: standing)
-                if terms.fate(at: nil, isDisplaced: true) != .kept { visible[standing] = newer[standing] }
+            for category in RetentionCategory.allCases where kind == .window || category.yieldsSpace {
+                let terms = RemovalTerms(sent: .latest, rule: rule, category: category)
+                if terms.fate(at: nil, isDisplaced: true) != .kept { visible[category] = newer[category] }
             }
         }
         return visible

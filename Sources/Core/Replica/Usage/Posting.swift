@@ -4,7 +4,7 @@ import Messaging
 /// What one stored item adds to the `UsageLedger`.
 struct Posting: Equatable {
     var recipient: ExactText
-    var standing: Standing
+    var category: RetentionCategory
     var bytes: Int
     /// When the message becomes `finished` without any further entry, in milliseconds since 1970.
     var deadline: UInt64?
@@ -40,21 +40,21 @@ final class PostingRules {
     func posting(of id: UInt64, _ payload: [UInt8]) throws -> Posting? {
         guard let envelope = try Command.envelope(of: payload) else {
             guard consumers.needsRecord(id), let schedule = try Schedule(record: payload) else { return nil }
-            return Posting(recipient: ExactText(schedule.recipient), standing: .scheduled, bytes: payload.count)
+            return Posting(recipient: ExactText(schedule.recipient), category: .scheduled, bytes: payload.count)
         }
-        var posting = Posting(recipient: ExactText(envelope.recipient), standing: .finished, bytes: payload.count)
+        var posting = Posting(recipient: ExactText(envelope.recipient), category: .finished, bytes: payload.count)
         guard !deleted.contains(id) else { return posting }
         let stamp = try Command.messageStamp(of: payload)
         let expires = try Command.expiry(of: payload)
         let terms = removal.terms(of: id, envelope, stamp: stamp, expires: expires)
-        posting.standing = terms.standing
+        posting.category = terms.category
         if hasLimitedQueue {
             posting.queues = terms.awaiting.filter { consumers.sizeLimits(of: $0) != nil }.map(Subtotal.queue.key)
         }
 
         var end = min(expires?.millisecondsSinceEpoch ?? .max, terms.tooOldAt ?? .max)
         // Under a rule, the message stays `handled`, so that a change of `untilHandled` needs no recount.
-        if terms.standing == .handled, terms.cleanupAge != nil { end = min(end, terms.releasedAt ?? .max) }
+        if terms.category == .handled, terms.cleanupAge != nil { end = min(end, terms.releasedAt ?? .max) }
         guard end < .max else { return posting }
         posting.deadline = roundedUp(end, lifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
         return posting
@@ -63,7 +63,7 @@ final class PostingRules {
     /// Whether the recipient's other messages have the same posting, apart from its size, unless they expire or are
     /// deleted.
     func isPlain(_ posting: Posting) -> Bool {
-        guard posting.standing == .unclaimed, posting.deadline == nil else { return false }
+        guard posting.category == .unclaimed, posting.deadline == nil else { return false }
         return !removal.hasClaims || !removal.keeping.mayClaim(posting.recipient)
     }
 

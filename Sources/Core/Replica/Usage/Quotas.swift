@@ -3,8 +3,8 @@ import DequeModule
 import Messaging
 import Raft
 
-/// What has filled a recipient that refuses a write.
-package enum Filling: Hashable, Sendable {
+/// Why a quota refuses a write.
+package enum QuotaRefusal: Hashable, Sendable {
     /// The write alone exceeds the quota.
     case oversizedWrite
     /// This many messages are unread, leased, waiting or dead for a `keep` consumer.
@@ -15,7 +15,7 @@ package enum Filling: Hashable, Sendable {
     case unclaimed(Int)
     /// The unhandled messages exceed the recipient's share of the policy's `maxBytes`.
     case share
-    /// A queue has no space for the write beside this many unhandled jobs.
+    /// A queue has no space for the write, and has this many unhandled jobs.
     case queue(Int)
 }
 
@@ -26,7 +26,7 @@ final class Quotas: ReplicaComponent {
         case fits
         /// The write must be held until the ledger is up to date.
         case unknown
-        case full(ExactText, Filling)
+        case full(ExactText, QuotaRefusal)
     }
 
     /// What a write adds to one tally. A queue's limit is a quota on its `Subtotal`.
@@ -49,8 +49,8 @@ final class Quotas: ReplicaComponent {
     /// The proposals after the ledger's basis, and their totals.
     private var recent: Deque<(lastID: UInt64, key: ExactText, amount: Amount)> = []
     private var recentTotals: [ExactText: Amount] = [:]
-    /// `recent` is complete only after `through`, because the earlier entries were proposed before this change of a rule
-    /// or a queue was applied.
+    /// `recent` is complete only after `through`, because the earlier entries were proposed before this change of a
+    /// rule or a queue was applied.
     private var unrecorded = (change: UInt64(0), through: UInt64(0))
     /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`.
     var beyondShare: Set<ExactText> = []
@@ -89,7 +89,7 @@ final class Quotas: ReplicaComponent {
             let total = tally.kept(under: rule) + proposed + amount
             let isOver = total.exceeds(rule.limits)
             guard isOver, (total - usage.overdue(for: key, under: rule)).exceeds(rule.limits) else {
-                isUnknown = usage.hurryRecount(of: key) || lacksEntries(applier) || isUnknown
+                isUnknown = usage.expediteRecount(of: key) || lacksEntries(applier) || isUnknown
                 continue
             }
             // The entries that the ledger lacks may have made space.
@@ -97,7 +97,7 @@ final class Quotas: ReplicaComponent {
             if isUnknown { usage.refresh(applier) }
             if isUnknown, mayWait { return .unknown }
             guard key == recipient else { return refuse(recipient, .queue((total - amount).messages)) }
-            return refuse(recipient, Self.filling(of: tally, proposed, under: rule))
+            return refuse(recipient, Self.cause(of: tally, proposed, under: rule))
         }
         guard isUnknown, mayWait else { return .fits }
         usage.refresh(applier)
@@ -117,15 +117,15 @@ final class Quotas: ReplicaComponent {
         return !usage.hasFailed && usage.basis < max(unrecorded.through, node.leadingSince?.rawValue ?? 0)
     }
 
-    private func refuse(_ recipient: ExactText, _ filling: Filling) -> Verdict {
+    private func refuse(_ recipient: ExactText, _ cause: QuotaRefusal) -> Verdict {
         refusedWrites += 1
         if refusals.count < 100 || refusals[recipient] != nil { refusals[recipient] = now }
-        return .full(recipient, filling)
+        return .full(recipient, cause)
     }
 
-    private static func filling(of tally: Tally, _ proposed: Amount, under rule: RetentionRule) -> Filling {
-        func size(_ standing: Standing) -> Int {
-            rule.limits.maxMessages == nil ? tally[standing].bytes : tally[standing].messages
+    private static func cause(of tally: Tally, _ proposed: Amount, under rule: RetentionRule) -> QuotaRefusal {
+        func size(_ category: RetentionCategory) -> Int {
+            rule.limits.maxMessages == nil ? tally[category].bytes : tally[category].messages
         }
         let handled = rule.removesHandled ? 0 : size(.handled)
         if size(.unhandled) >= max(handled, size(.unclaimed)) {

@@ -10,7 +10,7 @@ struct Recount: Sendable {
     fileprivate enum Scope {
         /// Each has the last id to count.
         case only([ExactText: UInt64])
-        /// Pools don't know their recipients, so their recount names the other ones.
+        /// A pool does not list its recipients, so its recount lists those to skip.
         case allExcept(Set<ExactText>)
         case all
     }
@@ -28,7 +28,7 @@ struct Recount: Sendable {
         fileprivate func end(for recipient: ExactText) -> UInt64 {
             switch scope {
             case .only(let ends): ends[recipient] ?? 0
-            case .allExcept(let spared): spared.contains(recipient) ? 0 : end
+            case .allExcept(let exempt): exempt.contains(recipient) ? 0 : end
             case .all: end
             }
         }
@@ -42,9 +42,9 @@ struct Recount: Sendable {
 
     init() {}
 
-    /// Counts all messages up to an id, except those of the spared recipients.
-    init(through end: UInt64, sparing spared: Set<ExactText>? = nil) {
-        scan = Scan(cursor: 0, end: end, scope: spared.map { .allExcept($0) } ?? .all)
+    /// Counts all messages up to an id, except those of the exempt recipients.
+    init(through end: UInt64, except exempt: Set<ExactText>? = nil) {
+        scan = Scan(cursor: 0, end: end, scope: exempt.map { .allExcept($0) } ?? .all)
     }
 
     var isIdle: Bool { scan == nil && waiting.isEmpty }
@@ -67,7 +67,7 @@ struct Recount: Sendable {
         waiting[recipient] == nil && !isCounted(id, of: recipient)
     }
 
-    /// Notes that a tally was reset while `last` was the last entry.
+    /// Records that a tally was reset while `last` was the last entry.
     mutating func add(_ key: ExactText, firstID: UInt64, through last: UInt64) {
         // A tally that was incomplete may have earlier messages than it knows of.
         if let scan, covers(key) { waitingAfter = min(waitingAfter, scan.cursor) }

@@ -52,12 +52,12 @@ struct Revision {
         hasStalePools = addsShares && KeepingConsumers(new.consumers).mayHavePrefix && !ledger.pools.isEmpty
     }
 
-    /// Notes that a consumer has begun or stopped to claim messages of this filter.
+    /// Records that a consumer has begun or stopped to claim messages of this filter.
     mutating func addClaim(on filter: MessageFilter) {
         add(filter.recipientsOnly, recipients: ledger.recipients(matching: filter), affectsPools: true)
     }
 
-    /// Notes that a rule was set or removed.
+    /// Records that a rule was set or removed.
     mutating func addRule(_ name: ExactText) {
         let before = ledger.state.broker.compaction.rules
         let after = new.broker.compaction.rules

@@ -27,9 +27,9 @@ struct Amount: AdditiveArithmetic, Hashable, Sendable {
 
 /// The stored messages of one recipient, of a `Pool` or of a `Subtotal`.
 struct Tally: Sendable {
-    /// Most tallies have only one standing, which needs no array.
-    private var sole = (amount: Amount.zero, standing: Standing.unclaimed)
-    /// Empty, or one for each `Standing`. It then replaces `sole`.
+    /// Most tallies have only one category, which needs no array.
+    private var sole = (amount: Amount.zero, category: RetentionCategory.unclaimed)
+    /// Empty, or one for each `RetentionCategory`. It then replaces `sole`.
     private var amounts: [Amount] = []
     /// No counted message has a lower id.
     var firstID = UInt64.max
@@ -38,26 +38,26 @@ struct Tally: Sendable {
 
     var isEmpty: Bool { amounts.isEmpty && sole.amount == .zero }
 
-    subscript(standing: Standing) -> Amount {
+    subscript(category: RetentionCategory) -> Amount {
         get {
-            guard amounts.isEmpty else { return amounts[Int(standing.rawValue)] }
-            return sole.standing == standing ? sole.amount : .zero
+            guard amounts.isEmpty else { return amounts[Int(category.rawValue)] }
+            return sole.category == category ? sole.amount : .zero
         }
         set {
-            guard newValue != self[standing] else { return }
-            if amounts.isEmpty, sole.standing == standing || sole.amount == .zero {
-                sole = (newValue, standing)
+            guard newValue != self[category] else { return }
+            if amounts.isEmpty, sole.category == category || sole.amount == .zero {
+                sole = (newValue, category)
                 return
             }
-            if amounts.isEmpty { amounts = Standing.allCases.map { self[$0] } }
-            amounts[Int(standing.rawValue)] = newValue
+            if amounts.isEmpty { amounts = RetentionCategory.allCases.map { self[$0] } }
+            amounts[Int(category.rawValue)] = newValue
             sole.amount = .zero
             if amounts.allSatisfy({ $0 == .zero }) { amounts = [] }
         }
     }
 
     var stored: Amount { amounts.reduce(sole.amount, +) }
-    /// See `Standing.yieldsSpace`.
+    /// See `RetentionCategory.yieldsSpace`.
     var yielding: Amount { self[.held] + self[.rejected] }
 
     /// The messages that count towards the size limits of the recipient's rule. The yielding ones don't, so that they
@@ -72,7 +72,7 @@ struct Tally: Sendable {
     }
 
     mutating func add(_ other: Tally) {
-        for standing in Standing.allCases { self[standing] += other[standing] }
+        for category in RetentionCategory.allCases { self[category] += other[category] }
         firstID = min(firstID, other.firstID)
     }
 }

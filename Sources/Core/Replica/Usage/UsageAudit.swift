@@ -4,12 +4,12 @@ package import Storage
 
 extension UsageUpdate.Result {
     /// The index of the last entry that the ledger includes.
-    package var basis: UInt64 { books.ledger.basis }
+    package var basis: UInt64 { snapshot.ledger.basis }
 
     /// Describes how the ledger differs from a full scan; nil if they agree, or if the ledger is incomplete. Only the
     /// simulator and tests evaluate this.
     package func differenceFromScan(of log: SegmentedLog) throws -> String? {
-        try books.ledger.differenceFromScan(of: log)
+        try snapshot.ledger.differenceFromScan(of: log)
     }
 }
 
@@ -53,7 +53,7 @@ extension UsageLedger {
         var reader = ItemReader(LogContents(state.broker), in: log)
         try reader.visit(1...basis) { id, payload in
             guard let posting = try rules.posting(of: id, payload), (posting.deadline ?? .max) > time else { return }
-            guard posting.standing != .finished, posting.standing != .scheduled else { return }
+            guard posting.category != .finished, posting.category != .scheduled else { return }
             let keys = posting.queues + windowKeys(of: posting.recipient).filter { id > (windows[$0]?.after ?? .max) }
             for key in keys { rest[key, default: .zero] -= Amount(messages: 1, bytes: payload.count) }
         }
@@ -77,7 +77,7 @@ extension UsageLedger {
             if schedule != nil { figures[key]?.scheduled += amount }
             guard verdict.fate == .kept, let message = verdict.message else { return }
             figures[key]?.kept += amount
-            if message.terms.standing.yieldsSpace { figures[key]?.yielding += amount }
+            if message.terms.category.yieldsSpace { figures[key]?.yielding += amount }
             if !message.awaiting.isEmpty { figures[key]?.unhandled += amount }
         }
         return figures

@@ -14,10 +14,10 @@ struct UsageLedger: Sendable {
     struct Deadline: Comparable, Hashable, Sendable {
         let time: UInt64
         let key: ExactText
-        let standing: Standing
+        let category: RetentionCategory
 
         static func < (left: Self, right: Self) -> Bool {
-            (left.time, left.key, left.standing.rawValue) < (right.time, right.key, right.standing.rawValue)
+            (left.time, left.key, left.category.rawValue) < (right.time, right.key, right.category.rawValue)
         }
     }
 
@@ -82,7 +82,7 @@ struct UsageLedger: Sendable {
     /// No window has a later cutoff.
     var lastCutoff: UInt64 = 0
     /// The recipients whose windows may have to open, move or end.
-    var unsettled = SortedMap<ExactText, Void>()
+    var dirtyRecipients = SortedMap<ExactText, Void>()
     /// The last of those that `WindowUpdate` has visited; nil if it has finished its round.
     var windowCursor: ExactText?
     /// The number of `finished` messages in all tallies.
@@ -145,7 +145,7 @@ struct UsageLedger: Sendable {
             add(posting, of: id, sign: sign, to: &changes, under: key)
         }
         for key in windowKeys(of: posting.recipient) where id > (windows[key]?.after ?? .max) {
-            if posting.standing != .scheduled { add(posting, of: id, sign: sign, to: &changes, under: key) }
+            if posting.category != .scheduled { add(posting, of: id, sign: sign, to: &changes, under: key) }
         }
     }
 
@@ -173,14 +173,14 @@ struct UsageLedger: Sendable {
 
     private func add(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes, in slot: Int) {
         let amount = Amount(messages: sign, bytes: sign * posting.bytes)
-        var standing = posting.standing
+        var category = posting.category
         if let deadline = posting.deadline, deadline <= time {
-            standing = .finished
+            category = .finished
         } else if let deadline = posting.deadline {
-            let entry = Deadline(time: deadline, key: changes.tallies[slot].key, standing: standing)
+            let entry = Deadline(time: deadline, key: changes.tallies[slot].key, category: category)
             changes.deadlines[entry, default: .zero] += amount
         }
-        changes.tallies[slot].change[standing] += amount
+        changes.tallies[slot].change[category] += amount
         changes.tallies[slot].change.firstID = min(changes.tallies[slot].change.firstID, id)
         changes.bytes += posting.bytes
     }
@@ -203,7 +203,7 @@ struct UsageLedger: Sendable {
             deadlines.remove(entry)
             version += UInt64(amount.bytes.magnitude)
             update(entry.key) { tally in
-                tally[entry.standing] -= amount
+                tally[entry.category] -= amount
                 tally[.finished] += amount
             }
         }
@@ -217,15 +217,15 @@ struct UsageLedger: Sendable {
         removeTallies(recipients)
     }
 
-    /// Resets the pools, and all other tallies except those of the recipients that are complete and spared.
-    mutating func resetAll(sparing isSpared: (ExactText, Tally) -> Bool) {
-        var spared: Set<ExactText> = []
+    /// Resets the pools, and all other tallies except those of the recipients that are complete and exempt.
+    mutating func resetAll(except isExempt: (ExactText, Tally) -> Bool) {
+        var exempt: Set<ExactText> = []
         var others: Set<ExactText> = []
         for (key, tally) in tallies {
-            let stays = !Pool.isKey(key) && !recount.covers(key) && isSpared(key, tally)
-            if stays { spared.insert(key) } else { others.insert(key) }
+            let stays = !Pool.isKey(key) && !recount.covers(key) && isExempt(key, tally)
+            if stays { exempt.insert(key) } else { others.insert(key) }
         }
-        recount = Recount(through: basis, sparing: recount.isRebuilding ? nil : spared)
+        recount = Recount(through: basis, except: recount.isRebuilding ? nil : exempt)
         removeTallies(others)
     }
 
@@ -252,7 +252,7 @@ struct UsageLedger: Sendable {
             return !tally.isEmpty
         }
         finishedCount += finished
-        noteChange(of: key)
+        markDirty(of: key)
     }
 }
 
@@ -260,14 +260,14 @@ struct UsageLedger: Sendable {
 ///
 /// ```
 /// 4 │ precision (1) │ time (8) │ lastErasableRecord (8)
-/// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each standing (1), their amounts
-/// deadlines   count (8), each: time (8), key, standing (1), amount
+/// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each category (1), their amounts
+/// deadlines   count (8), each: time (8), key, category (1), amount
 /// windows     count (8), each: key, after (8)
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
     private static let encodingVersion: UInt8 = 4
-    /// Version 0.5.0 had no windows, wrote every standing, and let a cleanup finish the results of jobs.
+    /// Version 0.5.0 had no windows, wrote every category, and let a cleanup finish the results of jobs.
     private static let versionWithoutWindows: UInt8 = 3
     /// Version 0.4.0 wrote a flag after the precision, had a single pool, and counted rejected messages as unclaimed.
     private static let earlierVersion: UInt8 = 2
@@ -279,15 +279,15 @@ extension UsageLedger {
         for (key, tally) in tallies {
             bytes.append(key.text, lengthBytes: 2)
             bytes.append(littleEndian: tally.firstID)
-            let standings = Standing.allCases.filter { tally[$0] != .zero }
-            bytes.append(standings.reduce(UInt8(0)) { $0 | 1 << $1.rawValue })
-            for standing in standings { bytes.append(tally[standing]) }
+            let categories = RetentionCategory.allCases.filter { tally[$0] != .zero }
+            bytes.append(categories.reduce(UInt8(0)) { $0 | 1 << $1.rawValue })
+            for category in categories { bytes.append(tally[category]) }
         }
         bytes.append(littleEndian: UInt64(deadlines.count))
         for (entry, amount) in deadlines {
             bytes.append(littleEndian: entry.time)
             bytes.append(entry.key.text, lengthBytes: 2)
-            bytes.append(entry.standing.rawValue)
+            bytes.append(entry.category.rawValue)
             bytes.append(amount)
         }
         let open = windows.filter { tallies[$0.key] != nil }
@@ -316,8 +316,8 @@ extension UsageLedger {
             var tally = Tally()
             tally.firstID = try reader.number(bytes: 8)
             let bits: UInt64 = try encoding == Self.encodingVersion ? reader.number(bytes: 1) : isEarlier ? 0x3F : 0x7F
-            for standing in Standing.allCases where bits >> standing.rawValue & 1 == 1 {
-                tally[standing] = try reader.amount()
+            for category in RetentionCategory.allCases where bits >> category.rawValue & 1 == 1 {
+                tally[category] = try reader.amount()
             }
             tallies.set(key, tally)
             finishedCount += tally[.finished].messages
@@ -325,10 +325,10 @@ extension UsageLedger {
         for _ in 0..<(try reader.number(bytes: 8)) {
             let time = try reader.number(bytes: 8)
             let key = ExactText(try reader.text(lengthBytes: 2))
-            guard let standing = Standing(rawValue: UInt8(try reader.number(bytes: 1))) else {
-                throw ByteCodingError("a deadline has an unknown standing")
+            guard let category = RetentionCategory(rawValue: UInt8(try reader.number(bytes: 1))) else {
+                throw ByteCodingError("a deadline has an unknown category")
             }
-            deadlines.set(Deadline(time: time, key: key, standing: standing), try reader.amount())
+            deadlines.set(Deadline(time: time, key: key, category: category), try reader.amount())
         }
         for _ in 0..<(try encoding == Self.encodingVersion ? reader.number(bytes: 8) : 0) {
             let key = ExactText(try reader.text(lengthBytes: 2))
@@ -338,7 +338,7 @@ extension UsageLedger {
         }
         state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
         if encoding != Self.encodingVersion { keepOnlyNeededTallies() }
-        for (key, _) in tallies { noteChange(of: key) }
+        for (key, _) in tallies { markDirty(of: key) }
     }
 
     /// Converts an earlier ledger, so that its limits stay in force while the other recipients are counted again.

@@ -11,7 +11,7 @@ final class UsageTracker: ReplicaComponent {
     let context: ReplicaContext
     private let clock: ClockMonitor
     private let disk: DiskSpaceMonitor
-    private var books: UsageUpdate.Books?
+    private var snapshot: UsageUpdate.Snapshot?
     private var isUpdating = false
     private var isDue = true
     /// The entries that were applied since an update was last due, so that the next one need not read them.
@@ -47,10 +47,10 @@ final class UsageTracker: ReplicaComponent {
         self.disk = disk
     }
 
-    var ledger: UsageLedger? { books?.ledger }
-    var basis: UInt64 { books?.ledger.basis ?? 0 }
+    var ledger: UsageLedger? { snapshot?.ledger }
+    var basis: UInt64 { snapshot?.ledger.basis ?? 0 }
     /// Whether the first update since the node started is in flight. Until it ends, every recipient looks empty.
-    var isLoading: Bool { isUpdating && !hasFailed && books == nil }
+    var isLoading: Bool { isUpdating && !hasFailed && snapshot == nil }
     /// False if the ledger shows that no stored message has expired.
     var mayHaveExpired: Bool { hasFailed || (ledger.map { $0.finishedCount > 0 || !$0.recount.isIdle } ?? true) }
     private var tuning: CleaningTuning { settings.tuning.cleaning }
@@ -72,8 +72,8 @@ final class UsageTracker: ReplicaComponent {
 
     /// Ends the pause before a recount of this recipient, because its quota needs the result. Returns whether the
     /// recount has just begun, so that it is worth waiting for.
-    func hurryRecount(of recipient: ExactText) -> Bool {
-        guard let recount = books?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
+    func expediteRecount(of recipient: ExactText) -> Bool {
+        guard let recount = snapshot?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
         guard recount.covers(recipient) else { return false }
         if nextRecount > now { (nextRecount, recountBegan, isDue) = (now, now, true) }
         return now.since(recountBegan) < Self.recountWait
@@ -87,7 +87,7 @@ final class UsageTracker: ReplicaComponent {
         var tally = Tally()
         for (entry, amount) in ledger.deadlines.prefix(Self.overdueMax) {
             guard entry.time <= time else { break }
-            if entry.key == recipient { tally[entry.standing] += amount }
+            if entry.key == recipient { tally[entry.category] += amount }
         }
         return tally.kept(under: rule)
     }
@@ -100,7 +100,7 @@ final class UsageTracker: ReplicaComponent {
     /// Called with each periodic retention check, and when a trim waits.
     func tick() { isDue = true }
 
-    /// Takes consecutive entries that were just applied.
+    /// Buffers consecutive entries that were just applied.
     func offer(_ entries: [Entry]) {
         guard !entries.isEmpty, applied.bytes < 2 * Self.bytesPerUpdate else { return }
         applied.runs.append(entries)
@@ -143,19 +143,19 @@ final class UsageTracker: ReplicaComponent {
         defer { discardOffered() }
         let mayBeginRecount = now >= nextRecount
         let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
-        let canSave = books?.needsSaving == true && now >= nextSave && !disk.isShortOfSpace
-        let canMove = movesWindows && ledger?.unsettled.isEmpty == false
+        let canSave = snapshot?.needsSaving == true && now >= nextSave && !disk.isShortOfSpace
+        let canMove = movesWindows && ledger?.dirtyRecipients.isEmpty == false
         guard tracks(state.broker), isBehind(state.broker) || canRecount || canSave || canMove else { return }
         isUpdating = true
         let update = UsageUpdate(
-            books: books,
+            snapshot: snapshot,
             state: state,
             applied: applied.runs,
             now: clock.retentionTime,
             tuning: tuning,
             mayBeginRecount: mayBeginRecount,
             maySave: !disk.isShortOfSpace,
-            isSaveAffordable: now >= nextSave,
+            hasSaveIntervalPassed: now >= nextSave,
             lastDisplaceable: movesWindows ? lastDisplaceable : nil
         )
         shell.begin(.updateUsage(update))
@@ -168,9 +168,9 @@ final class UsageTracker: ReplicaComponent {
         isUpdating = false
         hasFailed = result == nil
         guard let result else { return false }
-        let wasIdle = books?.ledger.recount.isIdle ?? true
-        let ledger = result.books.ledger
-        books = result.books
+        let wasIdle = snapshot?.ledger.recount.isIdle ?? true
+        let ledger = result.snapshot.ledger
+        snapshot = result.snapshot
         if isRequested.current { refreshedAt = now }
         if wasIdle, !ledger.recount.isIdle { recountBegan = now }
         if let id = result.firstReleased { firstReleased = min(firstReleased ?? .max, id) }

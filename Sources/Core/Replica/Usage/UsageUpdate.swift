@@ -4,10 +4,10 @@ import Raft
 import Storage
 
 /// One step of the `UsageTracker`, on a disk thread: brings the ledger up to date, continues a recount, and saves the
-/// ledger when enough was written to pay for that.
+/// ledger after enough changes.
 package struct UsageUpdate: Sendable {
-    /// A ledger, and how it relates to this node's disk.
-    package struct Books: Sendable {
+    /// A ledger, with its position in this node's log and the state of its file.
+    package struct Snapshot: Sendable {
         var ledger: UsageLedger
         /// The last entry that the ledger includes. A forced promotion or a snapshot can replace it.
         fileprivate var last: (id: EntryID, chain: ChainValue)
@@ -26,7 +26,7 @@ package struct UsageUpdate: Sendable {
     }
 
     package struct Result: Sendable {
-        let books: Books
+        let snapshot: Snapshot
         /// See `LedgerAdvance.firstReleased`.
         var firstReleased: UInt64?
         /// The bytes that a recount has read, if this step has finished or restarted one.
@@ -40,7 +40,7 @@ package struct UsageUpdate: Sendable {
     }
 
     /// Nil for the first step, which loads the saved ledger.
-    let books: Books?
+    let snapshot: Snapshot?
     let state: ReplicatedState
     /// See `LedgerAdvance.init`.
     var applied: [[Entry]] = []
@@ -49,8 +49,8 @@ package struct UsageUpdate: Sendable {
     let tuning: CleaningTuning
     let mayBeginRecount: Bool
     let maySave: Bool
-    /// Whether enough time has passed since the last save to pay for another one.
-    var isSaveAffordable = false
+    /// The interval grows with the size of the file.
+    var hasSaveIntervalPassed = false
     /// See `WindowUpdate.init`. Nil leaves the windows where they are.
     var lastDisplaceable: UInt64?
 
@@ -59,29 +59,29 @@ package struct UsageUpdate: Sendable {
 
     func run(in directory: DataDirectory, search: (any RecipientSearch)? = nil) throws -> Result {
         let log = directory.log
-        let previous = try books ?? load(from: directory)
+        let previous = try snapshot ?? load(from: directory)
         if let previous, previous.ledger.basis > state.broker.appliedIndex {
-            return Result(books: previous, isAhead: true)
+            return Result(snapshot: previous, isAhead: true)
         }
 
         let advance = try previous.flatMap { try self.advance($0, in: log, search: search) }
         if advance == nil { directory.removeUsage() }
-        var books = Books(
+        var snapshot = Snapshot(
             ledger: advance?.ledger ?? rebuilt(after: previous?.ledger),
             last: try log.identity(at: LogIndex(state.broker.appliedIndex)),
             saved: advance == nil ? Saved() : previous?.saved ?? Saved()
         )
-        if let now { books.ledger.advance(to: now) }
-        if !books.ledger.recount.isIdle { books.saved.isOutdated = true }
+        if let now { snapshot.ledger.advance(to: now) }
+        if !snapshot.ledger.recount.isIdle { snapshot.saved.isOutdated = true }
         // Changes that keep restarting a scan must wait like those that follow a finished one.
         let earlier = previous?.ledger.recount
-        let isRestarted = earlier?.isInProgress == true && !books.ledger.recount.isInProgress
-        let recountedBytes = try isRestarted ? earlier?.scan?.bytesRead : continueRecount(of: &books.ledger, in: log)
-        let hasMovingWindow = try moveWindows(of: &books.ledger, search: search ?? ScanningSearch(log))
-        let savedBytes = save(&books, in: directory)
+        let isRestarted = earlier?.isInProgress == true && !snapshot.ledger.recount.isInProgress
+        let recountedBytes = try isRestarted ? earlier?.scan?.bytesRead : continueRecount(of: &snapshot.ledger, in: log)
+        let hasMovingWindow = try moveWindows(of: &snapshot.ledger, search: search ?? ScanningSearch(log))
+        let savedBytes = save(&snapshot, in: directory)
         // A recount does not tell which messages have changed.
         return Result(
-            books: books,
+            snapshot: snapshot,
             firstReleased: recountedBytes == nil ? advance?.firstReleased : 1,
             recountedBytes: recountedBytes,
             savedBytes: savedBytes,
@@ -90,8 +90,8 @@ package struct UsageUpdate: Sendable {
     }
 
     private func moveWindows(of ledger: inout UsageLedger, search: any RecipientSearch) throws -> Bool {
-        if ledger.unsettled.isEmpty { ledger.windowCursor = nil }
-        guard let lastDisplaceable, !ledger.unsettled.isEmpty else { return false }
+        if ledger.dirtyRecipients.isEmpty { ledger.windowCursor = nil }
+        guard let lastDisplaceable, !ledger.dirtyRecipients.isEmpty else { return false }
         let update = try WindowUpdate(
             ledger,
             lastDisplaceable: lastDisplaceable,
@@ -103,13 +103,14 @@ package struct UsageUpdate: Sendable {
     }
 
     /// Nil if the ledger must be rebuilt.
-    private func advance(_ books: Books, in log: SegmentedLog, search: (any RecipientSearch)?) throws -> LedgerAdvance?
+    private func advance(_ snapshot: Snapshot, in log: SegmentedLog, search: (any RecipientSearch)?) throws
+        -> LedgerAdvance?
     {
-        let ledger = books.ledger
+        let ledger = snapshot.ledger
         let hasSeenWrongClock = now.map { $0.millisecondsSinceEpoch + Self.clockErrorMax < ledger.time } ?? false
         guard !hasSeenWrongClock, !hasTooManyDeadlines(ledger) else { return nil }
         do {
-            guard try log.identity(at: books.last.id.index) == books.last else { return nil }
+            guard try log.identity(at: snapshot.last.id.index) == snapshot.last else { return nil }
             return try LedgerAdvance(ledger, to: state, applied: applied, in: log, search: search, tuning: tuning)
         } catch is LedgerAdvance.NeedsRebuild {
             return nil
@@ -159,36 +160,36 @@ package struct UsageUpdate: Sendable {
 
     // MARK: The file
 
-    private func load(from directory: DataDirectory) throws -> Books? {
+    private func load(from directory: DataDirectory) throws -> Snapshot? {
         guard let file = try directory.savedUsage(), let ledger = try? UsageLedger(decoding: file.state) else {
             return nil
         }
         let cutThrough = LogContents(ledger.state.broker).cutThrough
         let saved = Saved(basis: ledger.basis, byteCount: file.state.count, cutThrough: cutThrough)
-        return Books(ledger: ledger, last: (file.entry, file.chain), saved: saved)
+        return Snapshot(ledger: ledger, last: (file.entry, file.chain), saved: saved)
     }
 
     /// Returns the size of the file if it was saved.
-    private func save(_ books: inout Books, in directory: DataDirectory) -> Int? {
+    private func save(_ snapshot: inout Snapshot, in directory: DataDirectory) -> Int? {
         let log = directory.log
         let cutThrough = LogContents(state.broker).cutThrough
-        let work = log.bytes(after: books.saved.basis, through: books.ledger.basis)
+        let work = log.bytes(after: snapshot.saved.basis, through: snapshot.ledger.basis)
         // The next trim would make the file useless. The file also has names that an erasure must remove.
         let trimmed = log.possibleBeginning(through: LogIndex(cutThrough))?.rawValue ?? 0
-        if trimmed > (books.saved.cutThrough ?? .max) {
+        if trimmed > (snapshot.saved.cutThrough ?? .max) {
             directory.removeUsage()
-            books.saved.cutThrough = nil
+            snapshot.saved.cutThrough = nil
         }
-        guard books.ledger.recount.isIdle else { return nil }
-        let isUsable = books.saved.cutThrough != nil && !books.saved.isOutdated
+        guard snapshot.ledger.recount.isIdle else { return nil }
+        let isUsable = snapshot.saved.cutThrough != nil && !snapshot.saved.isOutdated
         // A log that one step can count needs no file.
-        books.needsSaving = !isUsable && log.uncutBytes(of: state.broker) >= tuning.readBytes
-        let isPaidFor = work >= max(8 * books.saved.byteCount, tuning.readBytes)
-        guard maySave, isPaidFor || (books.needsSaving && isSaveAffordable) else { return nil }
-        let bytes = books.ledger.encoded
-        directory.saveUsage(Checkpoint(entry: books.last.id, chain: books.last.chain, state: bytes))
-        books.saved = Saved(basis: books.ledger.basis, byteCount: bytes.count, cutThrough: cutThrough)
-        books.needsSaving = false
+        snapshot.needsSaving = !isUsable && log.uncutBytes(of: state.broker) >= tuning.readBytes
+        let hasEnoughChanges = work >= max(8 * snapshot.saved.byteCount, tuning.readBytes)
+        guard maySave, hasEnoughChanges || (snapshot.needsSaving && hasSaveIntervalPassed) else { return nil }
+        let bytes = snapshot.ledger.encoded
+        directory.saveUsage(Checkpoint(entry: snapshot.last.id, chain: snapshot.last.chain, state: bytes))
+        snapshot.saved = Saved(basis: snapshot.ledger.basis, byteCount: bytes.count, cutThrough: cutThrough)
+        snapshot.needsSaving = false
         return bytes.count
     }
 }

@@ -1,7 +1,7 @@
 import Consumers
 import Messaging
 
-/// Opens, moves and ends the `LimitWindow`s of a ledger's unsettled recipients, with a bounded number of reads.
+/// Opens, moves and ends the `LimitWindow`s of a ledger's dirty recipients, with a bounded number of reads.
 struct WindowUpdate {
     private(set) var ledger: UsageLedger
     /// Whether a window has moved, but is not in place yet.
@@ -15,7 +15,7 @@ struct WindowUpdate {
     private var bytesLeft: Int
 
     private static let messagesPerSearch = 1000
-    /// What a search or a scattered read takes from the budget, besides the message's size.
+    /// The budget that a search or a random read uses, in addition to the message's size.
     private static let readCost = 4 << 10
 
     /// - Parameter lastDisplaceable: no cutoff passes this id.
@@ -26,10 +26,10 @@ struct WindowUpdate {
         rules = PostingRules(ledger.state, precision: ledger.precision)
         bytesLeft = bytesMax
         self.ledger.windowCursor = nil
-        for (recipient, _) in ledger.unsettled.elements(after: ledger.windowCursor)
+        for (recipient, _) in ledger.dirtyRecipients.elements(after: ledger.windowCursor)
         where !ledger.recount.covers(recipient) {
             let areSettled = try Subtotal.windows.map { try settle($0, of: recipient) }
-            if !areSettled.contains(false) { self.ledger.unsettled.remove(recipient) }
+            if !areSettled.contains(false) { self.ledger.dirtyRecipients.remove(recipient) }
             guard bytesLeft <= 0 else { continue }
             self.ledger.windowCursor = recipient
             break
@@ -90,8 +90,8 @@ struct WindowUpdate {
         }
 
         mutating func add(_ posting: Posting, sign: Int, at time: UInt64) {
-            guard posting.standing != .finished, (posting.deadline ?? .max) > time else { return }
-            tally[posting.standing] += Amount(messages: sign, bytes: sign * posting.bytes)
+            guard posting.category != .finished, (posting.deadline ?? .max) > time else { return }
+            tally[posting.category] += Amount(messages: sign, bytes: sign * posting.bytes)
         }
     }
 

@@ -11,8 +11,8 @@ import TandemThreads
 struct EffectCount {
     private struct OutOfTime: Error {}
 
-    private static let patience: Duration = .seconds(1)
-    /// These reads ignore `patience`, so that small counts are exact on a busy node too.
+    private static let timeLimit: Duration = .seconds(1)
+    /// These reads ignore `timeLimit`, so that small counts are exact on a busy node too.
     private static let readsMin: Int = 16
     private static let openPerRead: Int = 100
     private static let listedPerKindMax: Int = 20
@@ -136,7 +136,7 @@ struct EffectCount {
 
     private mutating func beginRead() throws {
         reads += 1
-        let usual = reads <= Self.readsMin ? step.node.configuration.requestTimeout / 2 : Self.patience
+        let usual = reads <= Self.readsMin ? step.node.configuration.requestTimeout / 2 : Self.timeLimit
         if began + max(usual, mayWait ? step.wait : .zero) <= .now { throw OutOfTime() }
     }
 

@@ -34,9 +34,9 @@ struct EffectJudge {
         /// `maxAge` includes the age at which it is cleaned.
         let limits: RetentionPolicy
 
-        var isKept: Bool { terms.standing == .unhandled }
+        var isKept: Bool { terms.category == .unhandled }
         /// Whether it is removed because no queue needs it.
-        var isCleaned: Bool { terms.standing == .handled && terms.releaseAge != nil }
+        var isCleaned: Bool { terms.category == .handled && terms.releaseAge != nil }
 
         func isStricter(than other: Exposure) -> Bool {
             // However high a shared size limit is, other recipients can use it up.
@@ -83,10 +83,10 @@ struct EffectJudge {
 
     mutating func effects(on message: Message) -> [MessageEffect] {
         let envelope = message.envelope
-        let (lost, takers) = handover(of: message.id, envelope)
+        let (lost, destinations) = handover(of: message.id, envelope)
         findReceivers(of: ExactText(message.recipient))
-        var effects = lost + repetitions(of: message, by: takers)
-        if takers.isEmpty, !hadQueue(message) {
+        var effects = lost + repetitions(of: message, by: destinations)
+        if destinations.isEmpty, !hadQueue(message) {
             let late = receivers.after.filter { changes[$0.name]?.old != nil && $0.settings.filter.matches(message) }
             effects += late.map { MessageEffect.passed(by: $0.name) }
         }
@@ -101,18 +101,18 @@ struct EffectJudge {
 
     // MARK: Delivery
 
-    /// A queue that already awaits the message does not take it over, because it has its own job to do.
-    private func handover(of id: UInt64, _ envelope: Envelope) -> (lost: [MessageEffect], takers: [ExactText]) {
+    /// A queue that already awaits the message is no destination, because it runs its own job for it.
+    private func handover(of id: UInt64, _ envelope: Envelope) -> (lost: [MessageEffect], destinations: [ExactText]) {
         let old = before.keeping.awaiting(id, envelope) + before.keeping.othersAwaiting(id, envelope)
         let new = after.keeping.awaiting(id, envelope) + after.keeping.othersAwaiting(id, envelope)
-        let takers = new.filter { changes[$0] != nil && !old.contains($0) }
-        let losers = old.filter { changes[$0] != nil && !new.contains($0) }
-        guard takers.isEmpty, !losers.isEmpty else { return ([], takers) }
+        let destinations = new.filter { changes[$0] != nil && !old.contains($0) }
+        let sources = old.filter { changes[$0] != nil && !new.contains($0) }
+        guard destinations.isEmpty, !sources.isEmpty else { return ([], destinations) }
         let other = new.sorted().first { name in
             guard let visible = try? caller.consumer(name, in: difference.after.consumers) else { return false }
             return visible.settings.labels[ResourceKind.standInLabel] == nil
         }
-        return (losers.map { .undelivered(by: $0, awaitedBy: other) }, [])
+        return (sources.map { .undelivered(by: $0, awaitedBy: other) }, [])
     }
 
     private mutating func findReceivers(of recipient: ExactText) {
@@ -129,15 +129,17 @@ struct EffectJudge {
         receivers.before.contains { $0.settings.filter.matches(message) }
     }
 
-    private func repetitions(of message: Message, by takers: [ExactText]) -> [MessageEffect] {
-        guard !takers.isEmpty else { return [] }
+    private func repetitions(of message: Message, by destinations: [ExactText]) -> [MessageEffect] {
+        guard !destinations.isEmpty else { return [] }
         let earlier = receivers.before.filter { runs(message, in: $0) }.map(\.name)
-        let giver = earlier.first { name in
+        let previousOwner = earlier.first { name in
             changes[name].map { $0.new?.settings.filter.matches(message) != true } ?? false
         }
-        return takers.compactMap { taker in
-            if let source = earlier.contains(taker) ? taker : giver { return .repeated(by: taker, after: source) }
-            return earlier.isEmpty ? nil : .fannedOut(to: taker)
+        return destinations.compactMap { destination in
+            if let source = earlier.contains(destination) ? destination : previousOwner {
+                return .repeated(by: destination, after: source)
+            }
+            return earlier.isEmpty ? nil : .fannedOut(to: destination)
         }
     }
 
@@ -163,7 +165,7 @@ struct EffectJudge {
         let old = exposure(of: message, envelope, difference.before, before, onceHandled: false)
         let new = exposure(of: message, envelope, difference.after, after, onceHandled: false)
         defer { addToNewer(message, old, new) }
-        let isExcess = takeFromExcess(message, new)
+        let isExcess = subtractFromExcess(message, new)
         guard !old.isCleaned, !exceeds(message, old, newer?.before) else { return false }
         if isExcess { return true }
         if losesRule || isAbandoned {
@@ -188,11 +190,11 @@ struct EffectJudge {
     ) -> Exposure {
         var terms = removal.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
         let scope = NewerMessages.Scope(of: message, terms)
-        let isKept = !onceHandled && terms.standing == .unhandled
-        let configured = setup.limits(of: terms.rule, isKept: isKept, yieldsSpace: terms.standing.yieldsSpace)
+        let isKept = !onceHandled && terms.category == .unhandled
+        let configured = setup.limits(of: terms.rule, isKept: isKept, yieldsSpace: terms.category.yieldsSpace)
         var limits = terms.cleanupAge == nil ? configured : RetentionPolicy()
-        if onceHandled, terms.standing == .unhandled || terms.standing == .held { terms.standing = .handled }
-        if terms.standing == .handled, let age = terms.releaseAge { limits.maxAge = UInt64(age / .milliseconds(1)) }
+        if onceHandled, terms.category == .unhandled || terms.category == .held { terms.category = .handled }
+        if terms.category == .handled, let age = terms.releaseAge { limits.maxAge = UInt64(age / .milliseconds(1)) }
         return Exposure(scope: scope, terms: terms, limits: limits)
     }
 
@@ -203,7 +205,7 @@ struct EffectJudge {
         return exposure.terms.fate(at: now, isDisplaced: isDisplaced) != .kept
     }
 
-    private mutating func takeFromExcess(_ message: Message, _ exposure: Exposure) -> Bool {
+    private mutating func subtractFromExcess(_ message: Message, _ exposure: Exposure) -> Bool {
         guard let rest = excessBytes, rest > 0, exposure.scope.isShared else { return false }
         guard !exposure.isKept || difference.after.dropsUnhandled else { return false }
         excessBytes = max(0, rest - message.payloadBytes - Self.recordOverhead)

@@ -22,7 +22,7 @@ struct LimitPlan {
         if before.rules != after.rules { addRules(of: difference) }
         addPolicy()
         let sizeRules = after.rules.sorted.filter { $0.untilHandled && $0.limitsSize }
-        for queue in difference.queues where queue.changesClaim { addBystanders(of: queue, under: sizeRules) }
+        for queue in difference.queues where queue.changesClaim { addIndirectEffects(of: queue, under: sizeRules) }
         // Messages that come under the policy's `maxMessages` displace those of other recipients.
         let widensPolicy =
             before.rules.sorted.contains(where: difference.withdraws)
@@ -61,7 +61,7 @@ struct LimitPlan {
 
     /// A queue also decides which limits apply to its recipients' messages that it does not await: the jobs of
     /// consumers without `keep`, and the messages that filters reject.
-    private mutating func addBystanders(of queue: QueueChange, under rules: [RetentionRule]) {
+    private mutating func addIndirectEffects(of queue: QueueChange, under rules: [RetentionRule]) {
         for recipients in [queue.old, queue.new].compactMap({ $0?.settings.filter.recipientsOnly }) {
             for rule in rules {
                 if let shared = recipients.intersection(rule.filter) { addYielding(shared, under: rule.limits) }

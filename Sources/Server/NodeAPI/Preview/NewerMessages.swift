@@ -15,10 +15,10 @@ struct NewerMessages {
 
         init(of message: Message, _ terms: RemovalTerms) {
             if terms.followsPolicy {
-                self = terms.standing == .unhandled ? .protected : .policy
+                self = terms.category == .unhandled ? .protected : .policy
             } else {
                 let recipient = ExactText(message.recipient)
-                self = terms.standing.yieldsSpace ? .yielding(recipient) : .ruled(recipient)
+                self = terms.category.yieldsSpace ? .yielding(recipient) : .ruled(recipient)
             }
         }
 

@@ -15,7 +15,7 @@ struct ScanPlan {
     }
 
     /// Comparing every pair of changed queues could take longer than the scans that it saves.
-    private static let takersMax: Int = 50
+    private static let destinationsMax: Int = 50
 
     private(set) var scans: [Scan] = []
     /// These find only notices.
@@ -29,11 +29,11 @@ struct ScanPlan {
         self.difference = difference
         cleanedByRules = difference.after.rules.sorted.filter { $0.untilHandled }.map { $0.filter }
         let moving = difference.queues.filter(\.changesJobs)
-        let takers = Array(moving.filter { $0.new != nil }.prefix(Self.takersMax))
+        let destinations = Array(moving.filter { $0.new != nil }.prefix(Self.destinationsMax))
         let lastPassed = moving.compactMap(\.old).map { difference.before.consumers.lanes(of: $0).frontier }.max()
         for queue in moving { addGains(of: queue, lastPassed: lastPassed ?? 0) }
         for queue in difference.queues {
-            addLosses(of: queue, takers: takers)
+            addLosses(of: queue, destinations: destinations)
             addCleanup(of: queue)
         }
         scans += LimitPlan(difference, logSize: logSize).scans
@@ -62,7 +62,7 @@ struct ScanPlan {
         }
     }
 
-    private mutating func addLosses(of queue: QueueChange, takers: [QueueChange]) {
+    private mutating func addLosses(of queue: QueueChange, destinations: [QueueChange]) {
         guard let old = queue.old, queue.changesJobs || queue.losesKeep else { return }
         if queue.isReset || queue.losesKeep { scans.append(.open(queue.name)) }
         if queue.isReset, let new = queue.new {
@@ -71,11 +71,11 @@ struct ScanPlan {
         guard var lost = old.settings.filter.subtracting(queue.losesKeep ? nil : queue.new?.settings.filter) else {
             return
         }
-        for taker in takers where taker.old?.settings.filter.intersection(lost) == nil {
-            guard let new = taker.new, new.settings.keep || !old.settings.keep else { continue }
+        for destination in destinations where destination.old?.settings.filter.intersection(lost) == nil {
+            guard let new = destination.new, new.settings.keep || !old.settings.keep else { continue }
             let rest = lost.subtracting(new.settings.filter)
             guard rest != lost else { continue }
-            // The taker gets every later message that it matches.
+            // The destination gets every later message that it matches.
             scans.append(.stored(lost, after: old.after, through: difference.after.consumers.lanes(of: new).frontier))
             guard let rest else { return }
             lost = rest

@@ -32,7 +32,7 @@ struct Setup: Sendable {
     ///
     /// - Parameters:
     ///   - isKept: whether a `keep` consumer has yet to handle the messages.
-    ///   - yieldsSpace: see `Standing.yieldsSpace`. Even a quota removes such messages.
+    ///   - yieldsSpace: see `RetentionCategory.yieldsSpace`. Even a quota removes such messages.
     func limits(of rule: RetentionRule?, isKept: Bool, yieldsSpace: Bool = false) -> RetentionPolicy {
         guard let rule else {
             return isKept ? RetentionPolicy(maxBytes: options.refusesWhenFull == true ? nil : policy.maxBytes) : policy

@@ -25,7 +25,7 @@ struct SetupNotices {
     /// A cluster can have too many consumers to check them all.
     private static let checkedMax: Int = 20_000
     private static let checkedMin: Int = 100
-    private static let patience: Duration = .milliseconds(500)
+    private static let timeLimit: Duration = .milliseconds(500)
 
     let difference: SetupDifference
     let caller: Caller
@@ -33,7 +33,7 @@ struct SetupNotices {
     func all() -> [SetupPreview.Notice] {
         let (before, after) = (difference.before, difference.after)
         let (oldRules, newRules) = (before.rules.sorted, after.rules.sorted)
-        let deadline = MonotonicInstant.now + Self.patience
+        let deadline = MonotonicInstant.now + Self.timeLimit
         var exposed: [Risk: [ExactText]] = [:]
         var partial: [SetupPreview.Notice] = []
         for (index, consumer) in candidates.enumerated() {

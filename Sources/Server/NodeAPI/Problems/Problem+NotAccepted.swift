@@ -56,8 +56,8 @@ extension Problem {
             self.init(.overloaded, "The write queue is full. Retry with backoff.")
         case .diskFull:
             self.init(.diskFull, "Too few nodes have disk space. Free space, or reduce retention.")
-        case .recipientFull(let recipient, let filling):
-            self.init(.recipientFull, "The recipient \(recipient) has reached its quota. \(filling.advice)")
+        case .recipientFull(let recipient, let cause):
+            self.init(.recipientFull, "The recipient \(recipient) has reached its quota. \(cause.advice)")
         case .expired: self = .invalidField("expires", "is in the past")
         case .notKnownToAll(let feature): self.init(requiringUpgrade: feature.name)
         case .forming:
@@ -73,7 +73,7 @@ extension Problem {
     }
 }
 
-extension Filling {
+extension QuotaRefusal {
     fileprivate var advice: String {
         switch self {
         case .oversizedWrite:
@@ -88,8 +88,8 @@ extension Filling {
             "Messages that no consumer with keep receives fill it (\(count)). Add such a consumer, delete them, give "
                 + "the rule a maxAge, or raise the limit (tandem retention show)."
         case .queue(0):
-            "This request alone exceeds the maxMessages or maxBytes of its queue. Send less at once, or raise the limit "
-                + "(tandem queue set)."
+            "This request alone exceeds the maxMessages or maxBytes of its queue. Send less at once, or raise the "
+                + "limit (tandem queue set)."
         case .queue(let count):
             "Unhandled jobs fill its queue (\(count), including dead letters). Retry once the workers have caught up, "
                 + "discard the dead letters, or raise maxMessages or maxBytes (tandem queue set)."
