@@ -89,7 +89,7 @@ extension Retention.Rule {
         static let configuration = CommandConfiguration(
             abstract: "Create or replace a rule. Omitted settings are removed, but a pause stays.",
             discussion: """
-                  tandem retention rule set jobs --prefix jobs. --until-handled
+                  tandem retention rule set rooms --prefix room. --max-messages 100
                   tandem retention rule set audit --recipient audit --max-age 365d
 
                 A rule replaces the cluster's limits for its recipients, and applies to each of them separately. An \
