@@ -364,6 +364,8 @@ class Driver(Workers):
         self.node.start()
         for consumer in self.model.consumers.values():
             consumer.grants.clear()
+        for message in self.model.stored():
+            message.stays_hidden = False
         self.model.trusts_clock = self.call("GET", "/status")["clock"].get("synchronized", False)
         self.reconfigured()
 

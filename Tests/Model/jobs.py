@@ -57,8 +57,12 @@ class Message:
     was_excess: bool = False
     # Whether a limit of a rule may have covered it at some time. A lease may then have dropped its jobs.
     was_limited: bool = False
-    # Whether the last listing omitted it because of such a limit. It may return unless compaction has removed it.
+    # Whether the last listing omitted it because of such a limit.
     is_hidden: bool = False
+    # When it may last have been within its limits.
+    within_limits_at: float = 0
+    # Whether it has been certainly beyond a limit ever since a listing omitted it, without a restart.
+    stays_hidden: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)
 

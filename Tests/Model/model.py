@@ -11,6 +11,8 @@ from jobs import EARLY, JSON, LATE, PENDING, RACES, Consumer, Job, Message, cove
 
 # For how many seconds compaction leaves an expired message.
 EXPIRED_GRACE = 60
+# How many seconds old the cutoff of a size limit can be.
+CUTOFF_AGE = 1
 
 
 class Model:
@@ -182,6 +184,9 @@ class Model:
             is_droppable = self.is_beyond_limit(message, certain=False)
             message.is_at_risk = message.is_at_risk or is_droppable or self.is_finished(message, certain=False)
             message.was_limited |= self.may_be_hidden(message)
+            if not (is_droppable and self.is_beyond_limit(message, certain=True)):
+                message.within_limits_at = ended
+                message.stays_hidden = False
             if is_droppable:
                 for consumer, job in self.pending(message):
                     job.doubts |= {"dropped"} if consumer.keeps or consumer.has_workers else {"dropped", "absent"}
@@ -220,6 +225,7 @@ class Model:
         for id in listed:
             message = self.messages[id]
             require(message.is_stored and not self.has_expired(message), "return", f"message {id} is listed again")
+            require(not message.stays_hidden, "return", f"message {id} is listed again beyond its limit")
             message.is_at_risk = message.is_hidden = False
         for message in self.stored():
             if message.id in listed or self.may_have_expired(message):
@@ -229,6 +235,7 @@ class Model:
             require(message.is_at_risk, "loss", f"message {message.id} was removed, but {need}")
             message.is_hidden = self.may_be_hidden(message)
             if message.is_hidden:
+                message.stays_hidden = message.within_limits_at < self.began - CUTOFF_AGE
                 continue
             message.is_stored = False
             for _, job in self.pending(message):
