@@ -96,6 +96,8 @@ def test_the_printed_command_gives_a_queue_its_declared_settings(sandbox, plain,
         {"attempts": 0, "lease": 60, "timeout": "90s", "backoff": [0.5, "60m"], "rate": "10/60s", "dead_to": "a b"},
         {"ordered": True, "max_leased": 5, "labels": {"team": "a"}, "match": {"kind": ["b", "a"]}, "recipients": ["x"]},
         {"ordered": False, "timeout": None, "backoff": [], "rate": None, "dead_to": None, "remove_handled": None},
+        {"max_messages": 5, "max_bytes": "1GiB"},
+        {"max_messages": None, "max_bytes": None},
     ]
     for settings in changes:
         warn_of_drift(queue.name, settings, queue.status(), plain.url)

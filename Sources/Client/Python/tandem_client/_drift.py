@@ -22,6 +22,8 @@ _FLAGS = {
 }
 # How that command turns a setting off.
 _OFF = {"timeout": "0s", "delay": "0s", "rate": "off", "ratePerGroup": "off", "removeHandled": "off", "deadTo": ""}
+_OFF.update(maxMessages="0", maxBytes="0")
+_SIZE_UNITS = ("B", "KiB", "MiB", "GiB", "TiB")
 
 
 def warn_of_drift(queue: str, declared: QueueSettings, status: JSON, url: str) -> None:
@@ -62,6 +64,9 @@ def _normalized(name: str, value: Any) -> object:
         return round(seconds(value), 3) or None
     if name == "backoff":
         return [_normalized("delay", step) for step in value]
+    if name == "maxBytes":
+        unit = str(value).lstrip("0123456789")
+        return int(str(value).removesuffix(unit)) << 10 * _SIZE_UNITS.index(unit or "B")
     if name in ("rate", "ratePerGroup"):
         count, _, period = str(value).partition("/")
         return int(count), seconds(period if period[:1].isdecimal() else f"1{period}")
