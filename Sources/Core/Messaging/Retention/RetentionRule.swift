@@ -34,8 +34,12 @@ package struct RetentionRule: Hashable, Sendable {
     package var limitsSize: Bool { !isPaused && limits.limitsSize }
     package var hasLimits: Bool { !isPaused && !limits.isUnlimited }
     package var isQuota: Bool { limitsSize && whenFull == .refuse }
+    /// Whether the rule is a quota on open jobs.
+    package var isQueueQuota: Bool { isQuota && untilHandled }
+    package var removesHandled: Bool { untilHandled && !isPaused }
+    package var activeMaxAge: UInt64? { isPaused ? nil : limits.maxAge }
     /// Whether the rule would remove or refuse anything.
-    package var hasEffect: Bool { !isPaused && (untilHandled || !limits.isUnlimited) }
+    package var hasEffect: Bool { removesHandled || hasLimits }
 
     package var filter: MessageFilter {
         var filter = MessageFilter(recipient: isPrefix ? nil : recipient.text)

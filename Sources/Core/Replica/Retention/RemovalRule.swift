@@ -84,10 +84,3 @@ struct RuleEffect: Equatable {
         mayReject = overridesCleanup && rule?.isQueueQuota == true
     }
 }
-
-extension RetentionRule {
-    var removesHandled: Bool { untilHandled && !isPaused }
-    var activeMaxAge: UInt64? { isPaused ? nil : limits.maxAge }
-    /// Whether the rule is a quota on open jobs.
-    var isQueueQuota: Bool { isQuota && untilHandled }
-}
