@@ -83,14 +83,14 @@ final class NodeContext: Sendable {
     }
 
     /// Performs an operation on the consumer that the path names, and responds with its result.
-    func perform<Value>(
-        _ operation: TypedOperation<Value>,
+    func perform(
+        _ operation: ConsumerOperation,
         for call: RoutedRequest,
         isRepeatable: Bool = false,
-        render: @escaping @Sendable (Value) -> Response
+        render: @escaping @Sendable (ConsumerResult) -> Response
     ) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
-        let request = TypedRequest.consumer(try call.consumerName(), operation, visible: call.caller.visibleFilters)
+        let request = ConsumerRequest.consumer(try call.consumerName(), operation, visible: call.caller.visibleFilters)
         try begin(call, isRepeatable: isRepeatable) { $0.respond(to: request, render: render) }
     }
 

@@ -62,13 +62,13 @@ extension SQSCall {
             case 0?: .nack(leases, delay: .zero)
             case let seconds?: .extend(leases, duration: .seconds(seconds))
             }
-        call.perform(try request(.ignoringResult(operation), on: name)) { _, _ in
+        call.perform(try request(operation, on: name)) { _, _ in
             try settle(remaining.filter { $0.timeout != first.timeout }, in: name, failures: failures, render: render)
         } otherwise: { error in
             guard case .leaseLost(let lost) = error, !lost.isEmpty else { throw Problem(error) }
             call.runAsync {
                 let handles = remaining.filter { lost.contains($0.lease) }.map(\.handle)
-                let open = try await call.openMessages(for: handles, of: name)
+                let open = try await call.leases.openMessages(for: handles, of: name)
                 var failures: Failures = failures
                 let retries = remaining.compactMap { entry in
                     guard lost.contains(entry.lease) else { return entry }

@@ -35,15 +35,16 @@ extension SQSCall {
         if source.settings.deadTo != nil, source.counts.dead > 0 { try await redriveDeadLetters(of: name) }
         let count = try await countMessages(of: source, in: snapshot).visible
         let definition = MoveTask.Definition(destination: destination, rate: rate, expected: count)
-        let task = try await call.startMove(definition, of: source, in: snapshot)
+        let task = try await call.writer.startMove(definition, of: source, in: snapshot)
         return .sqs { $0.add("TaskHandle", task.handle(in: name)) }
     }
 
     func cancelMoveTask() async throws -> Response {
         let (source, id) = try fields("TaskHandle").taskHandle()
-        let (task, _) = try await call.commit(request(.cancelMove(id), on: source)) { _ in
+        let (result, _) = try await call.commit(request(.cancelMove(id), on: source)) { _ in
             throw SQSError(.resourceNotFoundException, "No task with this handle is running.")
         }
+        let task = result.task
         return .sqs { $0.add("ApproximateNumberOfMessagesMoved", task.moved) }
     }
 

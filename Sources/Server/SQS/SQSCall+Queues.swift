@@ -33,7 +33,8 @@ extension SQSCall {
         try validate(attributes, of: name, in: snapshot)
         _ = try create(snapshot[name]?.settings)
         guard snapshot[name] == nil else { return response(withURLOf: name) }
-        let isNew = try await call.commit(call.updateRequest(for: name, start: .latest, create)).value.isNew
+        let creation = call.access.updateRequest(for: name, start: .latest, create)
+        let isNew = try await call.commit(creation).result.consumer.isNew
         if isNew, let obstacle {
             adapter.logger.warning(
                 "created an SQS queue without removeHandled; add it with tandem queue set --remove-handled",
@@ -79,13 +80,13 @@ extension SQSCall {
         while true {
             let snapshot = try await call.snapshot()
             let filter = try queue(name, snapshot[name]?.settings).settings.filter
-            let (numbers, last, more) = try await call.readSchedules { [after] record in
+            let (numbers, last, more) = try await call.reader.readSchedules { [after] record in
                 let limit = ConsumerLimits.batchMax
                 let page = try snapshot.scheduled(matching: filter, after: after, limit: limit, record: record)
                 return (page.drafts.filter { mayCancel($0.draft) }.map(\.number), page.last, page.more)
             }
-            let unread = counting ? await call.countSkipped(of: name, in: snapshot) : Departures()
-            try await call.commit(request(.ignoringResult(.purge(cancelling: numbers, unread: unread)), on: name))
+            let unread = counting ? await call.skipped.countSkipped(of: name, in: snapshot) : Departures()
+            try await call.commit(request(.purge(cancelling: numbers, unread: unread), on: name))
             guard more else { return }
             after = last
         }
@@ -102,7 +103,7 @@ extension SQSCall {
         try requireOwnership(of: name)
         // Purge first, or a new queue with this name would get the old one's delayed messages.
         try await purge(name, counting: false)
-        try await call.commit(request(.ignoringResult(.retire), on: name))
+        try await call.commit(request(.retire, on: name))
         return .sqs()
     }
 
@@ -171,7 +172,7 @@ extension SQSCall {
             var counts = try await countMessages(of: consumer, in: snapshot)
             if isWanted(delayed) {
                 let filter = consumer.settings.filter
-                counts.delayed += try await call.readSchedules {
+                counts.delayed += try await call.reader.readSchedules {
                     try snapshot.scheduledCount(matching: filter, record: $0)
                 }
             }
@@ -187,7 +188,7 @@ extension SQSCall {
     ) {
         // A dead letter belongs to its queue until the next receive moves it.
         let received = consumer.counts.waiting + (consumer.settings.deadTo == nil ? 0 : consumer.counts.dead)
-        let (unread, delayed) = try await call.countUnread(of: consumer, in: snapshot)
+        let (unread, delayed) = try await call.reader.countUnread(of: consumer, in: snapshot)
         return (unread - delayed + received, delayed)
     }
 
@@ -254,7 +255,7 @@ extension SQSCall {
     private func update(_ name: ExactText, _ change: @escaping @Sendable (inout Queue) throws -> Void) async throws
         -> Response
     {
-        let request = call.updateRequest(for: name, start: .latest) { current in
+        let request = call.access.updateRequest(for: name, start: .latest) { current in
             var queue = try queue(name, current)
             try change(&queue)
             return queue.settings

@@ -37,14 +37,15 @@ extension SQSCall {
                 return .sqs { $0.add("Messages", objects: deliveries) { selection.write($1, from: queue, to: &$0) } }
             }
             let lease: @Sendable () -> Void = {
-                call.lease(from: name, max: count, for: visibility, wait: wait, mayDeliverAgain: attempt != nil) {
+                call.leases.lease(from: name, max: count, for: visibility, wait: wait, mayDeliverAgain: attempt != nil)
+                {
                     deliveries in
                     if let attempt, !deliveries.isEmpty { attempts.remember(deliveries, as: attempt) }
                     return render(deliveries)
                 }
             }
             guard let attempt, let earlier = attempts[attempt] else { return lease() }
-            call.deliverAgain(earlier, of: name, for: visibility, render: render, otherwise: lease)
+            call.leases.deliverAgain(earlier, of: name, for: visibility, render: render, otherwise: lease)
         }
     }
 }

@@ -38,13 +38,13 @@ extension SQSCall {
         in queue: Queue,
         then next: @escaping @Sendable ([UInt64]) throws -> Void
     ) throws {
-        guard queue.isFIFO else { return try call.store(messages.map(\.draft), then: next) }
+        guard queue.isFIFO else { return try call.writer.store(messages.map(\.draft), then: next) }
         let keyed: [(key: UInt128, draft: Draft)] = messages.map { message in
             // Neither id can contain a space.
             let scope = queue.deduplicatesByGroup ? message.draft.group ?? "" : ""
             return (UInt128(digest: "\(scope) \(message.deduplicationID ?? "")".sha256), message.draft)
         }
-        try call.storeOnce(keyed, for: queue.name, then: next)
+        try call.writer.storeOnce(keyed, for: queue.name, then: next)
     }
 }
 

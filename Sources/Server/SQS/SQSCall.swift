@@ -31,7 +31,7 @@ struct SQSCall: Sendable {
     }
 
     /// Builds the request for an operation. The caller needs the scope to receive from the queue.
-    func request<Value>(_ operation: TypedOperation<Value>, on name: ExactText) throws -> TypedRequest<Value> {
+    func request(_ operation: ConsumerOperation, on name: ExactText) throws -> ConsumerRequest {
         try call.caller.require(.receive(name))
         return .consumer(name, operation, visible: { $0.recipient == name })
     }

@@ -39,10 +39,10 @@ struct ClientHandler: RouteHandler {
         try node.serve(call) { step in
             guard id <= (try await step.snapshot().log.applied) else { throw missing }
             let readAt = step.replica.status.appliedIndex
-            guard let message = try await step.storedMessage(id)?.message,
+            guard let message = try await step.reader.storedMessage(id)?.message,
                 call.caller.maySend(from: message.sender, to: ExactText(message.recipient))
             else { throw missing }
-            try await awaiting { done in step.charge(1, of: .deletions) { done(()) } }
+            try await awaiting { done in step.access.charge(1, of: .deletions) { done(()) } }
             let copies = try await delete(id, message.envelope, readAt: readAt, step)
             return .noContent.stored(copies: copies)
         }
@@ -53,7 +53,7 @@ struct ClientHandler: RouteHandler {
         -> Int
     {
         let copies: Int? = try await awaiting { done in
-            step.perform(.ignoringResult(.deleteMessage(id, envelope, readAt: readAt))) { _, copies in
+            step.perform(.deleteMessage(id, envelope, readAt: readAt)) { _, copies in
                 done(copies)
             } otherwise: { error in
                 guard error == .outdatedRead, step.pending.hold > .zero else { throw Problem(error) }
@@ -63,6 +63,6 @@ struct ClientHandler: RouteHandler {
         if let copies { return copies }
         // Compaction has overtaken the read. If it has removed the message, no queue may count that a second time.
         let applied = try await step.snapshot().log.applied
-        return try await delete(id, step.storedMessage(id)?.message.envelope, readAt: applied, step)
+        return try await delete(id, step.reader.storedMessage(id)?.message.envelope, readAt: applied, step)
     }
 }

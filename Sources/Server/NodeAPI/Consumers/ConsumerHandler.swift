@@ -24,10 +24,10 @@ struct ConsumerHandler: RouteHandler {
             return settings
         }
         let update: @Sendable (ConsumerAttempt, Departures?) -> Void = { step, skipped in
-            step.respond(to: step.updateRequest(for: name, start: body.start, skipping: skipped, change)) {
-                consumer,
-                isNew in
-                .resource(isNew: isNew) { $0.add(consumer, for: call.caller) }
+            let request = step.access.updateRequest(for: name, start: body.start, skipping: skipped, change)
+            step.respond(to: request) { result in
+                let (consumer, isNew) = result.consumer
+                return .resource(isNew: isNew) { $0.add(consumer, for: call.caller) }
             }
         }
         try node.begin(call, isRepeatable: true) { step in
@@ -46,7 +46,7 @@ struct ConsumerHandler: RouteHandler {
         let consumer = try step.caller.consumer(name, in: snapshot)
         let settings = try change(consumer.settings)
         guard settings.filter != consumer.settings.filter else { return nil }
-        return await step.countSkipped(of: name, in: snapshot, changingTo: settings)
+        return await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings)
     }
 
     /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.
@@ -63,7 +63,7 @@ struct ConsumerHandler: RouteHandler {
     }
 
     func remove(_ call: RoutedRequest) throws(Problem) {
-        try node.perform(.ignoringResult(.remove), for: call) { .noContent }
+        try node.perform(.remove, for: call) { _ in .noContent }
     }
 
     func show(_ call: RoutedRequest) throws(Problem) {
@@ -77,7 +77,7 @@ struct ConsumerHandler: RouteHandler {
                 forwarded.pending.alwaysForwards = true
                 try await forwarded.requirePrimary()
             }
-            let backlog = try await step.backlogs(of: [consumer], in: snapshot)[0]
+            let backlog = try await step.reader.backlogs(of: [consumer], in: snapshot)[0]
             let check = AttentionCheck(snapshot, of: replica)
             return .object { $0.add(backlog, pushes: node.activity.pushes[consumer], check: check, for: call.caller) }
         }
@@ -91,7 +91,7 @@ struct ConsumerHandler: RouteHandler {
             let snapshot = try await step.snapshot()
             let found = snapshot.consumers(prefix: prefix, after: ExactText(after), limit: limit + 1)
             let visible = found.prefix(limit).filter { call.caller.mayView($0.settings.filter) }
-            let page = try await step.backlogs(of: visible, in: snapshot)
+            let page = try await step.reader.backlogs(of: visible, in: snapshot)
             let check = AttentionCheck(snapshot, of: replica)
             let isCut = page.count < visible.count
             let last = isCut ? page.last?.consumer : found.prefix(limit).last

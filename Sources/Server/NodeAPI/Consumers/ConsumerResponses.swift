@@ -6,15 +6,14 @@ import Messaging
 import Security
 import TandemCoding
 
-extension ConsumerAttempt {
-    /// Performs a request, and responds with its result and its durability.
-    func respond<Value>(to request: TypedRequest<Value>, render: @escaping @Sendable (Value) -> Response) {
-        perform(request) { value, copies in respond { render(value).stored(copies: copies) } }
-    }
-}
-
 extension Response {
     static var noContent: Response { Response(status: .noContent) }
+
+    func stored(copies: Int) -> Response {
+        var response = self
+        if copies > 0 { response.headers[.durability] = "fsync; copies=\(copies)" }
+        return response
+    }
 
     /// The response to a request that has created or replaced a resource.
     static func resource(isNew: Bool, _ members: (inout [UInt8]) -> Void) -> Response {

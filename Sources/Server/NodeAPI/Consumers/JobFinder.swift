@@ -66,7 +66,9 @@ struct JobFinder: Sendable {
 
     private func find(_ id: UInt64) async throws -> FoundJob {
         guard id > 0, id <= snapshot.log.applied else { throw missing(id) }
-        guard let (message, isLive) = try await step.storedMessage(id) else { return try await findWithoutMessage(id) }
+        guard let (message, isLive) = try await step.reader.storedMessage(id) else {
+            return try await findWithoutMessage(id)
+        }
         // An open message stays after a change of the filter.
         let open = snapshot.openMessage(id, of: consumer.name)
         guard open != nil || consumer.settings.filter.matches(message) else { throw missing(id) }
@@ -84,7 +86,7 @@ struct JobFinder: Sendable {
     }
 
     private func findWithoutMessage(_ id: UInt64) async throws -> FoundJob {
-        let schedule = try await step.readSchedules { record in
+        let schedule = try await step.reader.readSchedules { record in
             try snapshot.scheduled(number: id, record: record)
                 ?? record(id).flatMap(Schedule.init(record:))?.decoded(number: id)
         }
@@ -114,7 +116,11 @@ struct JobFinder: Sendable {
         guard let recipient = consumer.settings.deadTo else { return nil }
         var after = id
         for _ in 0..<Self.searchedPagesMax {
-            let page = try await step.page(of: MessageFilter(recipient: recipient.text), after: after, in: snapshot)
+            let page = try await step.reader.page(
+                of: MessageFilter(recipient: recipient.text),
+                after: after,
+                in: snapshot
+            )
             if let copy = page.messages.first(where: { $0.dead?.id == id && consumer.hasMoved($0) }) {
                 return copy.dead
             }
@@ -140,7 +146,7 @@ struct JobFinder: Sendable {
                 if snapshot.linksIncompleteThrough == .max { return nil }
                 throw Problem(.overloaded, "The queue is too long to find this old job. Retry once it is shorter.")
             }
-            let page = try await step.page(of: consumer.settings.filter, after: after, in: snapshot)
+            let page = try await step.reader.page(of: consumer.settings.filter, after: after, in: snapshot)
             let found = page.messages.first { $0.scheduled == senderID && !snapshot.isHandled($0, by: consumer) }
             guard found == nil, page.more else { return found?.id }
             after = page.scannedThrough

@@ -25,9 +25,9 @@ struct JobHandler: RouteHandler {
         let reason = try fields.string("reason")
         try node.serve(call) { step in
             let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
-            let operation = TypedOperation.cancel(ids: current, reason: reason)
-            let (count, copies) = try await step.commit(.consumer(name, operation, visible: call.caller.visibleFilters))
-            return .object { $0.add("count", count) }.stored(copies: copies)
+            let operation = ConsumerOperation.cancel(ids: current, reason: reason)
+            let done = try await step.commit(.consumer(name, operation, visible: call.caller.visibleFilters))
+            return .object { $0.add("count", done.result.count) }.stored(copies: done.copies)
         }
     }
 
@@ -82,7 +82,7 @@ struct JobHandler: RouteHandler {
     private func detail(of job: FoundJob, _ finder: JobFinder) async throws -> String? {
         guard case .open = job.stage, let index = finder.snapshot.detailRecord(of: job.id, in: finder.consumer.name)
         else { return nil }
-        return try await finder.step.readSchedules { record in try record(index).flatMap(ConsumerRecord.detail) }
+        return try await finder.step.reader.readSchedules { record in try record(index).flatMap(ConsumerRecord.detail) }
     }
 
     private func obstacle(to job: FoundJob, _ finder: JobFinder) async throws -> JobObstacle? {

@@ -78,7 +78,7 @@ struct OpenSearch: Sendable {
                 continue
             }
             readsLeft -= 1
-            guard let message = try await step.messages([open.id])[0] else { continue }
+            guard let message = try await step.reader.messages([open.id])[0] else { continue }
             bytesLeft -= message.contentBytes
             guard selection.matches(group: message.lane.group, reason: open.visibleReason) else { continue }
             page.found.append((open, returnsMessages ? message : nil))

@@ -13,8 +13,8 @@ struct RedriveHandler: RouteHandler {
         let body = try RedriveRequest(messages.fields(of: call, RedriveRequest.names, example: nil))
         let (ids, selection, discard, isMoved) = (body.ids, body.selection, body.discard, body.isMoved)
         guard isMoved || !selection.selectsAll else {
-            return try node.perform(.redrive(ids: ids, discard: discard), for: call) { count in
-                .object { $0.add("count", count) }
+            return try node.perform(.redrive(ids: ids, discard: discard), for: call) { result in
+                .object { $0.add("count", result.count) }
             }
         }
         let name = try call.consumerName()
@@ -45,10 +45,10 @@ struct RedriveHandler: RouteHandler {
             let snapshot = try await step.staleSnapshot()
             page = try await search.page(after: page.last, limit: ConsumerLimits.batchMax, in: snapshot, step)
             guard !page.found.isEmpty else { continue }
-            let operation = TypedOperation.redrive(ids: page.found.map(\.open.id), discard: discard)
-            let result = try await step.commit(.consumer(consumer.name, operation, visible: step.caller.visibleFilters))
-            count += result.value
-            copies = result.copies
+            let operation = ConsumerOperation.redrive(ids: page.found.map(\.open.id), discard: discard)
+            let done = try await step.commit(.consumer(consumer.name, operation, visible: step.caller.visibleFilters))
+            count += done.result.count
+            copies = done.copies
         }
         let unsearched = selection.needsReason ? try await step.staleSnapshot().deadWithoutReason(of: consumer.name) : 0
         let response = Response.object { json in
@@ -73,7 +73,7 @@ private struct MovedRedrive: Sendable {
         var count = 0
         while !remaining.isEmpty {
             let readAt = step.replica.status.appliedIndex
-            let found = try await step.messages(remaining, bytesMax: CandidateRead.bytesMax)
+            let found = try await step.reader.messages(remaining, bytesMax: CandidateRead.bytesMax)
             count += try await redrive(found.compactMap { $0 }, readAt: readAt)
             remaining.removeFirst(found.count)
         }
@@ -90,7 +90,11 @@ private struct MovedRedrive: Sendable {
         var count = 0
         while true {
             let readAt = step.replica.status.appliedIndex
-            let page = try await step.page(of: MessageFilter(recipient: recipient.text), after: after, in: snapshot)
+            let page = try await step.reader.page(
+                of: MessageFilter(recipient: recipient.text),
+                after: after,
+                in: snapshot
+            )
             let unresolved = page.messages.filter { copy in queue.map { !snapshot.isHandled(copy, by: $0) } ?? true }
             count += try await redrive(unresolved, readAt: readAt)
             guard page.more else { return count }
@@ -99,13 +103,14 @@ private struct MovedRedrive: Sendable {
     }
 
     private func redrive(_ messages: [Message], readAt: UInt64) async throws -> Int {
-        let operation = TypedOperation.redriveMoved(
+        let operation = ConsumerOperation.redriveMoved(
             messages.filter {
                 consumer.hasMoved($0) && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
             },
             discard: discard,
             readAt: readAt
         )
-        return try await step.commit(.consumer(consumer.name, operation, visible: step.caller.visibleFilters)).value
+        let request = ConsumerRequest.consumer(consumer.name, operation, visible: step.caller.visibleFilters)
+        return try await step.commit(request).result.count
     }
 }

@@ -23,7 +23,7 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
         for call: RoutedRequest
     ) throws(Problem) {
         try node.begin(call, isRepeatable: key != nil) { step in
-            step.schedule(drafts, key: key, with: ack) { step, scheduled, copies, isReplay in
+            step.writer.schedule(drafts, key: key, with: ack) { step, scheduled, copies, isReplay in
                 guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
                     throw Problem(
                         .keyReused,
@@ -53,7 +53,7 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
             let reservation = try await step.reserve()
-            let page = try await step.readSchedules { record in
+            let page = try await step.reader.readSchedules { record in
                 try snapshot.scheduled(
                     matching: filter,
                     after: after,
@@ -75,7 +75,7 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
             let reservation = try await step.reserve(responseBytes: configuration.contentBytesMax)
-            let entry = try await step.readSchedules { try snapshot.scheduled(number: number, record: $0) }
+            let entry = try await step.reader.readSchedules { try snapshot.scheduled(number: number, record: $0) }
             guard let entry, call.caller.mayReadPending(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
             return .object { $0.add(withMessage: entry) }.holding(reservation)
         }
@@ -97,7 +97,7 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
         try node.serve(call, isRepeatable: true) { step in
             let snapshot = try await step.snapshotOnPrimary()
             // Keep only the envelopes, because no memory is reserved for the drafts.
-            let (envelopes, last, more) = try await step.readSchedules { record in
+            let (envelopes, last, more) = try await step.reader.readSchedules { record in
                 let page = try snapshot.scheduled(
                     matching: filter,
                     after: after,
@@ -109,8 +109,8 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
                 let envelopes = Dictionary(uniqueKeysWithValues: allowed.map { ($0.number, $0.draft.envelope) })
                 return (envelopes, page.last, page.more)
             }
-            let (count, copies) = try await step.commit(.cancelSchedules(envelopes))
-            return call.page(after: "\(last)", more: more) { $0.add("count", count) }.stored(copies: copies)
+            let (result, copies) = try await step.commit(.cancelSchedules(envelopes))
+            return call.page(after: "\(last)", more: more) { $0.add("count", result.count) }.stored(copies: copies)
         }
     }
 
@@ -118,10 +118,10 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
         let number = try call.messageID()
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
-            let entry = try await step.readSchedules { try snapshot.scheduled(number: number, record: $0) }
+            let entry = try await step.reader.readSchedules { try snapshot.scheduled(number: number, record: $0) }
             guard let entry, call.caller.maySend(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
             let request = ConsumerRequest.cancelScheduled(number, entry.draft.envelope)
-            return .noContent.stored(copies: try await step.commit(.ignoringResult(request)).copies)
+            return .noContent.stored(copies: try await step.commit(request).copies)
         }
     }
 }

@@ -16,7 +16,7 @@ struct WorkHandler: RouteHandler {
         let worker = try call.workerName()
         // Safe to repeat: the leases of a lost response are released or expire, and the messages are delivered again.
         try node.begin(call, isRepeatable: true) { step in
-            step.lease(from: name, max: count, for: duration, wait: step.wait, worker: worker) { deliveries in
+            step.leases.lease(from: name, max: count, for: duration, wait: step.wait, worker: worker) { deliveries in
                 let isHeldBack = deliveries.isEmpty && step.replica.recentConsumers.isHeldBack(name)
                 return .object { json in
                     json.add("deliveries", objects: deliveries) { $0.add($1) }
@@ -55,9 +55,9 @@ struct WorkHandler: RouteHandler {
             let name = try call.consumerName()
             let visible = call.caller.visibleFilters
             return try node.begin(call, isRepeatable: from == nil) { step in
-                step.countLost(of: name, through: through) { lost in
-                    let ack = TypedRequest.consumer(name, .ignoringResult(operation([], lost)), visible: visible)
-                    step.acknowledge(ack, next: next) { step, _, copies in
+                step.skipped.countLost(of: name, through: through) { lost in
+                    let ack = ConsumerRequest.consumer(name, operation([], lost), visible: visible)
+                    step.acks.acknowledge(ack, next: next) { step, _, copies in
                         step.respond { .noContent.stored(copies: copies) }
                     }
                 }
@@ -95,15 +95,14 @@ struct WorkHandler: RouteHandler {
         let visible = call.caller.visibleFilters
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try node.begin(call, isRepeatable: key != nil) { step in
-            step.countLost(of: name, through: through) { lost in
-                let ack = TypedOperation.sending(with: operation(payloads, lost))
-                let change = TypedRequest.consumer(name, ack, visible: visible)
-                step.acknowledge(change, key: key, next: next) { step, result, copies in
-                    switch result {
-                    case .new(let (ids, stamps)):
-                        step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
-                    case .repeated(let ids): node.log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
+            step.skipped.countLost(of: name, through: through) { lost in
+                let change = ConsumerRequest.consumer(name, operation(payloads, lost), visible: visible)
+                step.acks.acknowledge(change, key: key, next: next) { step, result, copies in
+                    if case .repeated(let ids) = result {
+                        return node.log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
                     }
+                    let (ids, stamps) = result.sentMessages
+                    step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
                 }
             }
         }
@@ -114,10 +113,10 @@ struct WorkHandler: RouteHandler {
         { call throws(Problem) in
             let operation = try messages.operation(change, in: call)
             guard change == .extend else {
-                return try node.perform(.ignoringResult(operation), for: call, isRepeatable: true) { .noContent }
+                return try node.perform(operation, for: call, isRepeatable: true) { _ in .noContent }
             }
-            try node.perform(.extending(operation), for: call, isRepeatable: true) { until in
-                .object { $0.add("until", until.description) }
+            try node.perform(operation, for: call, isRepeatable: true) { result in
+                .object { $0.add("until", result.leaseEnd.description) }
             }
         }
     }
@@ -129,8 +128,8 @@ struct WorkHandler: RouteHandler {
         let last: UInt64 = if case .after(let id) = position { id } else { .max }
         try node.serve(call) { step in
             let snapshot = try await step.snapshotOnPrimary()
-            let unread = await step.countSkipped(of: name, in: snapshot, through: last)
-            let seek = TypedOperation.ignoringResult(.seek(position, unread: unread))
+            let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
+            let seek = ConsumerOperation.seek(position, unread: unread)
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.visibleFilters)).copies
             return .noContent.stored(copies: copies)
         }

@@ -18,14 +18,14 @@ struct HookHandler: RouteHandler {
         )
         let body = try HookBody(fields, name: name)
         try call.caller.requireDefinition(of: body.requested, in: replica.recentConsumers)
-        let change = TypedRequest.setHook(name, for: body.requested.provider) { current in
+        let change = ConsumerRequest.hook(name, provider: body.requested.provider) { current in
             if current != nil { try Hook.requireRemoval(of: current, by: call.caller) }
             try Hook.checkPreconditions(of: call, on: current)
             return try body.hook(replacing: current, owner: call.caller.hookOwner)
         }
         try node.begin(call, isRepeatable: true) { step in
             step.perform(change) { result, copies in
-                let (hook, isNew) = result
+                let (hook, isNew) = result.hook
                 if isNew { node.activity.hooks.forget(name) }
                 step.respond { .resource(isNew: isNew) { describe(hook, to: &$0) }.stored(copies: copies) }
             }
@@ -41,7 +41,7 @@ struct HookHandler: RouteHandler {
             return nil
         }
         try node.begin(call) { step in
-            step.perform(.ignoringResult(change)) { _, copies in
+            step.perform(change) { _, copies in
                 node.activity.hooks.forget(name)
                 step.respond { .noContent.stored(copies: copies) }
             }

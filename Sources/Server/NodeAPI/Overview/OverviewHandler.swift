@@ -37,7 +37,7 @@ struct OverviewHandler: RouteHandler {
         try node.serve(call) { step in
             let snapshot = try await step.snapshotOnPrimary()
             let consumer = try call.caller.viewedConsumer(name, in: snapshot)
-            let backlogs = try await step.backlogs(of: [consumer], in: snapshot)
+            let backlogs = try await step.reader.backlogs(of: [consumer], in: snapshot)
             survey.record(backlogs)
             let waiting = try await awaiting { replica.countWaitingLeases(of: name, completion: $0) }
             let check = check(in: snapshot)

@@ -116,7 +116,7 @@ struct EffectCount {
         var after: UInt64 = 0
         while case let ids = snapshot.open(name, after: after, limit: Self.openPerRead).map(\.id), !ids.isEmpty {
             try beginRead()
-            let messages = try await step.messages(ids, bytesMax: CandidateRead.bytesMax)
+            let messages = try await step.reader.messages(ids, bytesMax: CandidateRead.bytesMax)
             for case let message? in messages { add(judge.effects(on: message), of: message.id) }
             after = ids[messages.count - 1]
         }
@@ -126,7 +126,7 @@ struct EffectCount {
         var next: UInt64? = snapshot.state.scheduledCount > 0 ? 0 : nil
         while let after = next {
             try beginRead()
-            let page = try await step.readSchedules { [snapshot] in
+            let page = try await step.reader.readSchedules { [snapshot] in
                 try snapshot.scheduled(matching: filter, after: after, limit: ConsumerLimits.batchMax, record: $0)
             }
             for entry in page.drafts { add(judge.effects(onScheduled: entry.draft), of: entry.number) }

@@ -120,10 +120,10 @@ final class Rehearsal {
         let origins = step.node.configuration.pushOrigins
         let change = try SettingsChange(body, isPatch: isPatch, by: step.caller, pushOrigins: origins)
         let skipped = change.mayChangeFilter ? Departures() : nil
-        let request = step.updateRequest(for: name, start: change.start, skipping: skipped) {
+        let request = step.access.updateRequest(for: name, start: change.start, skipping: skipped) {
             try change.applied(to: $0)
         }
-        try decide(request.untyped, on: name)
+        try decide(request, on: name)
     }
 
     private func reset(_ name: ExactText, by operation: ConsumerOperation) throws {

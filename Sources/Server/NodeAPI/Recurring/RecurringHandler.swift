@@ -28,13 +28,14 @@ struct RecurringHandler: RouteHandler {
             // The primary's zone data counts, because it computes the times.
             let snapshot = try await step.snapshotOnPrimary()
             // A `Result` keeps a rejection from being reported as a failed read.
-            let update = try await step.readSchedules { _ in
+            let update = try await step.reader.readSchedules { _ in
                 Result { try RecurringUpdate(name, body, for: call, in: snapshot, node: node) }
             }.get()
             switch update.effect {
             case .unchanged(let recurring): return .object { describe(recurring, in: update.zone, to: &$0) }
             case .request(let request):
-                let ((recurring, isNew), copies) = try await step.commit(.setRecurring(request))
+                let (result, copies) = try await step.commit(.recurring(request))
+                let (recurring, isNew) = result.recurring
                 return .resource(isNew: isNew) { describe(recurring, in: update.zone, to: &$0) }.stored(copies: copies)
             }
         }
@@ -44,7 +45,7 @@ struct RecurringHandler: RouteHandler {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let name = try call.name(of: Recurring.kind)
         let request = RecurringRequest(name, .remove) { try Recurring.requireRemoval(of: $0, by: call.caller) }
-        try node.begin(call) { $0.respond(to: .ignoringResult(.recurring(request))) { .noContent } }
+        try node.begin(call) { $0.respond(to: .recurring(request)) { _ in .noContent } }
     }
 
     /// Stores an occurrence as an ordinary write, which leaves the recurring message as it is.
@@ -83,7 +84,7 @@ struct RecurringHandler: RouteHandler {
         }
         try node.serve(call) { step in
             let recurring = try await Recurring.visible(step.snapshot().state.recurring[name], to: call.caller)
-            return try await step.readSchedules { _ in
+            return try await step.reader.readSchedules { _ in
                 .object { describe(recurring, in: recurring.zone, after: preview, to: &$0) }
             }
         }
@@ -95,7 +96,7 @@ struct RecurringHandler: RouteHandler {
         try node.serve(call) { step in
             let table = try await step.snapshot().state.recurring
             let reservation = try await step.reserve()
-            let response = try await step.readSchedules { _ in
+            let response = try await step.reader.readSchedules { _ in
                 listing.page(of: table.all(after: listing.after)) { json, page in
                     json.add("recurring", objects: page) {
                         describe($1, in: $1.zone, previewBytes: previewBytes, to: &$0)

@@ -57,7 +57,7 @@ struct RecipientHolders {
         guard consumer.settings.recipient != recipient || changed.contains(consumer.name) else { return true }
         if sampled[consumer.name] == nil {
             let ids = reader.snapshot.open(consumer.name, limit: Self.sampleSize).map(\.id)
-            let messages = try await step.messages(ids, bytesMax: CandidateRead.bytesMax)
+            let messages = try await step.reader.messages(ids, bytesMax: CandidateRead.bytesMax)
             sampled[consumer.name] = Set(messages.compactMap { $0.map { ExactText($0.recipient) } })
         }
         return sampled[consumer.name]?.contains(recipient) == true

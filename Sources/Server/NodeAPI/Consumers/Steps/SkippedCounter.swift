@@ -7,7 +7,10 @@ import Node
 import Raft
 import TandemThreads
 
-extension ConsumerAttempt {
+/// Counts the unread messages that a request will skip.
+package struct SkippedCounter: AttemptPart {
+    let step: ConsumerAttempt
+
     /// Counts the unread messages that a seek, a purge or a new filter will skip, because the replica can't.
     ///
     /// A count must never prevent the change. If a read fails, or half of the request's time is used, it is too low.
@@ -62,11 +65,11 @@ extension ConsumerAttempt {
     /// Counts the expired and hidden messages that an ack with `through` will pass. Other acks continue at once.
     func countLost(of name: ExactText, through: UInt64?, then next: @escaping @Sendable (Departures) -> Void) {
         guard let through else { return next(Departures()) }
-        onPrimary {
-            settings(of: name) { settings in
+        step.onPrimary {
+            step.settings(of: name) { settings in
                 let isWatched = settings?.keep == true || replica.recentConsumers[name]?.isWatched == true
                 guard isWatched else { return next(Departures()) }
-                runAsync { next(await countLost(of: name, in: try await snapshot(), through: through)) }
+                step.runAsync { next(await countLost(of: name, in: try await step.snapshot(), through: through)) }
             }
         }
     }

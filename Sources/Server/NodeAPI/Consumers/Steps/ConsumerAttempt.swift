@@ -54,7 +54,19 @@ package struct ConsumerAttempt: Sendable {
     package var allowsRemoveHandled: Bool { replica.status.format?.allows(.safeQueues) == true }
     package var contentBytesMax: Int { node.configuration.contentBytesMax }
 
+    package var access: AccessCheck { AccessCheck(step: self) }
+    package var reader: StoredReader { StoredReader(step: self) }
+    package var writer: MessageWriter { MessageWriter(step: self) }
+    package var leases: LeaseResponder { LeaseResponder(step: self) }
+    var acks: AckResponder { AckResponder(step: self) }
+    package var skipped: SkippedCounter { SkippedCounter(step: self) }
+
     package func respond(_ render: @escaping @Sendable () -> Response) { pending.exchange.respond(with: render) }
+
+    /// Performs a request, and responds with its result and its durability.
+    func respond(to request: ConsumerRequest, render: @escaping @Sendable (ConsumerResult) -> Response) {
+        perform(request) { result, copies in respond { render(result).stored(copies: copies) } }
+    }
 
     func run(_ step: () throws -> Void) {
         do { try step() } catch { fail(with: error) }
@@ -71,15 +83,6 @@ package struct ConsumerAttempt: Sendable {
 
     func onPrimary(_ next: @escaping @Sendable () throws -> Void) {
         node.relay.onPrimary(pending) { run(next) }
-    }
-
-    /// Takes from the caller's daily allowance. Only the primary does this, so the allowance is for the whole cluster.
-    func charge(_ amount: Int, of quota: Quota, then next: @escaping @Sendable () throws -> Void) {
-        guard caller.isLimited else { return run(next) }
-        onPrimary {
-            try node.authorizer?.take(amount, of: quota, from: caller, mayOverdraw: settlesLease)
-            try next()
-        }
     }
 
     /// Gets the consumer state after a read barrier.
@@ -113,22 +116,22 @@ package struct ConsumerAttempt: Sendable {
     /// - Parameters:
     ///   - admission: the share of the window for proposals that large messages have been granted.
     ///   - submitted: gets the identifier with which to cancel a lease request.
-    package func perform<Value>(
-        _ change: TypedRequest<Value>,
+    package func perform(
+        _ change: ConsumerRequest,
         key: IdempotencyKey? = nil,
         leasing lease: NextLease? = nil,
         admission: MemoryReservation? = nil,
-        then next: @escaping @Sendable (Value, _ copies: Int) throws -> Void,
+        then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void,
         otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
         submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
-        let bytes = change.untyped.messageSizes.reduce(0, +)
+        let bytes = change.messageSizes.reduce(0, +)
         if admission == nil, node.log.needsWindow(bytes: bytes) {
             return node.log.admit(bytes: bytes, of: pending) {
                 perform(change, key: key, leasing: lease, admission: $0, then: next, otherwise: recover)
             }
         }
-        authorize(change.untyped, alsoLeases: lease != nil) { permitted, mayLease in
+        access.authorize(change, alsoLeases: lease != nil) { permitted, mayLease in
             if !mayLease { lease?.completion(.success(.leased([]), copies: 0)) }
             let allowed = mayLease ? lease : nil
             let id = replica.perform(
@@ -140,9 +143,9 @@ package struct ConsumerAttempt: Sendable {
                 forwarder: request.header(.forwardedBy)
             ) { outcome in
                 admission?.correct(to: 0)
-                node.activity.record(change.untyped, outcome, holder: caller.token?.claims.slotHolder, at: now)
+                node.activity.record(change, outcome, holder: caller.token?.claims.slotHolder, at: now)
                 switch outcome {
-                case .success(let result, let copies): run { try next(change.value(of: result), copies) }
+                case .success(let result, let copies): run { try next(result, copies) }
                 case .failure(.stateFull): run { throw Problem(stateFull: replica.recentConsumers) }
                 case .failure(.updateRejected(let rejection)): run { throw rejection.error }
                 case .failure(let error): run { try recover(error) }
@@ -153,89 +156,18 @@ package struct ConsumerAttempt: Sendable {
         }
     }
 
-    /// Checks the scopes and limits that depend on the consumer's settings. The replica checks the recipient itself.
-    ///
-    /// - Parameter next: gets what is within the limits. An ack can lose its `next`, and a nack its reason, because
-    ///   refusing them would make the job run again.
-    private func authorize(
-        _ change: ConsumerRequest,
-        alsoLeases: Bool,
-        then next: @escaping @Sendable (ConsumerRequest, _ mayLease: Bool) -> Void
-    ) {
-        guard case .consumer(let name, let operation, let visible) = change, caller.isLimited || !caller.has(.admin)
-        else {
-            return next(change, true)
-        }
-        switch operation {
-        // These are checked by `updateRequest` and `storeOnce`.
-        case .set, .change, .sendOnce: return next(change, true)
-        default: break
-        }
-        settings(of: name) { settings in
-            guard let settings, caller.mayView(settings.filter) else { return next(change, true) }
-            try caller.requireConsume(settings.filter)
-            try caller.require(operation, on: settings)
-            if case .lease = operation { try requireLease(from: name, settings) }
-            let permitted = ConsumerRequest.consumer(name, limitingText(of: operation, on: name), visible: visible)
-            next(permitted, !alsoLeases || (try? requireLease(from: name, settings)) != nil)
-        }
-    }
+}
 
-    /// Drops the reason and the detail that exceed the caller's share or allowance.
-    private func limitingText(of operation: ConsumerOperation, on name: ExactText) -> ConsumerOperation {
-        switch operation {
-        case .cancel(let ids, _?) where !hasSpaceForReasons(of: name): return .cancel(ids: ids)
-        case .nack(let leases, let delay, let reason, let dead, let detail) where reason != nil || detail != nil:
-            guard hasSpaceForReasons(of: name) else { return .nack(leases, delay: delay, dead: dead) }
-            guard let detail, let authorizer = node.authorizer else { return operation }
-            let bytes = min(detail.utf8.count, ConsumerLimits.detailBytesMax)
-            let isPaid = (try? authorizer.take(bytes, of: .stored, from: caller)) != nil
-            return isPaid ? operation : .nack(leases, delay: delay, reason: reason, dead: dead)
-        default: return operation
-        }
-    }
+/// One job within a `ConsumerAttempt`.
+protocol AttemptPart: Sendable {
+    var step: ConsumerAttempt { get }
+}
 
-    private func hasSpaceForReasons(of name: ExactText) -> Bool {
-        guard caller.prefix != nil else { return true }
-        let snapshot = replica.recentConsumers
-        return (try? caller.requireShareOfProgress(for: name, in: snapshot, meter: node.progressMeter)) != nil
-    }
-
-    /// Checks the caller's debts and its shares of open messages.
-    private func requireLease(from name: ExactText, _ settings: ConsumerSettings) throws(Problem) {
-        guard caller.isLimited, let authorizer = node.authorizer else { return }
-        if settings.deadTo != nil {
-            for (payer, bytes) in node.copyMeter.collect(from: replica, leasing: name, by: caller) {
-                try authorizer.charge(copiedBytes: bytes, to: payer)
-            }
-        }
-        try authorizer.requireNoDebt(caller)
-        guard caller.isTenant else { return }
-        let snapshot = replica.recentConsumers
-        try caller.requireShareOfOpenMessages(for: name, in: snapshot)
-        try caller.requireShareOfProgress(for: name, in: snapshot, meter: node.progressMeter)
-    }
-
-    /// Atomically replaces a consumer's settings, or creates it, if the caller's scopes allow the change.
-    ///
-    /// - Parameter skipped: the unread messages that a new filter leaves out. With nil, the filter must not change.
-    package func updateRequest(
-        for name: ExactText,
-        start: ConsumerOperation.Position,
-        skipping skipped: Departures? = nil,
-        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings
-    ) -> TypedRequest<(Consumer, isNew: Bool)> {
-        let recent = caller.isTenant ? replica.recentConsumers : nil
-        let operation = TypedOperation.set(start: start, skipping: skipped) { current in
-            do {
-                let settings = try change(current)
-                try caller.requireChange(of: name, from: current, to: settings)
-                if let recent { try caller.requireShare(for: name, from: current, to: settings, in: recent) }
-                return .success(settings)
-            } catch {
-                return .failure(.updateRejected(UpdateRejection(error)))
-            }
-        }
-        return .consumer(name, operation)
-    }
+extension AttemptPart {
+    var node: NodeContext { step.node }
+    var replica: any ReplicaService { step.replica }
+    var caller: Caller { step.caller }
+    var pending: PendingRequest { step.pending }
+    var request: Request { step.request }
+    var now: Timestamp { step.now }
 }

@@ -8,40 +8,42 @@ import Security
 import Synchronization
 import TandemCoding
 
-/// `next` in an ack.
+/// Responds to an ack, and adds the deliveries for its `next`.
 ///
 /// The ack alone decides the status, so a client can always tell whether it was stored. If the lease request fails for
 /// any reason, the response only lacks deliveries.
-extension ConsumerAttempt {
+struct AckResponder: AttemptPart {
+    let step: ConsumerAttempt
+
     /// Performs an ack, and the lease request `next` if there is one.
     ///
     /// - Parameter reply: sends the response to the ack through the given attempt, which adds the deliveries.
-    func acknowledge<Value>(
-        _ ack: TypedRequest<Value>,
+    func acknowledge(
+        _ ack: ConsumerRequest,
         key: IdempotencyKey? = nil,
         next: ConsumerOperation?,
-        reply: @escaping @Sendable (ConsumerAttempt, Value, _ copies: Int) throws -> Void
+        reply: @escaping @Sendable (ConsumerAttempt, ConsumerResult, _ copies: Int) throws -> Void
     ) {
-        guard let next, case .consumer(let name, _, _) = ack.untyped else {
-            return perform(ack, key: key) { try reply(self, $0, $1) }
+        guard let next, case .consumer(let name, _, _) = ack else {
+            return step.perform(ack, key: key) { try reply(step, $0, $1) }
         }
-        let results = Rendezvous<(result: Value, copies: Int), Amendment> { acknowledged, amendment in
-            var amended = self
+        let results = Rendezvous<(result: ConsumerResult, copies: Int), Amendment> { acknowledged, amendment in
+            var amended = step
             amended.pending.exchange = TransformingResponder(exchange: pending.exchange, amend: amendment)
-            run { try reply(amended, acknowledged.result, acknowledged.copies) }
+            step.run { try reply(amended, acknowledged.result, acknowledged.copies) }
         }
         let lease = NextLease(next) { outcome in
             node.activity.record(.consumer(name, next), outcome, holder: caller.token?.claims.slotHolder, at: now)
             let deliveries: [LeasedMessage] = if case .success(.leased(let leased), _) = outcome { leased } else { [] }
             results.provide(second: amendment(adding: deliveries, of: name))
         }
-        perform(ack, key: key, leasing: lease) { results.provide(first: ($0, $1)) }
+        step.perform(ack, key: key, leasing: lease) { results.provide(first: ($0, $1)) }
     }
 
     private typealias Amendment = @Sendable (inout Response) -> Void
 
     private func amendment(adding deliveries: [LeasedMessage], of name: ExactText) -> Amendment {
-        let attachLeases = deliveries.isEmpty ? nil : tracking(deliveries, of: name)
+        let attachLeases = deliveries.isEmpty ? nil : step.leases.tracking(deliveries, of: name)
         let size = deliveries.indices.reduce(0) { $0 + deliveries[$1].message.approximateBytes }
         let isLarge = size > MemoryBudget.exemptBytesMax
         let memory = node.configuration.server.memory

@@ -1,0 +1,61 @@
+package import Consumers
+import HTTPAPI
+package import HTTPServer
+import MessageQueries
+import TandemThreads
+
+/// The steps as `async` functions, for every route but sends, leases and acks, which can't afford a task.
+extension ConsumerAttempt {
+    /// Runs `steps` in a task, which starts on this thread. An error that they throw becomes the response.
+    package func runAsync(_ steps: @escaping @Sendable () async throws -> Void) {
+        Task.immediate {
+            do {
+                try await steps()
+            } catch {
+                if !(error is CallbackDropped) { fail(with: error) }
+            }
+        }
+    }
+
+    package func respondAsync(_ steps: @escaping @Sendable () async throws -> Response) {
+        runAsync { pending.exchange.respond(try await steps()) }
+    }
+
+    /// Stops a multi-step request after its deadline, because the client has already been told to retry.
+    func requireTimeLeft() throws(Problem) { if pending.answerBy <= .now { throw .timedOut } }
+
+    func requirePrimary() async throws { try await awaiting { done in onPrimary { done(()) } } }
+
+    /// The consumer state after a read barrier.
+    package func snapshot() async throws -> ConsumerSnapshot { try await awaiting { read($0) } }
+
+    /// The state that this node has applied.
+    func staleSnapshot() async throws -> ConsumerSnapshot { try await awaiting { readStale($0) } }
+
+    /// Like `snapshot`, for a request that also needs what only the primary has.
+    func snapshotOnPrimary() async throws -> ConsumerSnapshot {
+        try await requirePrimary()
+        return try await snapshot()
+    }
+
+    @discardableResult
+    package func commit(
+        _ request: ConsumerRequest,
+        otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) }
+    ) async throws -> (result: ConsumerResult, copies: Int) {
+        try await awaiting { done in perform(request, then: { done((result: $0, copies: $1)) }, otherwise: recover) }
+    }
+
+    /// Waits until the memory budget has space for a response.
+    func reserve(responseBytes bytes: Int = MessageQuery.usualBytesMax) async throws -> MemoryReservation {
+        let (memory, share) = (node.configuration.server.memory, caller.memoryShare)
+        if let reservation = memory.reserve(bytes, for: .responses, share: share) { return reservation }
+        let timeout = (pending.answerBy - .now) / 2
+        let reservation = try await awaiting {
+            memory.reserve(bytes, for: .responses, share: share, within: timeout, completion: $0)
+        }
+        guard let reservation else { throw Problem(Refusal.overloaded) }
+        return reservation
+    }
+
+}
