@@ -4567,6 +4567,9 @@ components:
           type: [string, 'null']
           description: >-
             Why the last attempt failed. With `done`, it names a known exit without an ack, such as `message expired`.
+        leaseExpired:
+          type: boolean
+          description: Whether the last attempt of an open job ended because its lease ran out. Absent if no cause is known.
         deadSince: { type: string, format: date-time }
         started: { type: string, format: date-time, description: When the latest attempt began. }
         worker: { type: string, description: The `Tandem-Worker` of the latest attempt. }

@@ -69,6 +69,17 @@ final class JobTests: APITestCase {
         XCTAssertTrue(waiting.text.hasPrefix(#"{"id":1,"state":"unread""#), waiting.text)
     }
 
+    func testJobTellsWhetherItsLeaseExpired() async throws {
+        store()
+        for (reason, expired) in [("lease expired", true), ("lease expired (reported by the worker)", false)] {
+            var open = OpenMessage(id: 1, state: .dead, attempt: 1, stamp: .zero, since: Self.start, until: Self.start)
+            open.reason = reason
+            replica.update { [open] in $0.consumers.apply(.open("jobs", [open])) }
+            let job = try await text("/consumers/jobs/messages/1")
+            XCTAssertTrue(job.contains(#""leaseExpired":\#(expired)"#), job)
+        }
+    }
+
     func testForgottenMoveIsFoundInTheDeadLetterQueue() async throws {
         store(count: 2)
         store(to: "failed") {

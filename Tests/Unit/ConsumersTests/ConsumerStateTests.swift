@@ -31,6 +31,7 @@ final class ConsumerStateTests: XCTestCase {
             .open("x", open), .remove("x"), .seek("q", after: 1), .ackThrough("m", 3), .open("q", open),
             .advance("q", to: 7, gap: false), .releaseHold("q", through: 8), .close("q", [6], isAck: true),
             .schedule(Schedule(Draft(sender: "s", recipient: "r", content: "c"), due: Self.time)), .unschedule([1]),
+            .requestErasure,
             .deleteMessage(4), .releaseHolds(from: 8, through: 9), .moved("q", [2, 3]), .pack("q", [7]),
             .schedule(Schedule(Draft(sender: "s", recipient: "r", content: "d"), due: .latest), isLogged: true),
         ])

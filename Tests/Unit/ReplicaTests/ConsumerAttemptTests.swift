@@ -33,6 +33,20 @@ final class ConsumerAttemptTests: XCTestCase {
         }
     }
 
+    func testExpiredLeaseResumesInBothFormatsAndIsTypedOnlyInTheSeventh() throws {
+        for format in [Format.sixth, .seventh] {
+            let queue = try ConsumerFixture(format: format) { $0.lease = .seconds(1) }
+            try queue.send(1)
+            let leases = try queue.lease()
+            for _ in 0..<3 { try queue.settle(after: .milliseconds(500)) }
+            XCTAssertEqual(open(queue).map(\.leaseExpiry), [.counted])
+            XCTAssertEqual(open(queue).map(\.storedExpiry), [format == .seventh ? .counted : nil])
+            _ = try queue.run(.extend(leases)).get()
+            try queue.run(.nack(leases))
+            XCTAssertEqual(open(queue).map(\.leaseExpiry), [nil])
+        }
+    }
+
     func testReleasedLeaseDoesNotCountAsAnAttemptAndCannotBeExtended() throws {
         let (queue, leases) = try leasedJob()
         for _ in 1...2 { XCTAssertEqual(try queue.run(.release(leases, delay: .seconds(5))), .success(.done)) }

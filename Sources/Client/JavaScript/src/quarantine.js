@@ -83,9 +83,9 @@ export class Quarantine {
   /** @param {import("../tandem-client").Job} job */
   async mayHaveCrashed(job) {
     try {
-      const { reason } = await this.worker.leases.lookUp(job.message.id);
-      // A release clears this reason, whereas a failed handler leaves its own.
-      return !reason || reason.startsWith("lease expired");
+      const { leaseExpired, reason } = await this.worker.leases.lookUp(job.message.id);
+      // Nodes up to version 0.5.0 give only a reason. A release clears it, unlike a failed handler.
+      return leaseExpired ?? (!reason || reason.startsWith("lease expired"));
     } catch (error) {
       const type = error instanceof TandemError ? error.type : undefined;
       // A gateway keeps no reasons.

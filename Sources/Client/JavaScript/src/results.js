@@ -7,7 +7,7 @@ import { check, checkOptions, seconds, target } from "./values.js";
 /**
  * @typedef {import("../tandem-client").JobHandle} Interface
  * @typedef {import("../tandem-client").Message} Message
- * @typedef {{state: string, outcome?: string, reason?: string, attempt?: number}} JobState
+ * @typedef {{state: string, outcome?: string, reason?: string, leaseExpired?: boolean, attempt?: number}} JobState
  */
 
 /** Its value is the result's time to live. */

@@ -19,8 +19,9 @@ struct Quarantine {
                 group.addTask {
                     // Gateways and old nodes can't tell. The job then runs like any other.
                     guard let job = try? await consumer.job(id: delivery.message.id) else { return nil }
-                    // A release clears this reason, whereas a failed handler leaves its own.
-                    return job.reason?.hasPrefix("lease expired") == false ? nil : delivery.lease
+                    // Nodes up to version 0.5.0 give only a reason. A release clears it, unlike a failed handler.
+                    let mayHaveCrashed = job.leaseExpired ?? job.reason?.hasPrefix("lease expired") ?? true
+                    return mayHaveCrashed ? delivery.lease : nil
                 }
             }
             var leases: Set<String> = []

@@ -33,6 +33,8 @@ extension TandemConsumer {
         public let until: Timestamp?
         /// Why the last attempt failed, if it is known.
         public let reason: String?
+        /// Whether that attempt ended because its lease ran out. Nodes up to version 0.5.0 return nil.
+        public let leaseExpired: Bool?
         /// The detail of that failure, such as a backtrace.
         public let detail: String?
         /// How a finished job ended: `acked`, the name of one of the `Totals`, or `unknown`. Nodes up to version 0.4.0

@@ -87,12 +87,12 @@ final class DispatchContext {
         if allows(.runningJobs), !departures.isEmpty { write(.count(name, departures.occurring(at: now))) }
     }
 
-    /// Makes the cleaner begin an erasure that covers this batch. The cleaner does so for every `unschedule`, also in
-    /// released versions, and an empty one changes nothing else.
+    /// Makes the cleaner begin an erasure that covers this batch.
     func requestErasure() {
         guard erasure.isEnabled, !batch.requestsErasure else { return }
         batch.requestsErasure = true
-        write(.unschedule([]))
+        // Older releases begin an erasure after every `unschedule`.
+        write(allows(.typedMarkers) ? .requestErasure : .unschedule([]))
     }
 
     func activate(_ consumer: Consumer) -> DeliveryQueue {

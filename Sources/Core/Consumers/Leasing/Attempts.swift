@@ -4,10 +4,6 @@ import TandemCoding
 /// Decides what becomes of a message whose lease ends without an ack. An attempt counts only if the handler reported a
 /// failure, or if the lease timed out while the cluster was available.
 final class Attempts: DispatcherPart {
-    // These texts are stored as a message's reason. Both mean that the message's worker may still be running.
-    private static let timeoutReason = "lease expired"
-    private static let interruptedReason = "lease expired after an outage; not counted as an attempt"
-
     var outages: Outages
     private(set) var timeouts = LeaseTimeouts()
 
@@ -16,8 +12,6 @@ final class Attempts: DispatcherPart {
         outages = Outages(lastAvailable: context.environment.lastAvailable, gapMax: gapMax)
         super.init(context)
     }
-
-    private static func isReserved(_ reason: String?) -> Bool { reason == timeoutReason || reason == interruptedReason }
 
     /// The message's state after its lease times out; nil if the message itself has expired.
     ///
@@ -30,17 +24,20 @@ final class Attempts: DispatcherPart {
             return message.entering(.leased, at: end, until: message.until.adding(timeLost))
         }
         guard !context.hasExpired(message.expires) else { return nil }
-        var reason = Self.timeoutReason
-        if let timeout = consumer.settings.timeout, message.until >= message.timeLimit(under: timeout) {
-            reason = "timed out after \(timeout.shortForm)"
-            message.revokeLease()
+        let timeout = consumer.settings.timeout.flatMap { message.until >= message.timeLimit(under: $0) ? $0 : nil }
+        if timeout != nil { message.revokeLease() }
+        // After an outage, the lease's response may have been lost, so that no handler ran.
+        let expiry: LeaseExpiry = timeLost != nil || wasCutOff ? .interrupted : .counted
+        if expiry == .interrupted {
+            message = uncounted(message, reason: expiry.reason, delay: .zero)
+        } else {
+            let reason = timeout.map { "timed out after \($0.shortForm)" } ?? expiry.reason
+            timeouts.add(leased, of: consumer.name, reason: reason)
+            message = failed(message, of: consumer, reason: reason)
+            guard timeout == nil else { return message }
         }
-        // Don't count the attempt: the lease's response may have been lost in the outage, so that no handler ran.
-        guard timeLost == nil, !wasCutOff else {
-            return uncounted(message, reason: Self.interruptedReason, delay: .zero)
-        }
-        timeouts.add(leased, of: consumer.name, reason: reason)
-        return failed(message, of: consumer, reason: reason)
+        if context.allows(.typedMarkers) { message.storedExpiry = expiry }
+        return message
     }
 
     /// The message's state after a nack; nil if the nack changes nothing.
@@ -50,8 +47,8 @@ final class Attempts: DispatcherPart {
         let isNewFailure = message.state == .leased || isInterrupted(message)
         let changesRetry = message.state == .waiting && (isDead || delay != nil)
         guard isNewFailure || changesRetry else { return nil }
-        // A worker's text must not be mistaken for a timeout, which would keep its lease resumable.
-        let reason = reason.map { Self.isReserved($0) ? $0 + " (reported by the worker)" : $0 }
+        // A worker's text must not be mistaken for an expiry in an older format.
+        let reason = reason.map { LeaseExpiry(legacyReason: $0) != nil ? $0 + " (reported by the worker)" : $0 }
         return failed(counted(message), of: consumer, reason: reason, delay: delay, isDead: isDead)
     }
 
@@ -61,13 +58,11 @@ final class Attempts: DispatcherPart {
     {
         let reason = storable(reason, of: name) ?? message.reason
         // An extension that arrives after the release must not revive the lease.
-        return uncounted(message, reason: Self.isReserved(reason) ? nil : reason, delay: delay ?? .zero)
+        return uncounted(message, reason: LeaseExpiry(legacyReason: reason) != nil ? nil : reason, delay: delay ?? .zero)
     }
 
     /// Whether the message waits only because its lease timed out, so that its worker may still resume it.
-    func isResumable(_ message: OpenMessage) -> Bool {
-        (message.state == .waiting && message.reason == Self.timeoutReason) || isInterrupted(message)
-    }
+    func isResumable(_ message: OpenMessage) -> Bool { message.state == .waiting && message.leaseExpiry != nil }
 
     /// Restores the attempt count of an interrupted lease, once its worker turns out to be running.
     func counted(_ message: OpenMessage) -> OpenMessage {
@@ -79,7 +74,7 @@ final class Attempts: DispatcherPart {
     }
 
     private func isInterrupted(_ message: OpenMessage) -> Bool {
-        message.state == .waiting && message.reason == Self.interruptedReason
+        message.state == .waiting && message.leaseExpiry == .interrupted
     }
 
     private func uncounted(_ message: OpenMessage, reason: String?, delay: Duration) -> OpenMessage {

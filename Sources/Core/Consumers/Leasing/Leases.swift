@@ -30,6 +30,7 @@ final class Leases: DispatcherPart {
             return OpenMessage(
                 id: message.id,
                 state: .leased,
+                storedExpiry: previous?.storedExpiry,
                 attempt: (previous?.attempt ?? 0) + 1,
                 stamp: stamp,
                 since: now,

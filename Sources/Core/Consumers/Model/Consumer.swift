@@ -38,6 +38,8 @@ package struct OpenMessage: Hashable, Sendable {
 
     package var id: UInt64
     package var state: State
+    /// Written from format 7 on. Read `leaseExpiry` instead.
+    package var storedExpiry: LeaseExpiry?
     /// The number of leases that count as attempts, since the first delivery or the last redrive.
     package var attempt: Int
     /// The stamp of the latest lease. Only that lease can acknowledge the message.
@@ -47,14 +49,17 @@ package struct OpenMessage: Hashable, Sendable {
     /// When the lease or the wait ends, or when the message became dead.
     package var until: Timestamp
     var expires: Timestamp?
-    /// Why the last attempt failed.
-    package var reason: String?
+    /// Why the last attempt failed. A new reason replaces the expiry of the lease.
+    package var reason: String? { didSet { storedExpiry = nil } }
     /// A packed message has lost its lane, which is known again once the message is read.
     package var lane: LaneKey = .plain
     /// When the latest attempt began. To keep plain leases small, it is stored only with a worker or a timeout.
     var storedStart: Timestamp?
     /// The name that the latest attempt's worker gave.
     package var worker: String?
+
+    /// Set if the last attempt ended because its lease ran out.
+    package var leaseExpiry: LeaseExpiry? { storedExpiry ?? LeaseExpiry(legacyReason: reason) }
 
     package var started: Timestamp? { storedStart ?? (stamp == .zero ? nil : stamp.timestamp) }
 

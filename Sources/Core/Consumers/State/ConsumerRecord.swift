@@ -55,6 +55,9 @@ package enum ConsumerChange: Hashable, Sendable {
 
     /// Requires format 6.
     indirect case history(HistoryChange)
+
+    /// Makes the cleaner begin an erasure that covers this record, and changes no state. Requires format 7.
+    case requestErasure
 }
 
 /// A scheduled draft in its stored form.
@@ -122,6 +125,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case addFormerFilter = 52
         case removeFormerFilter = 53
         case history = 60
+        case requestErasure = 75
     }
 
     package var changes: [ConsumerChange]
@@ -154,6 +158,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .close: try .close(reader.name(), reader.ids(), isAck: reader.flag())
         case .schedule: try .schedule(reader.schedule())
         case .unschedule: try .unschedule(reader.ids())
+        case .requestErasure: .requestErasure
         case .deleteMessage: try .deleteMessage(reader.id())
         case .recurring: try .recurring(reader.recurringChange())
         case .defineHook: try .defineHook(reader.hook())
@@ -208,6 +213,7 @@ package struct ConsumerRecord: Hashable, Sendable {
             begin(isLogged ? .loggedSchedule : .schedule)
             bytes.append(schedule: schedule)
         case .unschedule(let numbers): begin(.unschedule, ids: numbers)
+        case .requestErasure: begin(.requestErasure)
         case .deleteMessage(let id): begin(.deleteMessage, nil, id)
         case .recurring(let change):
             begin(.recurring)

@@ -167,6 +167,7 @@ package struct ConsumerState: Sendable {
             recordExit(of: ids, from: name, as: .moved)
             setMoved(((moved[name] ?? []) + ids).suffix(ConsumerLimits.rememberedMoves), of: name)
         case .schedule(let schedule, let isLogged): schedules.insert(schedule, number: index, isLogged: isLogged)
+        case .requestErasure: break
         case .unschedule(let numbers): for number in numbers { schedules.remove(number) }
         case .deleteMessage(let id):
             recordHandled([id])

@@ -39,6 +39,8 @@ extension OpenMessage {
     fileprivate static let hasLaneBit: UInt8 = 0x80
     /// The same if the start and the worker follow. Written since the sixth format.
     fileprivate static let hasStartBit: UInt8 = 0x40
+    /// The bits of `LeaseExpiry`. Written since the seventh format.
+    fileprivate static let expiryBits: UInt8 = 0x30
 
     var encodedSize: Int {
         let startBytes = storedStart == nil ? 0 : 7 + (worker?.utf8.count ?? 0)
@@ -68,8 +70,9 @@ extension [UInt8] {
     mutating func append(open message: OpenMessage) {
         let hasLane = !message.lane.isPlain
         let startBit = message.storedStart == nil ? 0 : OpenMessage.hasStartBit
+        let expiryBits = message.storedExpiry?.rawValue ?? 0
         append(littleEndian: message.id)
-        append(message.state.rawValue | (hasLane ? OpenMessage.hasLaneBit : 0) | startBit)
+        append(message.state.rawValue | (hasLane ? OpenMessage.hasLaneBit : 0) | startBit | expiryBits)
         append(littleEndian: UInt32(clamping: message.attempt))
         append(littleEndian: message.stamp.rawValue)
         append(time: message.since)
@@ -212,7 +215,7 @@ extension ByteReader {
             let (messageID, stateByte) = try (id(), UInt8(number(bytes: 1)))
             var message = try OpenMessage(
                 id: messageID,
-                state: Self.tag(stateByte & ~(OpenMessage.hasLaneBit | OpenMessage.hasStartBit)),
+                state: Self.tag(stateByte & ~(OpenMessage.hasLaneBit | OpenMessage.hasStartBit | OpenMessage.expiryBits)),
                 attempt: Int(number(bytes: 4)),
                 stamp: stamp(),
                 since: time(),
@@ -221,6 +224,8 @@ extension ByteReader {
             let (expires, reasonBytes) = try (time(), number(bytes: 2))
             if expires.millisecondsSinceEpoch > 0 { message.expires = expires }
             if reasonBytes > 0 { message.reason = try text(length: Int(reasonBytes)) }
+            let expiryBits = stateByte & OpenMessage.expiryBits
+            if expiryBits != 0 { message.storedExpiry = try Self.tag(expiryBits) as LeaseExpiry }
             if stateByte & OpenMessage.hasLaneBit != 0 { message.lane = try lane() }
             if stateByte & OpenMessage.hasStartBit != 0 {
                 message.storedStart = try time()

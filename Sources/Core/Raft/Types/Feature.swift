@@ -12,6 +12,8 @@ package enum Feature: Hashable, Sendable {
     case runningJobs
     /// Every member tells the primary which forwarded leases it has sent to their workers.
     case deliveryReports
+    /// The expiry of a lease and the request for an erasure have encodings of their own.
+    case typedMarkers
     /// `maxMessages` and `maxBytes` of queues, and leases that drop the jobs beyond a rule's limit.
     case queueLimits
 
@@ -38,6 +40,7 @@ package enum Feature: Hashable, Sendable {
         case .extendedConsumers: (.fourth, "This consumer setting")
         case .relativeCronDays: (.fifth, "A cron expression with L or #")
         case .slackAndGitLabHooks: (.fifth, "A hook for Slack or GitLab")
+        case .typedMarkers: (.seventh, "Recording the expiry of a lease")
         case .deliveryReports: (.sixth, "Reporting deliveries")
         case .queueLimits: (.seventh, "A queue's size limit")
         case .runningJobs: (.sixth, "Cancelling a job")

@@ -344,6 +344,7 @@ extension ConsumerFeatures {
         self = []
         if format.allows(.extendedConsumers) { insert(.extendedConsumers) }
         if format.allows(.safeQueues) { insert(.safeQueues) }
+        if format.allows(.typedMarkers) { insert(.typedMarkers) }
         if format.allows(.runningJobs) { insert(.runningJobs) }
         if format.allows(.queueLimits) { insert(.queueLimits) }
     }

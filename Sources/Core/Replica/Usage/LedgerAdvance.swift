@@ -269,7 +269,7 @@ extension ConsumerRecord {
     var removesText: Bool {
         changes.contains { change in
             switch change {
-            case .remove, .removeFormerFilter, .unschedule, .recurring(.remove), .removeHook: true
+            case .remove, .removeFormerFilter, .unschedule, .recurring(.remove), .removeHook, .requestErasure: true
             default: false
             }
         }

@@ -108,7 +108,9 @@ extension [UInt8] {
             add("state", "unread")
             add("due", due.description)
         case .unread: add("state", "unread")
-        case .open(let open): add(open, sent: job.message?.timestamp ?? .latest)
+        case .open(let open):
+            add(open, sent: job.message?.timestamp ?? .latest)
+            if open.reason != nil || open.leaseExpiry != nil { add("leaseExpired", open.leaseExpiry != nil) }
         case .moved(let origin):
             add("state", "moved")
             if let origin { add("attempt", origin.attempts) }

@@ -139,13 +139,16 @@ struct ConsumerChecker {
             require(.fourth, for: change)
             let names = consumers.filter { $0.value.settings.keep && $0.value.released == from }.map(\.key)
             for name in names.sorted() { releaseHold(of: name, through: id) }
-        case .open(let name, let opened): for message in opened { open(message, of: name) }
+        case .open(let name, let opened):
+            if opened.contains(where: { $0.storedExpiry != nil }) { require(.seventh, for: change) }
+            for message in opened { open(message, of: name) }
         case .close(let name, let ids, let isAck): for id in ids { close(id, of: name, isAck: isAck) }
         case .pack(let name, let ids):
             require(.fourth, for: change)
             for id in ids { pack(id, of: name) }
         case .recurring, .defineHook, .removeHook: break
         case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter: require(.fifth, for: change)
+        case .requestErasure: require(.seventh, for: change)
         case .history: require(.sixth, for: change)
         case .moved: require(.fourth, for: change)
         case .moveTask(let name, let task):
