@@ -5,7 +5,7 @@ import XCTest
 
 @testable import Consumers
 
-/// Says what may be leased by looking at every job. It has no lanes, caches or turns.
+/// Says what may be leased by looking at every job. It has no lanes, caches or scheduler.
 private struct NaiveSelector {
     enum State { case unread, leased, due, delayed, closed }
     typealias Job = (id: UInt64, group: ExactText, priority: UInt8, state: State)
@@ -58,7 +58,7 @@ final class NaiveSelectorTests: XCTestCase {
     func testLeasesAreThoseThatTheNaiveSelectorAllows() throws {
         try skipUnlessExhaustive()
         let isLong = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1"
-        for seed in 1...UInt64(isLong ? 1500 : 60) where testRun?.totalFailureCount == 0 { try check(seed: seed) }
+        for seed in 1...UInt64(isLong ? 1500 : 100) where testRun?.totalFailureCount == 0 { try check(seed: seed) }
     }
 
     private func check(seed: UInt64) throws {

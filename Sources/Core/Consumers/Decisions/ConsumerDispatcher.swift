@@ -52,7 +52,7 @@ package final class ConsumerDispatcher {
     private let admin: ConsumerAdmin
     private let removals: Removals
     let timers: OpenTimers
-    private let reader: QueueReader
+    private let prefetcher: Prefetcher
     private let positions: LanePositions
     private let delays: GroupDelays
     private let selector: LeaseSelector
@@ -75,15 +75,15 @@ package final class ConsumerDispatcher {
         admin = ConsumerAdmin(tracker, rates)
         removals = Removals(tracker)
         timers = OpenTimers(tracker, attempts, scheduler)
-        reader = QueueReader(tracker, removals)
-        positions = LanePositions(reader)
+        prefetcher = Prefetcher(tracker, removals)
+        positions = LanePositions(prefetcher)
         delays = GroupDelays(context)
-        selector = LeaseSelector(tracker, reader, positions, rates, delays)
-        leases = Leases(tracker, attempts, selector)
-        deadLetters = DeadLetters(tracker, reader, removals)
-        holds = RetentionHolds(reader, positions)
+        selector = LeaseSelector(tracker, positions, rates, delays)
+        leases = Leases(tracker: tracker, attempts: attempts, limits: selector.limits)
+        deadLetters = DeadLetters(tracker, prefetcher, removals)
+        holds = RetentionHolds(prefetcher, positions)
         mover = MoveTaskRunner(tracker, positions, selector, leases)
-        server = QueueServer(reader, positions, selector, leases, deadLetters, holds, mover)
+        server = QueueServer(positions, selector, leases, deadLetters, holds, mover)
     }
 
     // MARK: Turns
@@ -200,7 +200,7 @@ package final class ConsumerDispatcher {
     package var wantsMessages: Bool { !context.queues.isEmpty }
 
     /// Offers an applied message to the active consumers. Messages must be observed in order.
-    package func observe(_ payload: [UInt8], id: UInt64) { reader.observe(payload, id: id) }
+    package func observe(_ payload: [UInt8], id: UInt64) { prefetcher.observe(payload, id: id) }
 
     /// Reports that messages up to this id were applied without being observed.
     package func missed(through id: UInt64) { context.queues.missed(through: id) }
@@ -214,13 +214,13 @@ package final class ConsumerDispatcher {
     package func takeRead() -> CandidateRead? { context.reads.popFirst() }
 
     package func complete(_ read: CandidateRead, with found: Candidates) {
-        guard case .schedules(let numbers) = read.selection else { return reader.complete(read, with: found) }
+        guard case .schedules(let numbers) = read.selection else { return prefetcher.complete(read, with: found) }
         scheduler.completeRead(of: numbers, with: found.schedules)
     }
 
     /// Handles a failed read. Returns the lease requests that were waiting for it.
     package func fail(_ read: CandidateRead) -> [UInt64] {
-        guard case .schedules = read.selection else { return reader.fail(read) }
+        guard case .schedules = read.selection else { return prefetcher.fail(read) }
         scheduler.failRead()
         return []
     }

@@ -1,46 +1,34 @@
 import Messaging
 
-/// Implements `collapse`: when a group's turn comes, a plan takes its latest unread message and passes the others.
+/// Implements `collapse`: a visit takes the group's latest unread message, and skips the others.
 ///
-/// The passed messages are counted in the batch that stores the lanes' cursors, so that a failover neither repeats nor
+/// The skipped messages are counted in the batch that stores the lanes' cursors, so that a failover neither repeats nor
 /// loses the count.
-final class Collapser: DispatcherPart {
+struct Collapser {
     /// How many messages each lane may cache, because a lease must see all of them.
     static let lanePrefetch: Int = 100
 
-    private let positions: LanePositions
+    let prefetcher: Prefetcher
+    let delays: GroupDelays
 
-    init(_ positions: LanePositions) {
-        self.positions = positions
-        super.init(positions.context)
-    }
+    private var context: DispatchContext { prefetcher.context }
 
-    /// Adds the latest message of the lane's group to the plan, or returns the lane that must be read to find it.
-    ///
-    /// - Parameters:
-    ///   - horizon: the messages up to this id must be considered.
-    ///   - isDue: whether a message has waited for the consumer's `delay`. Only the lane's first one must have, so that
-    ///     a steady stream can't postpone its group.
-    func addLatest(
-        inGroupOf lane: Lane,
-        to plan: inout LeasePlan,
-        _ queue: DeliveryQueue,
-        horizon: UInt64,
-        isDue: (Message) -> Bool
-    ) -> Lane? {
+    /// Adds the latest message of the lane's group to the plan.
+    func addLatest(for lane: Lane, to plan: inout LeasePlan) -> LeasePlan.Addition {
+        let (queue, floor) = (plan.queue, plan.floor)
         let lanes = queue.lanes.lanes(of: lane.key.group)
-        guard lanes.allSatisfy({ $0.planned == 0 }) else { return nil }
-        let floor = positions.unreadFloor(of: plan.consumer)
-        for each in lanes { positions.refresh(each, of: queue.lanes, floor: floor) }
+        guard lanes.allSatisfy({ $0.planned == 0 }) else { return .nothing }
+        for each in lanes { prefetcher.refresh(each, of: queue.lanes, floor: floor) }
         if !lane.isCollapsing {
-            guard let first = lane.unread.first else { return lane.isBehind ? lane : nil }
-            guard isDue(first) else { return nil }
+            guard let first = lane.unread.first else { return lane.isBehind ? .notLoaded(lane) : .nothing }
+            // Only the first message must have waited, so that a steady stream can't postpone its group.
+            guard delays.endOfDelay(of: first, for: plan.consumer) == nil else { return .nothing }
             lane.collapsesThrough = lanes.map(\.lastMatch).max() ?? 0
         }
-        lane.collapsesThrough = max(lane.collapsesThrough, horizon)
+        lane.collapsesThrough = max(lane.collapsesThrough, plan.request.horizon)
         // A message that may have expired must not replace a valid one.
-        guard trustedNow != nil || !lanes.contains(where: { $0.unread.contains(where: context.isExpiryInDoubt) })
-        else { return nil }
+        let mayBeInDoubt = context.trustedNow == nil
+        if mayBeInDoubt, lanes.lazy.flatMap(\.unread).contains(where: context.isExpiryInDoubt) { return .nothing }
 
         let behind = lanes.filter(\.isBehind).min { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
         // All of the group's messages up to this id are cached. A later one could be followed by an older one.
@@ -48,13 +36,15 @@ final class Collapser: DispatcherPart {
         if let behind, known < lane.collapsesThrough {
             if behind.isSearching || !queue.hasCacheSpace { dropSuperseded(in: behind, of: queue, floor: floor) }
             // Expired and deleted messages after the last valid one stay cached, so the cache limits the search.
-            if behind.unread.count <= 1 || queue.hasCacheSpace { return behind }
+            if behind.unread.count <= 1 || queue.hasCacheSpace { return .notLoaded(behind) }
         }
         let candidates = lanes.compactMap { each in lastAvailable(in: each, through: known).map { (each, $0) } }
-        guard let (source, latest) = candidates.max(by: { $0.1.id < $1.1.id }) else { return behind }
-        for each in lanes { pass(each, before: latest.id, in: &plan) }
+        guard let (source, latest) = candidates.max(by: { $0.1.id < $1.1.id }) else {
+            return behind.map { .notLoaded($0) } ?? .nothing
+        }
+        for each in lanes { skip(each, before: latest.id, in: &plan) }
         plan.add(latest, from: source)
-        return nil
+        return .added
     }
 
     /// Closes and counts collapsed messages. Unlike most totals, this one does not require `keep`.
@@ -66,17 +56,13 @@ final class Collapser: DispatcherPart {
     }
 
     private func lastAvailable(in lane: Lane, through last: UInt64) -> Message? {
-        lane.unread.last { $0.id <= last && !positions.isUnavailable($0) }
+        lane.unread.last { $0.id <= last && !prefetcher.isUnavailable($0) }
     }
 
-    private func pass(_ lane: Lane, before id: UInt64, in plan: inout LeasePlan) {
+    private func skip(_ lane: Lane, before id: UInt64, in plan: inout LeasePlan) {
         while let message = lane.firstUnplanned, message.id < id {
-            plan.pass(firstOf: lane)
-            if !positions.isUnavailable(message) {
-                plan.collapsed.append(message.id)
-            } else if let outcome = positions.loss(of: message) {
-                plan.losses.append((message.id, outcome, lane))
-            }
+            let outcome = prefetcher.isUnavailable(message) ? prefetcher.loss(of: message) : .collapsed
+            plan.skip(message.id, in: lane, as: outcome)
         }
     }
 
@@ -87,7 +73,7 @@ final class Collapser: DispatcherPart {
         while let first = lane.unread.first, first.id < last.id {
             lane.removeFirst()
             collapsed.append(first.id)
-            positions.refresh(lane, of: queue.lanes, floor: floor)
+            prefetcher.refresh(lane, of: queue.lanes, floor: floor)
         }
         if !collapsed.isEmpty { queue.lanes.markChanged(lane) }
         record(collapsed, of: queue.name)

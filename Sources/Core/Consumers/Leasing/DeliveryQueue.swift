@@ -4,10 +4,10 @@ import Messaging
 /// The primary's cache for one active consumer: its waiting lease requests and the messages to lease next.
 final class DeliveryQueue {
     struct Waiter {
-        var max: Int
+        let max: Int
         var duration: Duration?
         /// The id of the newest message when the request arrived. The reply must consider all messages up to it.
-        var horizon: UInt64
+        let horizon: UInt64
         /// The request takes no message after this id.
         var lastID: UInt64 = .max
         var worker: String?
@@ -23,10 +23,8 @@ final class DeliveryQueue {
     private(set) var loaded: [UInt64: Message] = [:]
     /// How many unread messages to prefetch. It grows with demand.
     var prefetch = 1
-    /// How many messages the latest lease request could take or collapse in one turn of a group.
-    var groupBatch: Int = 1
-    /// Whether the consumer had `collapse` at the latest lease request.
-    var collapses: Bool = false
+    /// How many messages of one group the latest lease request could take or collapse; nil before the first request.
+    var groupBatch: Int?
     /// Whether a lease request has started to move dead letters, in a consumer with `movesDeadOnLease`.
     var isMovingDead: Bool = false
     /// How many messages the move task has moved in one second.
@@ -34,23 +32,15 @@ final class DeliveryQueue {
     /// Whether a read of messages is running, and one of lanes. A queue has at most one of each.
     var isReading = false
     var isDiscovering = false
-    /// True exactly while the queue is in the list that `DeliveryQueues.nextPending` returns.
-    var isPending = false
+    /// Whether `DeliveryQueues.nextPending` will return the queue.
+    fileprivate(set) var isPending = false
     /// Whether the queue was used since the last sweep. A sweep removes unused queues.
     var wasUsed = true
     /// Whether to check if the consumer's retention hold can advance past messages that don't match its filter.
     var checksHold = false
-    /// Whether a lease request has arrived. Only then may a search move the position, which a mailbox's client tracks.
-    var hasWorkers = false
-    /// Whether any retry was leased, so that the queue knows whose turn it is.
-    var hasLeasedRetries = false
     /// The progress of `LanePositions.checkCursors`; nil if no check is due.
     var cursorCheck: CursorCheck?
-    /// The queue's place in the order of creation.
-    fileprivate let number: Int
-    fileprivate var isRemoved = false
-    /// The values of `DeliveryQueues` with the same names, when the queue last caught up with them.
-    fileprivate var missedThrough: UInt64
+    /// The value of `DeliveryQueues.removalCount` when the queue last caught up.
     fileprivate var removalCount: Int
     private let usage: CacheUsage
     private unowned let queues: DeliveryQueues
@@ -60,24 +50,24 @@ final class DeliveryQueue {
         filter = consumer.settings.filter
         usage = CacheUsage(partOf: queues.usage)
         lanes = LaneSet(stored, lastMessage: lastMessage, usage: usage)
-        number = queues.createdCount
-        missedThrough = queues.missedThrough
         removalCount = queues.removalCount
         self.queues = queues
     }
 
     var isUnused: Bool { !wasUsed && waiters.isEmpty && !isReading && !isDiscovering && !isPending }
+    /// Only with workers may a search move the position, which a mailbox's client tracks.
+    var hasWorkers: Bool { groupBatch != nil }
     var byteCount: Int { usage.bytes }
     var mayPrefetch: Bool { byteCount < CandidateRead.bytesMax && !queues.isCacheFull }
     /// Whether a lease request may wait for more messages to be read.
     var hasCacheSpace: Bool { byteCount < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
     /// Each lane's share of `prefetch`.
-    var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch) }
+    var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch ?? 1) }
 
-    /// How many messages to read for a lane. They cover at least its next turn.
-    func share(of lane: Lane) -> Int { max(lanePrefetch, lane.hasHadTurn ? lanes.turnLength.value : 1) }
+    /// How many messages to read for a lane. They cover at least its next visit.
+    func share(of lane: Lane) -> Int { max(lanePrefetch, lane.deficit == 1 ? 1 : lanes.scheduler.quantum) }
 
-    /// Whether what a lane has left after its turn would keep the next lanes out of the cache for a long round.
+    /// Whether what a lane has left after its visit would keep the next lanes out of the cache for a long round.
     func exceedsShare(_ lane: Lane) -> Bool { lane.unread.count * lanes.count > 2 * prefetch && !mayPrefetch }
 
     func load(_ message: Message) {
@@ -90,9 +80,8 @@ final class DeliveryQueue {
     }
 
     fileprivate func missed(through id: UInt64) {
-        missedThrough = id
         lanes.plain.lastMatch = id
-        lanes.offer(lanes.plain)
+        lanes.scheduler.activate(lanes.plain)
         lanes.recordUnobserved(through: id)
     }
 
@@ -129,24 +118,23 @@ final class DeliveryQueues {
     static let removalsMax = 64
 
     fileprivate let usage = CacheUsage()
-    /// The queues by their numbers, because decisions must not depend on the order of a dictionary.
-    private var names = SortedMap<Int, ExactText>()
+    /// Sorted, because decisions must not depend on the order of a dictionary.
+    private var names = SortedMap<ExactText, Void>()
     private var byName: [ExactText: DeliveryQueue] = [:]
     private var byFilter = FilterIndex<DeliveryQueue>()
     private var pending: Deque<DeliveryQueue> = []
-    fileprivate private(set) var createdCount = 0
 
     /// The last message that was applied without being observed.
-    fileprivate private(set) var missedThrough: UInt64 = 0
+    private var missedThrough: UInt64 = 0
     /// The latest of the `removalCount` carries so far.
     private var removals: Deque<Removal> = []
     fileprivate private(set) var removalCount = 0
-    private var waking = Traversal<Int>()
+    private var waking = Traversal<ExactText>()
     /// Whether `wakeAll` was called after `waking` had passed some queues.
     private var wakesAgain = false
 
     var isEmpty: Bool { names.isEmpty }
-    var all: [DeliveryQueue] { names.compactMap { byName[$0.value] } }
+    var all: [DeliveryQueue] { names.compactMap { byName[$0.key] } }
     var hasPending: Bool { !pending.isEmpty || waking.isRunning }
     var isCacheFull: Bool { usage.bytes > 32 << 20 }
 
@@ -157,8 +145,7 @@ final class DeliveryQueues {
         let existing = byName[consumer.name]
         let queue = existing ?? DeliveryQueue(consumer, lanes[consumer.name], lastMessage: lastMessage, in: self)
         if existing == nil {
-            createdCount += 1
-            names.set(queue.number, queue.name)
+            names.set(queue.name, ())
             byName[queue.name] = queue
             byFilter.insert(queue, for: queue.filter)
         }
@@ -171,11 +158,11 @@ final class DeliveryQueues {
     func remove(_ queues: [DeliveryQueue]) {
         for queue in queues {
             queue.clearCache()
-            queue.isRemoved = true
-            names.remove(queue.number)
+            queue.isPending = false
+            names.remove(queue.name)
             byName[queue.name] = nil
         }
-        for filter in Set(queues.map(\.filter)) { byFilter.removeAll(for: filter, where: \.isRemoved) }
+        for filter in Set(queues.map(\.filter)) { byFilter.removeAll(for: filter) { byName[$0.name] == nil } }
     }
 
     /// Gives a queue another filter. Its lease requests keep waiting.
@@ -189,9 +176,9 @@ final class DeliveryQueues {
         queue.restart(from: stored, lastMessage: lastMessage)
     }
 
-    /// The queues of a traversal's next step, in the order of their creation.
-    func next(in traversal: inout Traversal<Int>) -> [DeliveryQueue] {
-        traversal.next(in: names).compactMap { byName[$0.value] }
+    /// The queues of a traversal's next step.
+    func next(in traversal: inout Traversal<ExactText>) -> [DeliveryQueue] {
+        traversal.next(in: names).compactMap { byName[$0.key] }
     }
 
     /// Marks a queue as possibly able to make progress.
@@ -203,8 +190,8 @@ final class DeliveryQueues {
 
     func nextPending() -> DeliveryQueue? {
         while let queue = pending.popFirst() {
+            guard queue.isPending else { continue }
             queue.isPending = false
-            guard !queue.isRemoved else { continue }
             catchUp(queue)
             return queue
         }
@@ -249,7 +236,7 @@ final class DeliveryQueues {
     }
 
     private func catchUp(_ queue: DeliveryQueue) {
-        if queue.missedThrough != missedThrough { queue.missed(through: missedThrough) }
+        if queue.lanes.unobserved < missedThrough { queue.missed(through: missedThrough) }
         let lag = removalCount - queue.removalCount
         guard lag > 0 else { return }
         queue.removalCount = removalCount

@@ -1,6 +1,6 @@
 import Messaging
 
-/// Implements a consumer's `delay`, and returns a group's lanes to their turns when it ends.
+/// Implements a consumer's `delay`, and unblocks a group's lanes when it ends.
 final class GroupDelays: DispatcherPart {
     /// The groups whose first unread message waits, by the end of that wait.
     private var groups = SortedMap<Deadline, ExactText>()

@@ -11,30 +11,13 @@ final class CacheUsage {
 }
 
 /// The primary's cache of a consumer's next unread messages with one group and priority.
-final class Lane {
-    enum Place {
-        /// The lane has no unread message.
-        case idle
-        /// The lane is in the list of turns for its priority.
-        case inTurn
-        /// The lane's group is at its limit, or its first message is delayed. The lane returns to the turns when an
-        /// open message of the group changes, its rate allows a lease, or the delay ends.
-        case blocked
-    }
-
+final class Lane: Flow {
     let key: LaneKey
     /// Every unread message of the lane up to `scanned`.
     private(set) var unread: Deque<Message> = []
     private(set) var scanned: UInt64
     /// The lane has no message between this id and the frontier of its `LaneSet`.
     var lastMatch: UInt64
-    var place: Place = .idle
-    /// Whether the lane is among the new ones in `LaneTurns`.
-    var isNew = false
-    /// A lane's first turn is one message, so that many large groups don't delay a small one that arrives with them.
-    var hasHadTurn = false
-    /// How many messages the lane has supplied in a turn that the end of a lease interrupted.
-    var turnProgress = 0
     /// How many messages at the start of `unread` the current `LeasePlan` has taken or skipped.
     var planned: Int = 0
     /// Whether the lane's cursor in the state may be out of date.
@@ -43,7 +26,7 @@ final class Lane {
     var isSearching = false
     /// Whether a retry was leased from the lane since its last unread message.
     var followsRetry = false
-    /// With `collapse`: how far to look for the group's latest message. It is set when the lane's turn comes, so that
+    /// With `collapse`: how far to look for the group's latest message. It is set when the lane is visited, so that
     /// new messages don't prolong the search.
     var collapsesThrough: UInt64 = 0
     private let usage: CacheUsage
@@ -53,6 +36,7 @@ final class Lane {
         self.lastMatch = lastMatch
         self.usage = usage
         scanned = after
+        super.init(priority: Int(key.priority))
     }
 
     var isBehind: Bool { scanned < lastMatch }

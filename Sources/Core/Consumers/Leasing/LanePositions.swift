@@ -4,7 +4,7 @@ import Messaging
 /// The progress of a search for cursors whose lanes have lost all their unread messages.
 struct CursorCheck {
     /// The last lane that was checked.
-    var after: LaneKey?
+    let after: LaneKey?
 }
 
 /// Keeps a queue's lanes in step with the log and with the stored cursors.
@@ -17,11 +17,11 @@ final class LanePositions: DispatcherPart {
     /// Visits the consumers whose check of the cursors has yet to start.
     private var checking = Traversal<ExactText>()
 
-    private let reader: QueueReader
+    let prefetcher: Prefetcher
 
-    init(_ reader: QueueReader) {
-        self.reader = reader
-        super.init(reader.context)
+    init(_ prefetcher: Prefetcher) {
+        self.prefetcher = prefetcher
+        super.init(prefetcher.context)
     }
 
     /// Brings the lanes up to the consumer's position. Returns false if that takes another turn.
@@ -35,47 +35,21 @@ final class LanePositions: DispatcherPart {
         // Before the fourth format, every message is plain.
         let mayHaveLanes = context.allows(.extendedConsumers)
         queue.lanes.markDiscovered(through: mayHaveLanes ? floor : max(floor, queue.lanes.unobserved))
-        refresh(queue.lanes.plain, of: queue.lanes, floor: floor)
+        prefetcher.refresh(queue.lanes.plain, of: queue.lanes, floor: floor)
         return true
     }
 
     /// The consumer has no unread message up to this id.
     func unreadFloor(of consumer: Consumer) -> UInt64 { max(context.unreadAfter(consumer), context.log.emptyThrough) }
 
-    /// Removes the first cached messages, if the consumer no longer needs them.
-    func refresh(_ lane: Lane, of lanes: LaneSet, floor: UInt64) {
-        lane.skip(through: floor)
-        while let first = lane.unread.first, isUnavailable(first) {
-            lane.removeFirst()
-            if let outcome = loss(of: first) { lanes.recordLoss(of: first.id, as: outcome, in: lane) }
-        }
-    }
-
-    func isUnavailable(_ message: Message) -> Bool {
-        context.hasExpired(message.expires) || context.state.deleted.contains(message.id)
-            || context.isBeyondLimit(message)
-    }
-
-    /// How to count an unavailable message. A deleted one was counted by its deletion.
-    func loss(of message: Message) -> JobOutcome? {
-        guard !context.state.deleted.contains(message.id) else { return nil }
-        return context.hasExpired(message.expires) ? .expired : .beyondLimit
-    }
-
-    /// The lane that has the first unread message, or that must be read to find it.
-    func earliest(_ lanes: some Sequence<Lane>, of set: LaneSet, _ floor: UInt64) -> Lane? {
-        for lane in lanes { refresh(lane, of: set, floor: floor) }
-        return lanes.lazy.filter { !$0.isFinished }.min { ($0.position, $0.key) < ($1.position, $1.key) }
-    }
-
     /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
     func discoverLanes(of queue: DeliveryQueue) -> Bool {
         let lanes = queue.lanes
         guard lanes.frontier != .max, lanes.count < context.environment.tuning.lanesMax else { return false }
         guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
-        lanes.discoverArrivals(cachedMax: max(queue.lanePrefetch, lanes.turnLength.value))
+        lanes.discoverArrivals(cachedMax: max(queue.lanePrefetch, lanes.scheduler.quantum))
         guard lanes.needsDiscoveryRead else { return false }
-        reader.readLanes(for: queue)
+        prefetcher.readLanes(for: queue)
         return true
     }
 
@@ -179,14 +153,14 @@ final class LanePositions: DispatcherPart {
     override func advance() {
         guard hasWork else { return }
         for (name, _) in checking.next(in: context.state.lanes) {
-            if let consumer = context.state[name] { context.activate(consumer).cursorCheck = CursorCheck() }
+            if let consumer = context.state[name] { context.activate(consumer).cursorCheck = CursorCheck(after: nil) }
         }
     }
 
     /// Checks the next cursors, or starts the read that this requires.
     func checkCursors(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let cursors = context.state.lanes[consumer.name]?.byLane ?? SortedMap()
-        let keys = cursors.elements(after: queue.cursorCheck?.after).prefix(QueueReader.spansMax).map { $0.key }
+        let keys = cursors.elements(after: queue.cursorCheck?.after).prefix(Prefetcher.spansMax).map { $0.key }
         guard !keys.isEmpty else {
             queue.cursorCheck = nil
             return
@@ -195,13 +169,13 @@ final class LanePositions: DispatcherPart {
         var unknown: [Lane] = []
         for key in keys {
             if let lane = queue.lanes[key], !key.group.text.isEmpty {
-                refresh(lane, of: queue.lanes, floor: floor)
+                prefetcher.refresh(lane, of: queue.lanes, floor: floor)
                 if lane.isFinished { retire(lane, of: queue) } else if lane.unread.isEmpty { unknown.append(lane) }
             }
-            if unknown.isEmpty { queue.cursorCheck?.after = key }
+            if unknown.isEmpty { queue.cursorCheck = CursorCheck(after: key) }
         }
         savePosition(of: &consumer, queue)
-        if unknown.isEmpty { queues.wake(queue) } else { reader.read(unknown, for: queue) }
+        if unknown.isEmpty { queues.wake(queue) } else { prefetcher.read(unknown, for: queue) }
     }
 }
 

@@ -1,7 +1,7 @@
 import DequeModule
 import Messaging
 
-/// The lanes of one active consumer, and the order in which they take turns.
+/// The lanes of one active consumer.
 ///
 /// The plain lane, of the messages without a group or priority, always exists. The others are *discovered* in id order,
 /// from three sources:
@@ -14,8 +14,8 @@ import Messaging
 /// may be leased, because an undiscovered message of its group may precede it.
 final class LaneSet {
     private struct Arrival {
-        var id: UInt64
-        var lane: LaneKey
+        let id: UInt64
+        let lane: LaneKey
         /// Nil if the cache had no space.
         var message: Message?
     }
@@ -37,15 +37,9 @@ final class LaneSet {
     private var lastArrival: UInt64 = 0
     var discovery = LaneDiscovery()
 
-    /// For each priority, the lanes whose `place` is `inTurn`, except those that the current `LeasePlan` has visited.
-    var turns = [LaneTurns](repeating: LaneTurns(), count: LaneKey.priorities.count)
-    var turnLength = TurnLength()
-    /// Whether a lease has had turns of several messages. Until then, new lanes simply go last.
-    var hasLongTurns = false
-    /// The number of lanes in `byGroup` whose `place` is `blocked`.
-    private var blockedCount = 0
-    /// The priorities in which retries went first in the latest lease, so that unread messages go first in the next.
-    var unreadGoesFirst: Set<UInt8> = []
+    let scheduler = DeficitRoundRobin<Lane>(priorities: LaneKey.priorities.count)
+    /// For each priority that has had retries, whether they went first in its latest lease.
+    var unreadGoesFirst: [UInt8: Bool] = [:]
 
     /// The lanes in `byGroup` whose `isChanged` is set. The plain lane is never among them.
     private var changed: [Lane] = []
@@ -70,7 +64,7 @@ final class LaneSet {
         discovered = stored?.frontier ?? 0
         unobserved = lastMessage
         restoring = stored?.byPosition.makeIterator()
-        offer(plain)
+        scheduler.activate(plain)
     }
 
     var all: some Sequence<Lane> { byGroup.values.joined() }
@@ -87,11 +81,18 @@ final class LaneSet {
 
     subscript(key: LaneKey) -> Lane? { key.isPlain ? plain : lanes(of: key.group).first { $0.key == key } }
 
+    /// Call this when an open message of the group changes, its rate allows a lease, or its delay ends.
+    func unblock(_ group: ExactText) {
+        guard scheduler.blockedCount > 0 else { return }
+        for lane in lanes(of: group) { scheduler.unblock(lane) }
+    }
+
     /// Describes a count or list that disagrees with the lanes. See `LeasingInvariants`.
     var brokenInvariant: String? {
         let others = all.filter { $0 !== plain }
         guard others.count == count else { return "the lanes are miscounted" }
-        guard all.count(where: { $0.place == .blocked }) == blockedCount else { return "blocked lanes are miscounted" }
+        let blockedCount = all.count { $0.state == .blocked }
+        guard blockedCount == scheduler.blockedCount else { return "blocked lanes are miscounted" }
         guard others.count(where: \.isChanged) == changed.count else { return "a changed lane is not listed once" }
         let isEvictable = others.allSatisfy { $0.unread.isEmpty || cached[$0.key] === $0 }
         return isEvictable ? nil : "eviction would miss a lane"
@@ -107,7 +108,7 @@ final class LaneSet {
                 restoring = nil
                 return true
             }
-            if !cursor.lane.isPlain { offer(add(cursor.lane, after: cursor.after, lastMatch: discovered)) }
+            if !cursor.lane.isPlain { scheduler.activate(add(cursor.lane, after: cursor.after, lastMatch: discovered)) }
         }
         return false
     }
@@ -171,7 +172,7 @@ final class LaneSet {
         // A lane that has read all its known messages has none before `first`, so no read needs to look there.
         if !lane.isBehind { lane.append([], through: max(lane.scanned, first - 1)) }
         lane.lastMatch = last
-        offer(lane)
+        scheduler.activate(lane)
         return lane
     }
 
@@ -180,32 +181,6 @@ final class LaneSet {
         byGroup[key.group, default: []].append(lane)
         count += 1
         return lane
-    }
-
-    // MARK: Turns
-
-    /// Gives an idle lane the last turn of its priority, among the new lanes unless it returns from a turn.
-    func offer(_ lane: Lane, isReturning: Bool = false) {
-        guard lane.place == .idle else { return }
-        lane.isNew = hasLongTurns && !isReturning
-        if !isReturning { lane.hasHadTurn = false }
-        lane.place = .inTurn
-        turns[Int(lane.key.priority)].append(lane)
-    }
-
-    /// Sets aside a lane that was just removed from the turns.
-    func block(_ lane: Lane) {
-        lane.place = .blocked
-        blockedCount += 1
-    }
-
-    func unblock(_ group: ExactText) {
-        guard blockedCount > 0 else { return }
-        for lane in lanes(of: group) where lane.place == .blocked {
-            lane.place = .idle
-            blockedCount -= 1
-            offer(lane, isReturning: true)
-        }
     }
 
     // MARK: Cursors
@@ -250,13 +225,13 @@ final class LaneSet {
     func removeFinished() {
         for lane in changed where lane.isFinished { remove(lane) }
         changed.removeAll(where: \.isFinished)
-        for level in turns.indices { turns[level].removeAll { $0.isFinished && $0 !== plain } }
+        scheduler.removeAll { $0.isFinished && $0 !== plain }
     }
 
     private func remove(_ lane: Lane) {
         cached[lane.key] = nil
-        if lane.place == .blocked { blockedCount -= 1 }
-        // The lane may still be in the turns. It must not be reported again, because its key may be reused.
+        scheduler.forget(lane)
+        // The lane may still be scheduled. It must not be reported again, because its key may be reused.
         lane.isChanged = true
         let others = lanes(of: lane.key.group).filter { $0 !== lane }
         byGroup[lane.key.group] = others.isEmpty ? nil : others

@@ -60,6 +60,7 @@ final class LeaseRates: DispatcherPart {
     }
 
     func record(_ messages: [Message], leasedTo consumer: Consumer) {
+        guard consumer.settings.rate != nil || consumer.settings.ratePerGroup != nil else { return }
         let settings = consumer.settings
         update(consumer.name) { windows in
             windows.follow(settings)

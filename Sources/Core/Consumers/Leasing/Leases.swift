@@ -2,17 +2,13 @@ import Messaging
 import TandemCoding
 
 /// Grants leases, and decides the requests of the workers that hold them.
-final class Leases: DispatcherPart {
-    private let tracker: OpenTracker
-    private let attempts: Attempts
-    private let selector: LeaseSelector
+struct Leases {
+    let tracker: OpenTracker
+    let attempts: Attempts
+    let limits: GroupLimits
 
-    init(_ tracker: OpenTracker, _ attempts: Attempts, _ selector: LeaseSelector) {
-        self.tracker = tracker
-        self.attempts = attempts
-        self.selector = selector
-        super.init(tracker.context)
-    }
+    private var context: DispatchContext { limits.context }
+    private var now: Timestamp { context.now }
 
     func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?, worker: String? = nil)
         -> [LeasedMessage]
@@ -113,7 +109,7 @@ final class Leases: DispatcherPart {
             let group = message.lane.group
             defer { resumed[group, default: 0] += 1 }
             slots -= 1
-            return slots >= 0 && !selector.isBlocked(group, of: consumer, before: 0, planned: resumed[group] ?? 0)
+            return slots >= 0 && limits.mayLease(group, of: consumer, planned: resumed[group] ?? 0, resumes: true)
         }
         let extended = messages.map {
             attempts.counted($0).entering(.leased, at: now, until: min($0.timeLimit(under: timeout), until))

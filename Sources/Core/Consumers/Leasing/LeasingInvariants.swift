@@ -29,22 +29,22 @@ struct LeasingInvariants {
         let bytes = queue.loaded.values.reduce(queue.lanes.cachedBytes) { $0 + $1.approximateBytes }
         guard bytes == queue.byteCount else { return "\(bytes) bytes are cached, but \(queue.byteCount) are counted" }
         for lane in queue.lanes.all.sorted(by: { $0.key < $1.key }) {
-            let broken = checkPlace(of: lane, in: queue.lanes, consumer) ?? checkMessages(of: lane, consumer)
+            let broken = checkState(of: lane, in: queue.lanes, consumer) ?? checkMessages(of: lane, consumer)
             if let broken { return "\(lane.key) \(broken)" }
         }
         return nil
     }
 
-    /// A lane with unread messages has exactly one turn, unless a limit holds it back.
-    private func checkPlace(of lane: Lane, in lanes: LaneSet, _ consumer: Consumer) -> String? {
+    /// A lane with unread messages is scheduled exactly once, unless a limit holds it back.
+    private func checkState(of lane: Lane, in lanes: LaneSet, _ consumer: Consumer) -> String? {
         guard lane.planned == 0 else { return "belongs to a plan that has ended" }
-        let turnCount = lanes.turns[Int(lane.key.priority)].upcoming(.max).count { $0 === lane }
-        guard turnCount == (lane.place == .inTurn ? 1 : 0) else { return "is \(lane.place) with \(turnCount) turns" }
-        switch lane.place {
-        case .inTurn: return nil
+        let entries = lanes.scheduler.upcoming(at: lane.priority, limit: .max).count { $0 === lane }
+        guard entries == (lane.isActive ? 1 : 0) else { return "is \(lane.state) with \(entries) entries" }
+        switch lane.state {
+        case .new, .old: return nil
         case .idle: return lane.isFinished ? nil : "is idle with unread messages"
         case .blocked:
-            let isLimited = !selector.mayLease(lane.key.group, of: consumer, planned: 0)
+            let isLimited = !selector.limits.mayLease(lane.key.group, of: consumer, planned: 0)
             return isLimited || consumer.settings.delay != nil ? nil : "is blocked without a reason"
         }
     }
@@ -56,7 +56,7 @@ struct LeasingInvariants {
             guard previous < message.id, message.id <= lane.scanned else { return "has \(message.id) out of order" }
             previous = message.id
             guard message.lane == lane.key else { return "has \(message.id) of another lane" }
-            // The lane drops the messages before the consumer's position only in its next turn.
+            // The lane drops the messages before the consumer's position only at its next visit.
             let awaitsRefresh = message.id <= context.unreadAfter(consumer)
             guard awaitsRefresh || isUnread(message, by: consumer) else { return "has \(message.id), which was read" }
         }
@@ -64,13 +64,13 @@ struct LeasingInvariants {
     }
 
     /// What must hold for a plan that is about to be committed.
-    func check(_ plan: LeasePlan, from lanes: LaneSet) -> String? {
-        let consumer = plan.consumer
+    func check(_ plan: LeasePlan) -> String? {
+        let (consumer, lanes) = (plan.consumer, plan.queue.lanes)
         let ids = plan.messages.map(\.id)
         guard plan.remaining >= 0, Set(ids).count == ids.count else { return "a plan takes too much: \(ids)" }
         var lastByLane: [LaneKey: UInt64] = [:]
         for message in plan.messages {
-            guard message.id <= plan.lastID else { return "a plan takes \(message.id), which is too recent" }
+            guard message.id <= plan.request.lastID else { return "a plan takes \(message.id), which is too recent" }
             if context.state.open[consumer.name]?[message.id]?.state == .waiting { continue }
             guard isUnread(message, by: consumer) else { return "a plan takes \(message.id) again" }
             guard message.id <= lanes.frontier else { return "a plan takes \(message.id) beyond the known lanes" }

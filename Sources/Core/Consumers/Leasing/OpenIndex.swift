@@ -2,9 +2,9 @@ package import Messaging
 
 /// The time at which an open message or a schedule is next due.
 struct Deadline: Comparable {
-    var time: UInt64
-    var id: UInt64
-    var consumer: ExactText
+    let time: UInt64
+    let id: UInt64
+    let consumer: ExactText
 
     init(_ time: Timestamp, _ id: UInt64, _ consumer: ExactText = "") {
         self.time = time.millisecondsSinceEpoch
@@ -60,32 +60,34 @@ struct OpenIndex {
     }
 
     mutating func insert(_ messages: [OpenMessage], of name: ExactText, now: Timestamp) {
-        var (readyIDs, deadIDs) = takeSets(of: name)
         for message in messages {
             switch message.state {
-            case .waiting where message.until <= now: readyIDs.set(Self.readyKey(message), ())
+            case .waiting where message.until <= now: ready[name, default: ReadySet()].set(Self.readyKey(message), ())
             case .waiting, .leased: deadlines.set(Deadline(message.until, message.id, name), ())
-            case .dead: deadIDs.insert(message.id)
+            case .dead: dead[name, default: IDSet()].insert(message.id)
             }
             // Don't track the expiry of a leased message, because its worker may still acknowledge it.
             guard message.state != .leased, let time = message.expires else { continue }
             expiries.set(Deadline(time, message.id, name), ())
         }
-        store(readyIDs, deadIDs, of: name)
     }
 
     /// Each removed message makes the first blocked one of its group ready again.
     mutating func remove(_ messages: [OpenMessage], of name: ExactText) {
-        var (readyIDs, deadIDs) = takeSets(of: name)
         for message in messages {
             deadlines.remove(Deadline(message.until, message.id, name))
-            if !blocked.isEmpty, let next = unblockOne(after: message, of: name) { readyIDs.set(next, ()) }
+            if !blocked.isEmpty {
+                blocked[name]?[message.lane.group]?.remove(Self.blockedKey(message, isOrdered: true))
+                blocked[name]?[message.lane.group]?.remove(Self.blockedKey(message, isOrdered: false))
+                unblockOne(in: message.lane.group, of: name)
+            }
             guard message.state != .leased else { continue }
             if let time = message.expires { expiries.remove(Deadline(time, message.id, name)) }
-            deadIDs.remove(message.id)
-            readyIDs.remove(Self.readyKey(message))
+            dead[name]?.remove(message.id)
+            ready[name]?.remove(Self.readyKey(message))
         }
-        store(readyIDs, deadIDs, of: name)
+        if ready[name]?.isEmpty == true { ready[name] = nil }
+        if dead[name]?.isEmpty == true { dead[name] = nil }
     }
 
     mutating func block(_ messages: [OpenMessage], of name: ExactText, isOrdered: Bool) {
@@ -103,32 +105,12 @@ struct OpenIndex {
     }
 
     mutating func unblockOne(in group: ExactText, of name: ExactText) {
-        if let key = takeBlocked(in: group, of: name) { ready[name, default: ReadySet()].set(key, ()) }
-    }
-
-    private mutating func unblockOne(after message: OpenMessage, of name: ExactText) -> ReadyKey? {
-        let group = message.lane.group
-        blocked[name]?[group]?.remove(Self.blockedKey(message, isOrdered: true))
-        blocked[name]?[group]?.remove(Self.blockedKey(message, isOrdered: false))
-        return takeBlocked(in: group, of: name)
-    }
-
-    private mutating func takeBlocked(in group: ExactText, of name: ExactText) -> ReadyKey? {
-        guard var keys = blocked[name]?.removeValue(forKey: group) else { return nil }
-        let next = keys.first
-        if let next { keys.remove(next.key) }
-        if !keys.isEmpty { blocked[name]?[group] = keys }
+        if let (place, key) = blocked[name]?[group]?.first {
+            blocked[name]?[group]?.remove(place)
+            ready[name, default: ReadySet()].set(key, ())
+        }
+        if blocked[name]?[group]?.isEmpty == true { blocked[name]?[group] = nil }
         if blocked[name]?.isEmpty == true { blocked[name] = nil }
-        return next?.value
-    }
-
-    private mutating func takeSets(of name: ExactText) -> (ReadySet, IDSet) {
-        (ready.removeValue(forKey: name) ?? ReadySet(), dead.removeValue(forKey: name) ?? IDSet())
-    }
-
-    private mutating func store(_ readyIDs: ReadySet, _ deadIDs: IDSet, of name: ExactText) {
-        if !readyIDs.isEmpty { ready[name] = readyIDs }
-        if !deadIDs.isEmpty { dead[name] = deadIDs }
     }
 }
 

@@ -1,13 +1,12 @@
 import DequeModule
 import Messaging
 
-/// Serves the queues that were woken: matches their waiting lease requests with messages, and gives a turn to the parts
+/// Serves the queues that were woken: matches their waiting lease requests with messages, and runs the parts
 /// that work on one queue at a time.
 final class QueueServer: DispatcherPart {
     private var emptyLeases: [UInt64] = []
-    private var sweeping = Traversal<Int>()
+    private var sweeping = Traversal<ExactText>()
 
-    private let reader: QueueReader
     private let positions: LanePositions
     private let selector: LeaseSelector
     private let leases: Leases
@@ -16,7 +15,6 @@ final class QueueServer: DispatcherPart {
     private let mover: MoveTaskRunner
 
     init(
-        _ reader: QueueReader,
         _ positions: LanePositions,
         _ selector: LeaseSelector,
         _ leases: Leases,
@@ -24,27 +22,25 @@ final class QueueServer: DispatcherPart {
         _ holds: RetentionHolds,
         _ mover: MoveTaskRunner
     ) {
-        self.reader = reader
         self.positions = positions
         self.selector = selector
         self.leases = leases
         self.deadLetters = deadLetters
         self.holds = holds
         self.mover = mover
-        super.init(reader.context)
+        super.init(positions.context)
     }
 
     /// Makes a lease request wait in its consumer's queue.
     func enqueue(_ call: UInt64, for consumer: Consumer, max: Int, duration: Duration?, mayWait: Bool, worker: String?)
     {
         let queue = context.activate(consumer)
-        queue.hasWorkers = true
         if !consumer.isWatched, context.allows(.safeQueues) { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
-        queue.collapses = consumer.settings.collapse
-        queue.groupBatch = queue.collapses ? Collapser.lanePrefetch : min(max, consumer.settings.maxBatchPerGroup ?? 1)
+        let collapses = consumer.settings.collapse
+        queue.groupBatch = collapses ? Collapser.lanePrefetch : min(max, consumer.settings.maxBatchPerGroup ?? 1)
         if !mayWait { queue.overdue.append(call) }
     }
 
@@ -102,7 +98,7 @@ final class QueueServer: DispatcherPart {
         if queues.isCacheFull, queue.byteCount > 0, !queue.isReading {
             queue.clearCache()
         } else if hadWaiters {
-            reader.prefetchUnread(for: queue)
+            positions.prefetcher.prefetchUnread(for: queue)
         }
     }
 
@@ -112,7 +108,7 @@ final class QueueServer: DispatcherPart {
         var idle: [DeliveryQueue] = []
         for queue in queues.next(in: &sweeping) {
             // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
-            let hasRetries = queue.hasLeasedRetries && context.state.open[queue.name] != nil
+            let hasRetries = !queue.lanes.unreadGoesFirst.isEmpty && context.state.open[queue.name] != nil
             if queue.isUnused, !hasRetries, context.state.lanes[queue.name] == nil {
                 idle.append(queue)
                 continue

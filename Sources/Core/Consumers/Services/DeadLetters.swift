@@ -20,12 +20,12 @@ final class DeadLetters: DispatcherPart {
     private(set) var copiedBytes = CopiedBytes()
 
     private let tracker: OpenTracker
-    private let reader: QueueReader
+    private let prefetcher: Prefetcher
     private let removals: Removals
 
-    init(_ tracker: OpenTracker, _ reader: QueueReader, _ removals: Removals) {
+    init(_ tracker: OpenTracker, _ prefetcher: Prefetcher, _ removals: Removals) {
         self.tracker = tracker
-        self.reader = reader
+        self.prefetcher = prefetcher
         self.removals = removals
         super.init(tracker.context)
     }
@@ -144,7 +144,7 @@ final class DeadLetters: DispatcherPart {
                 break
             }
             guard let message = queue.loaded[id], let open = context.state.open[queue.name]?[id] else {
-                reader.read(.ids(ids.filter { $0 >= id && queue.loaded[$0] == nil }), for: queue)
+                prefetcher.read(.ids(ids.filter { $0 >= id && queue.loaded[$0] == nil }), for: queue)
                 break
             }
             let bytes = message.approximateBytes

@@ -18,13 +18,13 @@ final class RetentionHolds: DispatcherPart {
     /// The last message when the holds were last advanced. Nil before the fourth format, which adds `releaseHolds`.
     private var sharedHold: UInt64?
 
-    private let reader: QueueReader
+    private let prefetcher: Prefetcher
     private let positions: LanePositions
 
-    init(_ reader: QueueReader, _ positions: LanePositions) {
-        self.reader = reader
+    init(_ prefetcher: Prefetcher, _ positions: LanePositions) {
+        self.prefetcher = prefetcher
         self.positions = positions
-        super.init(reader.context)
+        super.init(prefetcher.context)
     }
 
     override var hasWork: Bool { round.isRunning }
@@ -64,16 +64,16 @@ final class RetentionHolds: DispatcherPart {
     /// Advances one consumer's hold. If that requires a read, `queue.checksHold` stays set for the turn after it.
     func releaseHold(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let floor = positions.unreadFloor(of: consumer)
-        var first = positions.earliest(queue.lanes.all, of: queue.lanes, floor)
+        var first = prefetcher.earliest(queue.lanes.all, of: queue.lanes, floor)
         forgetFinishedLanes(of: &consumer, queue)
         let mayHaveEarlierLane = queue.lanes.frontier < (first?.position ?? .max)
         if mayHaveEarlierLane {
             let awaitsRead = positions.discoverLanes(of: queue)
             guard !awaitsRead else { return }
-            first = positions.earliest(queue.lanes.all, of: queue.lanes, floor)
+            first = prefetcher.earliest(queue.lanes.all, of: queue.lanes, floor)
         }
         // Without a cached message, the lane's position is only a lower bound of its first unread one.
-        if let first, first.unread.isEmpty { return reader.readUnread(of: first, for: queue) }
+        if let first, first.unread.isEmpty { return prefetcher.readUnread(of: first, for: queue) }
         queue.checksHold = false
         let hold = limitedByRound(min(first?.position ?? context.log.lastMessage, queue.lanes.frontier))
         guard hold > context.unreadAfter(consumer) else { return }

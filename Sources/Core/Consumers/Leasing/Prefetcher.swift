@@ -1,8 +1,13 @@
 import DequeModule
 import Messaging
 
-/// Fills the delivery queues: from newly applied messages while a consumer keeps up, and from the log otherwise.
-final class QueueReader: DispatcherPart {
+/// Supplies the messages of lanes: from newly applied messages while a consumer keeps up, and from the log otherwise.
+final class Prefetcher: DispatcherPart {
+    enum Next {
+        case message(Message)
+        case notLoaded, end
+    }
+
     /// The maximum number of lanes that share a read.
     static let spansMax = 1000
     /// How many of the next lanes decide whether to read ahead. They are checked after every lease.
@@ -18,6 +23,44 @@ final class QueueReader: DispatcherPart {
         self.removals = removals
         super.init(tracker.context)
     }
+
+    /// The lane's first available message that the plan has not taken.
+    func next(in lane: Lane, for plan: inout LeasePlan) -> Next {
+        while let message = lane.firstUnplanned {
+            guard isUnavailable(message) else { return .message(message) }
+            plan.skip(message.id, in: lane, as: loss(of: message))
+        }
+        return lane.isBehind ? .notLoaded : .end
+    }
+
+    /// Removes the first cached messages, if the consumer no longer needs them and no plan refers to them.
+    func refresh(_ lane: Lane, of lanes: LaneSet, floor: UInt64) {
+        guard lane.planned == 0 else { return }
+        lane.skip(through: floor)
+        while let first = lane.unread.first, isUnavailable(first) {
+            lane.removeFirst()
+            if let outcome = loss(of: first) { lanes.recordLoss(of: first.id, as: outcome, in: lane) }
+        }
+    }
+
+    func isUnavailable(_ message: Message) -> Bool {
+        context.hasExpired(message.expires) || context.state.deleted.contains(message.id)
+            || context.isBeyondLimit(message)
+    }
+
+    /// How to count an unavailable message. A deleted one was counted by its deletion.
+    func loss(of message: Message) -> JobOutcome? {
+        guard !context.state.deleted.contains(message.id) else { return nil }
+        return context.hasExpired(message.expires) ? .expired : .beyondLimit
+    }
+
+    /// The lane that has the first unread message, or that must be read to find it.
+    func earliest(_ lanes: some Sequence<Lane>, of set: LaneSet, _ floor: UInt64) -> Lane? {
+        for lane in lanes { refresh(lane, of: set, floor: floor) }
+        return lanes.lazy.filter { !$0.isFinished }.min { ($0.position, $0.key) < ($1.position, $1.key) }
+    }
+
+    // MARK: Filling the cache
 
     func observe(_ payload: [UInt8], id: UInt64) {
         // Skip a payload that can't be decoded. A later `CandidateRead` reports the error.
@@ -40,7 +83,7 @@ final class QueueReader: DispatcherPart {
                 lane.append(CollectionOfOne(message), through: id)
             }
             lane.lastMatch = id
-            queue.lanes.offer(lane)
+            queue.lanes.scheduler.activate(lane)
         }
     }
 
@@ -63,18 +106,18 @@ final class QueueReader: DispatcherPart {
         context.reads.append(read)
     }
 
-    /// Reads the next messages of a lane. The lanes whose turns follow share the read, if they run low.
+    /// Reads the next messages of a lane. The lanes that follow it share the read, if they run low.
     func readUnread(of lane: Lane, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
         let others = queue.hasCacheSpace ? lanesToPrefetch(with: lane, of: queue) : []
         read([lane] + others.filter { $0 !== lane }, for: queue)
     }
 
-    /// Starts a read if at least half of the lanes that are next in turn run low.
+    /// Starts a read if at least half of the next lanes run low.
     func prefetchUnread(for queue: DeliveryQueue) {
-        guard !queue.isReading, queue.mayPrefetch, let priority = queue.lanes.turns.lastIndex(where: { !$0.isEmpty })
+        guard !queue.isReading, queue.mayPrefetch, let priority = queue.lanes.scheduler.highestActivePriority
         else { return }
-        let watched = queue.lanes.turns[priority].upcoming(Self.watchedLanesMax)
+        let watched = queue.lanes.scheduler.upcoming(at: priority, limit: Self.watchedLanesMax)
         let low: [Lane] = watched.filter { $0.runsLow(of: queue.share(of: $0)) }
         guard 2 * low.count >= watched.count, let first = low.first else { return }
         read(lanesToPrefetch(with: first, of: queue), for: queue)
@@ -83,16 +126,18 @@ final class QueueReader: DispatcherPart {
     /// A read has one limit, so its lanes have the same share.
     private func lanesToPrefetch(with lane: Lane, of queue: DeliveryQueue) -> [Lane] {
         let share = queue.share(of: lane)
-        let upcoming = queue.lanes.turns[Int(lane.key.priority)].upcoming(Self.spansMax)
+        let upcoming = queue.lanes.scheduler.upcoming(at: lane.priority, limit: Self.spansMax)
         return upcoming.filter { $0.runsLow(of: share) && queue.share(of: $0) == share }
     }
 
     func read(_ lanes: [Lane], for queue: DeliveryQueue) {
         let spans: [CandidateRead.Span] = lanes.map { .init(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
-        let passesMany = (queue.lanes.countsExpired || queue.collapses) && lanes.contains(where: \.isSearching)
+        let passesMany = lanes.contains(where: \.isSearching) && (queue.lanes.countsExpired || collapses(queue))
         let share = lanes.first.map(queue.share) ?? 1
         read(.unread(spans, limit: max(share, passesMany ? Self.passedPerRead : 0)), for: queue)
     }
+
+    private func collapses(_ queue: DeliveryQueue) -> Bool { context[queue.name]?.settings.collapse == true }
 
     /// Returns the read's queue, unless that no longer wants the result.
     private func end(_ read: CandidateRead) -> DeliveryQueue? {
@@ -106,6 +151,7 @@ final class QueueReader: DispatcherPart {
         queues.wake(queue)
         switch read.selection {
         case .unread(let spans, let limit):
+            let isCollapsing = collapses(queue)
             for (span, result) in zip(spans, found.spans) {
                 // Discard the result if a seek or an ack moved the lane's position during the read.
                 guard let lane = queue.lanes[span.lane], lane.scanned == span.after, span.through <= lane.lastMatch
@@ -117,7 +163,7 @@ final class QueueReader: DispatcherPart {
                     context.hasExpired($0.expires) || context.isBeyondLimit($0)
                 }
                 let hasFoundEnough = result.isFull(limit: limit) && endsWithLoss != true
-                let needsLatest = queue.collapses && !span.lane.group.text.isEmpty
+                let needsLatest = isCollapsing && !span.lane.group.text.isEmpty
                 lane.isSearching = result.through < span.through && (needsLatest || !hasFoundEnough)
                 guard wasSearching || lane.isSearching else { continue }
                 queue.lanes.markChanged(lane)
