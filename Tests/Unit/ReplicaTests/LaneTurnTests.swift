@@ -27,6 +27,21 @@ final class LaneTurnTests: XCTestCase {
         }
     }
 
+    func testExampleOfTheDesignPage() throws {
+        let queue = try DispatchFixture()
+        send("abc", times: 30, to: queue)
+        XCTAssertEqual(try lease(13, from: queue), "abcaaabbbccca")
+        XCTAssertEqual(try lease(13, from: queue), "aabbbcccaaabb")
+        send("x", to: queue)
+        XCTAssertEqual(try lease(13, from: queue), "xbcccaaabbbcc")
+    }
+
+    func testSmallLeasesContinueTheRound() throws {
+        let queue = try DispatchFixture()
+        send("abc", times: 10, to: queue)
+        XCTAssertEqual(try (0..<3).map { _ in try lease(4, from: queue) }, ["abca", "bcab", "cabc"])
+    }
+
     func testGroupsGetEqualSharesFromWorkersWithDifferentBatchSizes() throws {
         let queue = try DispatchFixture()
         send("abcde", times: 100, to: queue)
