@@ -5075,6 +5075,7 @@ components:
             - erasure-overdue
             - forming
             - history-differs
+            - hook-key-asymmetric
             - indexing
             - joining
             - keep-holds-log

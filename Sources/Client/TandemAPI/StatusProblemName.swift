@@ -14,6 +14,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case erasureOverdue = "erasure-overdue"
     case forming
     case historyDiffers = "history-differs"
+    case hookKeyAsymmetric = "hook-key-asymmetric"
     case indexing
     case joining
     case keepHoldsLog = "keep-holds-log"

@@ -148,6 +148,13 @@ extension StatusProblemName {
                 remedy:
                     "Fix the workers, and redrive or discard the dead letters. Give every node the same `--push-to`."
             )
+        case .hookKeyAsymmetric:
+            ProblemPage(
+                title: "A hook has an asymmetric key as its secret",
+                meaning: "Hooks verify only signatures that are made with a shared secret. This node ignores a public "
+                    + "key, such as `whpk_…`. Before version 0.6.0, anyone who knew that key could sign events.",
+                remedy: "Give the hook the provider's shared secret, and check its messages for forged events."
+            )
         case .recurringBlocked:
             ProblemPage(
                 title: "A recurring message can't be stored",

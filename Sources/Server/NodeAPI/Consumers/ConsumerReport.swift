@@ -49,6 +49,11 @@ struct ConsumerReport: RouteHandler {
             let detail = "The consumer state is nearly full. \(snapshot.usageAdvice)"
             status.problems.append(.init(name: .stateFilling, detail: detail))
         }
+        let asymmetric = snapshot.state.hooks.all().filter { $0.secrets.contains(where: $0.provider.isAsymmetric) }
+        for hook in asymmetric.prefix(Self.namedMax) {
+            let detail = "The hook \(hook.name.text) has an asymmetric key. Replace it with a shared secret."
+            status.problems.append(.init(name: .hookKeyAsymmetric, detail: detail))
+        }
         status.consumerNotices += RecurringReport(snapshot.state.recurring).notices
         for detail in authorizer?.refusals ?? [] {
             status.consumerNotices.append(.init(name: .subjectRefused, detail: detail))

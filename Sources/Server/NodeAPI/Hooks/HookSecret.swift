@@ -4,11 +4,17 @@ import FoundationEssentials
 // Secrets are stored as they are given, in the form that a provider shows or that a file has.
 extension Hook.Provider {
     private static let standardKeyBytesMin: Int = 16
+    private static let publicKeyPrefixes: [String] = [
+        "whpk_", "v1,whpk_", "v1a,whpk_", "-----BEGIN PUBLIC KEY", "-----BEGIN RSA PUBLIC KEY", "ssh-ed25519 ",
+    ]
 
     /// The rule that a secret violates, if any.
     func violation(ofSecret secret: String) -> String? {
         let text = Self.trimmed(secret)
         guard !text.isEmpty else { return "must not be blank" }
+        guard !isAsymmetric(secret) else {
+            return "must be shared secrets, not asymmetric keys; choose HMAC signatures at the provider"
+        }
         if self == .gitlab, !text.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) {
             return "must be printable ASCII, because GitLab sends them in a header"
         }
@@ -20,12 +26,24 @@ extension Hook.Provider {
     /// The keys with which a provider may sign, the most likely first. None is empty.
     func keys(ofSecret secret: String) -> [[UInt8]] {
         let text = Self.trimmed(secret)
+        // Earlier versions stored public keys, with which anyone can compute an HMAC.
+        guard !Self.isPublicKey(text) else { return [] }
         var keys = [Array(text.utf8)]
         // Stripe's secrets look like those of Standard Webhooks, but are not decoded. Neither are Polar's older ones.
         if self == .standard, let key = Self.standardKey(text) { keys.insert(key, at: 0) }
         // The sender may have read the same file, and kept its line break.
         if text.utf8.count != secret.utf8.count { keys.append(Array(secret.utf8)) }
         return keys.filter { !$0.isEmpty }
+    }
+
+    /// Whether the secret is one half of a key pair. Only Standard Webhooks reserves `whsk_` for private keys.
+    func isAsymmetric(_ secret: String) -> Bool {
+        let text = Self.trimmed(secret)
+        return Self.isPublicKey(text) || (self == .standard && text.trimmingPrefix("v1,").hasPrefix("whsk_"))
+    }
+
+    private static func isPublicKey(_ text: Substring) -> Bool {
+        publicKeyPrefixes.contains { text.utf8.starts(with: $0.utf8) }
     }
 
     /// Without the white space and byte order mark that files and clipboards add.
