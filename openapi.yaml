@@ -5122,6 +5122,10 @@ components:
                 description: Whether its leader responds and its settings are safe. If not, no more fields follow.
               messages: { type: integer, format: int64, minimum: 0 }
               bytes: { type: integer, format: int64, minimum: 0 }
+              maxBytes: { type: integer, format: int64, description: Its share of `--server-size`. Senders can use 90 %. }
+              filling: { type: boolean, description: 'Whether handled jobs are removed early, or were in the last hour.' }
+              full: { type: boolean, description: Whether it refuses senders for lack of space. }
+              deletesJobs: { type: boolean, description: Whether the stream's limits can delete unhandled jobs. }
               keyWindowSeconds: { type: integer, format: int64, description: How long idempotency keys are remembered. }
               batches: { type: boolean, description: Whether it accepts batches. }
               schedules: { type: boolean, description: Whether it accepts `deliver`. }

@@ -14,7 +14,7 @@ package final class JetStreamLog: ExternalEngine {
     let streams: [StreamReader]
     let scanner: MailboxScanner
     let feeds: MailboxFeeds
-    let space: AccountSpace
+    let space: StorageSpace
     /// The start of each stream when its removal mark was last seen. A purge of the stream changes it.
     let markedStarts = Mutex([Partition: UInt64]())
     private let versions: ServerVersions
@@ -40,7 +40,7 @@ package final class JetStreamLog: ExternalEngine {
         streams = (0..<partitions).map {
             StreamReader(Partition(number: $0), of: partitions, client: client, largeReplies: largeReplies, hold: hold)
         }
-        space = AccountSpace(client: client)
+        space = StorageSpace(client: client, partitions: streams.map(\.partition), serverBytes: settings.serverBytes)
         versions = ServerVersions(client: client)
         scanner = MailboxScanner(logger: logger)
         feeds = MailboxFeeds(client: client, streams: streams, scanner: scanner)
@@ -85,20 +85,20 @@ package final class JetStreamLog: ExternalEngine {
     private func refreshStatus(round: Int = 0, logged: [String] = [], then done: @escaping @Sendable () -> Void = {}) {
         let requests = DispatchGroup()
         requests.enter()
-        let admitted = space.beginMeasurement { requests.leave() }
+        space.beginMeasurement { requests.leave() }
         for stream in streams {
             requests.enter()
             stream.info { _ in requests.leave() }
         }
         requests.notify(queue: .global()) { [self] in
-            space.endMeasurement(including: admitted, streams: streams.compactMap(\.knownInfo))
+            space.endMeasurement(streams: streams.map(\.latestInfo))
             done()
             versions.refresh(streams.compactMap(\.knownInfo))
             // The streams take turns, because a comparison transfers two messages of any size.
             for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
                 stream.compareReplicas()
             }
-            let risks = streams.compactMap { $0.fault ?? $0.divergence } + shortages + warnings
+            let risks = streams.compactMap { $0.fault ?? $0.divergence } + space.problems + warnings
             for risk in risks where !logged.contains(risk) { logger.warning("\(risk)") }
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.statusInterval) { [self] in
                 refreshStatus(round: round + 1, logged: risks)
@@ -108,17 +108,18 @@ package final class JetStreamLog: ExternalEngine {
 
     var hasAttemptStream: Bool { !isAttemptStreamMissing.load(ordering: .acquiring) }
 
-    private var shortages: [String] { space.problem.map { [$0] } ?? [] }
-
     private var warnings: [String] {
         let infos = streams.compactMap(\.knownInfo)
-        let keepsResults = infos.contains { $0.config.isUpgradable && $0.config.allowMsgTtl != true }
+        let keepsExpired = infos.contains { $0.config.isUpgradable && $0.config.allowMsgTtl != true }
+        let limited = infos.filter(\.deletesJobs).map(\.config.name).joined(separator: ", ")
+        let limitWarning =
+            "The limits of \(limited) delete unhandled jobs, even with keep. Remove max_age, max_bytes and max_msgs."
         let setup: [String?] = [
             hasAttemptStream ? nil : AttemptLog.missingStreamWarning,
-            unusability == nil ? space.warning : nil,
-            keepsResults ? "Expired results keep their space. Start one gateway with --upgrade-streams." : nil,
+            limited.isEmpty ? nil : limitWarning,
+            keepsExpired ? "Expired messages keep their space. Start one gateway with --upgrade-streams." : nil,
         ]
-        let general: [String] = versions.warnings(infos) + setup.compactMap { $0 }
+        let general: [String] = versions.warnings(infos) + setup.compactMap { $0 } + space.warnings
         return general
             + infos.filter { ($0.state.numDeleted ?? 0) > 0 && !$0.hasRemovalMark }.map {
                 "Messages were deleted from the middle of \($0.config.name). Readers skip them without a gap report."
@@ -141,7 +142,11 @@ package final class JetStreamLog: ExternalEngine {
             partition.keyWindowSeconds = info.config.keyWindow.components.seconds
             partition.batches = info.config.allowAtomic == true
             partition.schedules = info.config.allowMsgSchedules == true
-            partition.replicas = ([info.leader] + info.followers.map(\.name)).sorted()
+            partition.replicas = info.servers.sorted()
+            partition.maxBytes = space.size(of: stream.partition)
+            partition.filling = space.isFilling(stream.partition)
+            partition.full = space.isFull(stream.partition)
+            partition.deletesJobs = info.deletesJobs
             partition.lagging = info.followers.filter { !$0.current }.map(\.name).sorted()
             return partition
         }
@@ -155,9 +160,9 @@ package final class JetStreamLog: ExternalEngine {
         return EngineStatus(
             isConnected: isConnected,
             unreadiness: unreadiness,
-            isFull: space.problem != nil,
+            isFull: streams.allSatisfy { space.isFull($0.partition) },
             partitions: partitions,
-            problems: unreadiness.map { [$0] } ?? shortages + zip(streams, partitions).compactMap(Self.problem),
+            problems: unreadiness.map { [$0] } ?? space.problems + zip(streams, partitions).compactMap(Self.problem),
             warnings: warnings
         )
     }

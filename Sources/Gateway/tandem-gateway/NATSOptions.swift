@@ -24,9 +24,18 @@ struct NATSOptions: ParsableArguments {
     )
     var partitions: Int
 
+    @Option(
+        """
+        The max_file_store of the smallest NATS server, such as 100GiB. Each partition gets an equal share of its \
+        servers, and refuses senders before it exceeds that. Use the same size on all gateways.
+        """,
+        default: "unlimited"
+    )
+    var serverSize: ByteCount?
+
     @Flag(
         help: """
-            Enable batches, deliver and the removal of expired results in existing streams. It can't be undone, so \
+            Enable batches, deliver and the removal of expired messages in existing streams. It can't be undone, so \
             first upgrade every NATS server and every gateway.
             """
     )
@@ -51,6 +60,7 @@ struct NATSOptions: ParsableArguments {
         var settings = NATSSettings(urls: nats)
         (settings.credentialsFile, settings.authoritiesFile) = (natsCreds, natsCa)
         if let natsCert, let natsKey { settings.clientCertificate = (natsCert, natsKey) }
+        settings.serverBytes = serverSize?.bytes
         return settings
     }
 
@@ -67,6 +77,9 @@ struct NATSOptions: ParsableArguments {
         nats = nats.map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 }
         guard (1...JetStreamLog.partitionsMax).contains(partitions) else {
             throw ValidationError("--partitions must be from 1 to \(JetStreamLog.partitionsMax).")
+        }
+        if let serverSize, serverSize.bytes < 1 << 20 {
+            throw ValidationError("--server-size must be at least 1MiB. Add a unit, as in 100GiB.")
         }
         if (natsCert == nil) != (natsKey == nil) {
             throw ValidationError("--nats-cert and --nats-key require each other.")

@@ -6,6 +6,8 @@ package struct NATSSettings: Sendable {
     package var credentialsFile: String?
     package var authoritiesFile: String?
     package var clientCertificate: (chain: String, key: String)?
+    /// The `max_file_store` of the smallest server. NATS tells it only to its system account.
+    package var serverBytes: Int?
 
     package init(urls: [String]) { self.urls = urls }
 

@@ -1,7 +1,7 @@
 import Synchronization
 import TandemThreads
 
-/// Allows one pull at a time for each queue while the account is nearly full, and pauses after a withheld job.
+/// Allows one pull at a time for each queue while NATS is nearly full, and pauses after a withheld job.
 ///
 /// This keeps such jobs few. Each needs a record of its release, and a purge can delay it by a whole lease.
 final class PullThrottle: Sendable {

@@ -24,7 +24,7 @@ struct QueueCleaner {
     private static let purgeMax: UInt64 = 50_000
     /// The purges for one recipient before the others get their turn.
     private static let stepsMax: Int = 100
-    /// A nearly full account shortens `removeHandled` only up to its default. A longer one means that the jobs matter.
+    /// A lack of space shortens `removeHandled` only up to its default. A longer one means that the jobs matter.
     private static let shortenedAgeMax: Duration = .seconds(86400)
 
     private let log: JetStreamLog
@@ -74,7 +74,7 @@ struct QueueCleaner {
             waits[partition, default: [:]][mailbox] = previous[mailbox]
             switch previous[mailbox] {
             case .untilHandled(let sequence)? where handled <= sequence: continue
-            case .until(let time)? where info.time < time && !log.space.needsCleanup: continue
+            case .until(let time)? where info.time < time && !log.space.needsCleanup(partition): continue
             default: break
             }
             await attempt(in: partition) { cleaner throws(Problem) in
@@ -102,7 +102,7 @@ struct QueueCleaner {
             return .until(soon)
         }
         let setting = queues.compactMap(\.settings.removeHandled).reduce(Duration.zero, max)
-        let isShortened = log.space.needsCleanup && setting <= Self.shortenedAgeMax
+        let isShortened = log.space.needsCleanup(partition) && setting <= Self.shortenedAgeMax
         // Each round removes the older half, so that recent jobs stay if that frees enough.
         let kept = isShortened ? min(setting, info.time.duration(since: oldest.stamp.timestamp) / 2) : setting
         // A restarted server finds the idempotency keys in its messages, so these stay for as long as the keys last.
@@ -117,7 +117,8 @@ struct QueueCleaner {
         guard case .success(let id) = place else { throw stream.unavailable }
         if age < setting {
             let details: Logger.Metadata = ["consumer": "\(queues[0].address)"]
-            log.logger.warning("removing handled jobs early; raise the NATS account's max_file", metadata: details)
+            log.space.recordEarlyRemoval(in: partition)
+            log.logger.warning("removing handled jobs early; add space to NATS", metadata: details)
         }
         let last = partition.sequence(through: id)
         try await log.unlessFull("mark the removal of handled jobs, so readers may get a gap") { () throws(Problem) in

@@ -62,8 +62,8 @@ final class StreamReader: Sendable {
     /// The latest known state, unless the leader has failed to respond since, or the stream is unsafe.
     var knownInfo: StreamInfo? { state.withLock { $0.isAvailable && $0.fault == nil ? $0.info : nil } }
 
-    /// The latest known settings, also during an election.
-    var latestConfig: StreamConfiguration? { state.withLock { $0.info?.config } }
+    /// The latest known state, also during an election.
+    var latestInfo: StreamInfo? { state.withLock { $0.info } }
 
     /// Why the stream must not be used now.
     var fault: String? { state.withLock { $0.fault } }

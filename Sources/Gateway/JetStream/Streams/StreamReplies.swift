@@ -99,6 +99,10 @@ struct StreamInfo: Sendable {
     let time: Timestamp
     /// Whether the stream has the message that `JetStreamLog.markRemovals` stores.
     var hasRemovalMark = false
+
+    var servers: [String] { [leader] + followers.map(\.name) }
+    /// Whether the stream's limits can delete messages that a consumer has not handled.
+    var deletesJobs: Bool { config.hasLimits && state.consumerCount ?? 0 > 0 }
 }
 
 extension Decodable {

@@ -40,7 +40,7 @@ extension JetStreamLog {
                 if kept != nil { try await markRemovals(in: streams[publication.partition.number]) }
             }
         }
-        guard space.admit(publication, as: .newMessage) else { throw AccountSpace.shortage }
+        try space.admit(publication, as: .newMessage)
         guard publication.isBatch || publication.isScheduled else { return publish(publication, for: write) }
         publish(publication, for: write) { [self] () async throws(Problem) in try await prepare(publication) }
     }
@@ -48,7 +48,7 @@ extension JetStreamLog {
     /// When NATS may delete a result; nil if it can't, or if the stream's limits do that.
     private func lifetime(ofResult draft: Draft) -> Duration? {
         let stream = streams[Mailbox(of: draft.recipient, partitions: streams.count).partition.number]
-        guard let config = stream.latestConfig, config.allowMsgTtl == true, !config.hasLimits else { return nil }
+        guard let config = stream.latestInfo?.config, config.allowMsgTtl == true, !config.hasLimits else { return nil }
         let now = time
         // The response to a retry needs the original, so it stays for as long as its key.
         return draft.expires.map { max($0.moment(since: now).duration(since: now), config.keyWindow) }

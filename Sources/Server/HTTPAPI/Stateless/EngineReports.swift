@@ -76,6 +76,12 @@ struct EngineReports: Sendable {
         add("partition_available", "Whether the partition serves requests.") { $0.available ? 1 : 0 }
         add("partition_messages", "Messages retained in the partition.") { $0.messages.map { Double($0) } }
         add("partition_bytes", "The size of the partition on each of its servers.") { $0.bytes.map { Double($0) } }
+        add("partition_max_bytes", "The partition's share of its servers.") { $0.maxBytes.map { Double($0) } }
+        add("partition_filling", "Whether handled jobs are removed early.") { $0.filling.map { $0 ? 1 : 0 } }
+        add("partition_full", "Whether the partition refuses senders.") { $0.full.map { $0 ? 1 : 0 } }
+        add("partition_deletes_jobs", "Whether the stream's limits can delete unhandled jobs.") {
+            $0.deletesJobs.map { $0 ? 1 : 0 }
+        }
         add("partition_lagging_replicas", "Replicas that are offline or behind.") {
             $0.lagging.map { Double($0.count) }
         }

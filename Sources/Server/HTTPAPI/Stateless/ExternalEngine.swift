@@ -24,7 +24,7 @@ package struct EngineStatus: Sendable {
     let isConnected: Bool
     /// Why no request can be served; nil if some can.
     let unreadiness: String?
-    /// Whether the engine lacks the space for new messages.
+    /// Whether every partition lacks the space for new messages.
     let isFull: Bool
     let partitions: [GatewayStatus.Partition]
     let problems: [String]

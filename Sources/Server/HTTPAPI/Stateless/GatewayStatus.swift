@@ -6,6 +6,14 @@ package struct GatewayStatus: Codable, Sendable {
         package var available = false
         package var messages: UInt64?
         package var bytes: UInt64?
+        /// Its share of its servers; nil without `--server-size`.
+        package var maxBytes: Int?
+        /// Whether handled jobs are removed early.
+        package var filling: Bool?
+        /// Whether it refuses senders.
+        package var full: Bool?
+        /// Whether it has consumers, and limits that delete their unhandled jobs.
+        package var deletesJobs: Bool?
         package var keyWindowSeconds: Int64?
         /// Whether it accepts batches.
         package var batches: Bool?

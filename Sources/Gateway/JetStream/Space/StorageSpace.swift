@@ -1,0 +1,139 @@
+import HTTPAPI
+import Synchronization
+import TandemThreads
+
+/// Keeps the end of the storage free. A full NATS server stops its streams, and a job must store its result or its dead
+/// letter before it can be acknowledged and removed.
+final class StorageSpace: Sendable {
+    private struct State {
+        var budget: SpaceBudget
+        /// What this gateway has admitted since the latest measurement began.
+        var admittedBytes: [Partition: Int] = [:]
+        /// The size of the latest new message, if it was refused.
+        var refusedBytes: [Partition: Int] = [:]
+        var earlyRemovals: [Partition: MonotonicInstant] = [:]
+        var setupWarning: String?
+    }
+
+    /// An early removal ends the shortage that caused it, so its report must last longer.
+    private static let earlyRemovalReportTime: Duration = .seconds(3600)
+
+    private let account: AccountUsage
+    private let partitions: [Partition]
+    private let serverBytes: Int?
+    private let state: Mutex<State>
+
+    init(client: NATSClient, partitions: [Partition], serverBytes: Int?) {
+        account = AccountUsage(client: client)
+        self.partitions = partitions
+        self.serverBytes = serverBytes
+        let unlimited = SpaceBudget(placements: partitions.map { _ in nil }, serverBytes: nil, account: nil)
+        state = Mutex(State(budget: unlimited))
+    }
+
+    /// Counts the publication as stored, or throws if it does not fit.
+    func admit(_ publication: Publication, as purpose: SpaceBudget.Purpose) throws(Problem) {
+        let (bytes, partition) = (publication.storedBytes, publication.partition)
+        let shortage = state.withLock { state in
+            let shortage = state.budget.shortage(adding: bytes, to: partition, for: purpose)
+            if purpose == .newMessage { state.refusedBytes[partition] = shortage == nil ? nil : bytes }
+            if shortage == nil {
+                state.budget.use(bytes, in: partition)
+                state.admittedBytes[partition, default: 0] += bytes
+            }
+            return shortage
+        }
+        if let shortage { throw Problem(.diskFull, Self.explanation(of: shortage)) }
+    }
+
+    /// It considers all servers, because a job's result can belong to any partition.
+    func hasSpace(for purpose: SpaceBudget.Purpose) -> Bool {
+        state.withLock { $0.budget.hasSpaceEverywhere(for: purpose) }
+    }
+
+    func size(of partition: Partition) -> Int? { state.withLock { $0.budget.size(of: partition) } }
+
+    func isFull(_ partition: Partition) -> Bool { shortage(in: partition) != nil }
+
+    func needsCleanup(_ partition: Partition) -> Bool {
+        isFull(partition) || state.withLock { $0.budget.shortage(adding: 0, to: partition, for: .history) != nil }
+    }
+
+    func recordEarlyRemoval(in partition: Partition) { state.withLock { $0.earlyRemovals[partition] = .now } }
+
+    /// Whether the partition needs a cleanup, or has recently lost handled jobs to one.
+    func isFilling(_ partition: Partition) -> Bool {
+        let reportEnd = state.withLock { $0.earlyRemovals[partition] }.map { $0 + Self.earlyRemovalReportTime }
+        if let reportEnd, .now < reportEnd { return true }
+        return needsCleanup(partition)
+    }
+
+    private func shortage(in partition: Partition) -> SpaceBudget.Scope? {
+        state.withLock { $0.budget.shortage(adding: $0.refusedBytes[partition] ?? 0, to: partition, for: .newMessage) }
+    }
+
+    // MARK: Measurements
+
+    /// Asks for the account's usage. Measurements must not overlap.
+    func beginMeasurement(completion: @escaping @Sendable () -> Void) {
+        state.withLock { $0.admittedBytes = [:] }
+        account.refresh(completion: completion)
+    }
+
+    /// - Parameter streams: the latest known state of each partition.
+    func endMeasurement(streams: [StreamInfo?]) {
+        let known = streams.compactMap { $0 }
+        let replicas = known.map(\.config.numReplicas).reduce(3, max)
+        let usage = account.latest(replicas: replicas)
+        let placements = streams.map { info in
+            info.map { SpaceBudget.Placement(bytes: Int(clamping: $0.state.bytes), servers: $0.servers) }
+        }
+        let budget = SpaceBudget(placements: placements, serverBytes: serverBytes, account: usage)
+        let isSpread = Set(known.flatMap(\.servers)).count > replicas
+        let warning = setupWarning(hasAccountLimit: usage != nil, isSpread: isSpread)
+        state.withLock { state in
+            state.budget = budget
+            for (partition, bytes) in state.admittedBytes { state.budget.use(bytes, in: partition) }
+            state.setupWarning = warning
+        }
+    }
+
+    // MARK: Reports
+
+    var problems: [String] {
+        let shortages = Set(partitions.compactMap(shortage)).map(Self.explanation).sorted()
+        guard !hasSpace(for: .firstAttempt) else { return shortages }
+        let waiting =
+            "Jobs that want a result are waiting, because NATS has no space for it. Add space, or wait until stored "
+            + "results expire."
+        return shortages + [waiting]
+    }
+
+    var warnings: [String] {
+        let setup = state.withLock { $0.setupWarning }.map { [$0] } ?? []
+        let filling = partitions.filter(isFilling).map(\.stream).joined(separator: ", ")
+        guard !filling.isEmpty else { return setup }
+        return setup + ["Handled jobs are removed early in \(filling). Add space, or shorten removeHandled."]
+    }
+
+    private func setupWarning(hasAccountLimit: Bool, isSpread: Bool) -> String? {
+        guard account.isKnown else {
+            return "NATS has not reported the account's storage, so none of it is reserved for accepted jobs. "
+                + "Check that its user may publish to \(AccountUsage.operation)."
+        }
+        guard serverBytes == nil, isSpread || !hasAccountLimit else { return nil }
+        let cause = hasAccountLimit ? "A server may fill up before the account" : "The account has no storage limit"
+        return "\(cause), and a full NATS server stops its partitions. Set --server-size to its max_file_store."
+    }
+
+    private static func explanation(of shortage: SpaceBudget.Scope) -> String {
+        let (subject, remedy) =
+            switch shortage {
+            case .partition(let partition): ("The partition \(partition.stream)", "add or enlarge NATS servers")
+            case .server(let name): ("The NATS server \(name)", "add or enlarge NATS servers")
+            case .account: ("The NATS account", "raise the account's max_file. A lost server counts until it is removed")
+            }
+        return "\(subject) is nearly full, and the rest is reserved for the results and dead letters of accepted jobs. "
+            + "Run workers, shorten removeHandled, or \(remedy)."
+    }
+}
