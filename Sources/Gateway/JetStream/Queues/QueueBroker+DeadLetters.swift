@@ -36,11 +36,8 @@ extension QueueBroker {
         guard let deadTo = queue.settings.deadTo else { preconditionFailure("only a queue with deadTo has dead jobs") }
         let partition = queue.mailbox.partition
         let stream = log.streams[partition.number]
-        guard let stored = try await stream.message(delivery.sequence) else {
-            // A new leader reports an unapplied message as missing. Only a deleted one may go without a copy.
-            let isDeleted = delivery.sequence < stream.knownInfo?.state.firstSeq ?? 0
-            if isDeleted { return } else { throw stream.unavailable }
-        }
+        // A job that has expired or was deleted needs no copy.
+        guard let stored = try await stream.messageUnlessDeleted(delivery.sequence) else { return }
         // A client can make up a lease, so check that the message is one of this consumer's.
         guard stored.due == nil, let message = stored.message(in: partition), queue.settings.filter.matches(message)
         else {
@@ -58,7 +55,7 @@ extension QueueBroker {
                 attempts: cause.attempts,
                 reason: reason
             )
-            return Publication([draft], key: key, partitions: log.streams.count, begun: .now)
+            return Publication([draft], key: key, streams: log.streams, begun: .now)
         }
         // A sender leaves `Publication.reservedBytes` for the origin, which a long reason can exceed.
         var copy = publication(reason: cause.reason?.truncatedInTheMiddle(toBytes: ConsumerLimits.reasonBytesMax))
@@ -66,6 +63,7 @@ extension QueueBroker {
             copy = publication(reason: limit.flatMap { cause.reason?.truncatedInTheMiddle(toBytes: $0) })
         }
         try await log.requireSpace(for: copy, ofJob: message.id, in: queue.name)
+        try await log.prepare(copy)
         let result = await withCheckedContinuation { continuation in
             log.publish(copy) { continuation.resume(returning: $0) }
         }

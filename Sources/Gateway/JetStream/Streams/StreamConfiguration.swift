@@ -30,6 +30,9 @@ struct StreamConfiguration: Codable, Sendable {
     /// Since 2.11, NATS adds its version to replies.
     var metadata: [String: String]?
 
+    /// NATS counts nanoseconds in 64 bits, which a much later expiry would overflow.
+    private static let lifetimeMax: Duration = .seconds(100 * 365 * 86400)
+
     /// Losing a record is safe, so the limits need not fit every load.
     static var attempts: Self {
         var config = Self(Partition(number: 0), of: 1)
@@ -54,6 +57,13 @@ struct StreamConfiguration: Codable, Sendable {
         name = partition.stream
         description = "Tandem partition \(partition.number) of \(count)"
         subjects = [partition.subjects]
+    }
+
+    /// When NATS may delete a message; nil if it can't, or if the stream's limits do that.
+    func lifetime(ofMessageExpiringIn time: Duration) -> Duration? {
+        guard allowMsgTtl == true, !hasLimits, time <= Self.lifetimeMax else { return nil }
+        // The response to a retry needs the original, so it stays for as long as its key.
+        return max(time, keyWindow)
     }
 
     func check(against wanted: Self) throws(SetupError) {

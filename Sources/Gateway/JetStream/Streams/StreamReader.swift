@@ -261,6 +261,16 @@ extension StreamReader {
         try await value { message(sequence, orNextOf: subject, completion: $0) }
     }
 
+    /// A new leader reports unapplied messages as missing, so this trusts only one that has applied the message.
+    func messageUnlessDeleted(_ sequence: UInt64) async throws(Problem) -> StoredMessage? {
+        if let stored = try await message(sequence) { return stored }
+        let before = try await info()
+        if let stored = try await message(sequence) { return stored }
+        let after = try await info()
+        guard sequence <= before.state.lastSeq, before.leader == after.leader else { throw unavailable }
+        return nil
+    }
+
     private func value<Value: Sendable>(of read: (@escaping Completion<Value>) -> Void) async throws(Problem) -> Value {
         let result = await withCheckedContinuation { continuation in read { continuation.resume(returning: $0) } }
         guard case .success(let value) = result else { throw unavailable }

@@ -25,8 +25,7 @@ extension JetStreamLog {
         // Encode the key, because NATS would trim the spaces around it.
         let key = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
         let result = drafts.count == 1 ? JobResult(drafts[0]) : nil
-        let kept = result == nil ? nil : lifetime(ofResult: drafts[0])
-        let publication = Publication(drafts, key: key, partitions: streams.count, begun: write.begun, lifetime: kept)
+        let publication = Publication(drafts, key: key, streams: streams, begun: write.begun)
         let limit = client.payloadBytesMax - Publication.reservedBytes
         guard publication.messages.allSatisfy({ $0.data.count <= limit }) else { throw .tooLargeForNATS(limit: limit) }
         // The problem has no position, because `tandem send` would then repeat a whole batch for each short run.
@@ -34,34 +33,13 @@ extension JetStreamLog {
             let advice = "Messages 1 and \(other + 1) are in different ones. Send one batch for each recipient."
             throw .notOnThisEngine("A batch that spans partitions", advice: advice)
         }
-        if let result {
-            return publish(publication, for: write) { [self] () async throws(Problem) in
-                try await requireSpace(for: publication, ofJob: result.job, in: result.queue)
-                if kept != nil { try await markRemovals(in: streams[publication.partition.number]) }
-            }
-        }
-        try space.admit(publication, as: .newMessage)
-        guard publication.isBatch || publication.isScheduled else { return publish(publication, for: write) }
-        publish(publication, for: write) { [self] () async throws(Problem) in try await prepare(publication) }
-    }
-
-    /// When NATS may delete a result; nil if it can't, or if the stream's limits do that.
-    private func lifetime(ofResult draft: Draft) -> Duration? {
-        let stream = streams[Mailbox(of: draft.recipient, partitions: streams.count).partition.number]
-        guard let config = stream.latestInfo?.config, config.allowMsgTtl == true, !config.hasLimits else { return nil }
-        let now = time
-        // The response to a retry needs the original, so it stays for as long as its key.
-        return draft.expires.map { max($0.moment(since: now).duration(since: now), config.keyWindow) }
-    }
-
-    private func publish(
-        _ publication: Publication,
-        for write: MessageWrite,
-        after preparation: @escaping @Sendable () async throws(Problem) -> Void
-    ) {
+        if result == nil { try space.admit(publication, as: .newMessage) }
+        let needsPreparation = result != nil || publication.isBatch || publication.isRemovedLater
+        guard needsPreparation else { return publish(publication, for: write) }
         Task {
             do throws(Problem) {
-                try await preparation()
+                if let result { try await requireSpace(for: publication, ofJob: result.job, in: result.queue) }
+                try await prepare(publication)
                 publish(publication, for: write)
             } catch {
                 write.refuse(error)
@@ -69,9 +47,15 @@ extension JetStreamLog {
         }
     }
 
-    /// Checks that the stream can store a batch or a schedule. An older server would ignore their headers.
-    private func prepare(_ publication: Publication) async throws(Problem) {
+    /// Readies the stream for a batch, a schedule or a message that expires.
+    func prepare(_ publication: Publication) async throws(Problem) {
         let stream = streams[publication.partition.number]
+        if publication.isBatch || publication.isScheduled { try await requireSupport(for: publication, in: stream) }
+        if publication.isRemovedLater { try await markRemovals(in: stream) }
+    }
+
+    /// Checks that the stream can store a batch or a schedule. An older server would ignore their headers.
+    private func requireSupport(for publication: Publication, in stream: StreamReader) async throws(Problem) {
         let known = stream.knownInfo.flatMap { $0.config.hasBatchesAndSchedules ? $0 : nil }
         let config = if let known { known.config } else { try await stream.info().config }
         if publication.isScheduled, config.allowMsgSchedules != true {
@@ -92,7 +76,6 @@ extension JetStreamLog {
             let advice = "NATS would delete the message before it is due. Raise the max_age of \(config.name)."
             throw .notOnThisEngine("A deliver beyond max_age", .init(field: "deliver"), advice: advice)
         }
-        try await markRemovals(in: stream)
     }
 
     private func publish(_ publication: Publication, for write: MessageWrite) {

@@ -1,3 +1,4 @@
+import Consumers
 import HTTPAPI
 import Messaging
 import Security
@@ -21,13 +22,16 @@ final class Publication: Sendable {
     let mailboxes: [Mailbox]
     /// When each message is due; empty unless they are scheduled.
     let dueTimes: [Timestamp]
+    /// Whether NATS will delete some of the messages by itself, which requires the removal mark.
+    let isRemovedLater: Bool
     let begun: MonotonicInstant
     private let key: String?
 
     /// - Parameters:
     ///   - key: NATS stores only one publication with this key, within the stream's `duplicate_window`.
-    ///   - lifetime: NATS deletes the messages after this time, which it takes in whole seconds.
-    init(_ drafts: [Draft], key: String?, partitions: Int, begun: MonotonicInstant, lifetime: Duration? = nil) {
+    ///   - streams: all partitions.
+    init(_ drafts: [Draft], key: String?, streams: [StreamReader], begun: MonotonicInstant) {
+        var hasLifetimes = false
         var messages: [NATSClient.Outgoing] = []
         var mailboxes: [Mailbox] = []
         var dueTimes: [Timestamp] = []
@@ -35,19 +39,28 @@ final class Publication: Sendable {
         let now: Timestamp = .wallClock
         for var draft in drafts {
             if previous?.recipient != ExactText(draft.recipient) {
-                let mailbox = Mailbox(of: draft.recipient, partitions: partitions)
+                let mailbox = Mailbox(of: draft.recipient, partitions: streams.count)
                 previous = (ExactText(draft.recipient), mailbox, mailbox.subject)
             }
             guard let (_, mailbox, subject) = previous else { preconditionFailure("it was set above") }
             var message = NATSClient.Outgoing(subject: subject)
-            if let due = draft.deliver?.moment(since: now) {
+            let due = draft.deliver?.moment(since: now)
+            if let due {
                 // NATS keeps one schedule for each subject.
                 message.subject = mailbox.partition.ownSubject(Crypto.hex(Crypto.randomBytes(16)))
                 message.headers = [(Self.scheduleHeader, "@at \(due)"), ("Nats-Schedule-Target", subject)]
                 dueTimes.append(due)
                 draft.deliver = nil
             }
-            if let lifetime { message.headers.append(("Nats-TTL", "\(lifetime.components.seconds + 1)s")) }
+            let start = max(due ?? now, now)
+            if let expiry = draft.expires?.moment(since: start),
+                let config = streams[mailbox.partition.number].latestInfo?.config,
+                let lifetime = config.lifetime(ofMessageExpiringIn: expiry.duration(since: start))
+            {
+                let header = due == nil ? "Nats-TTL" : "Nats-Schedule-TTL"
+                message.headers.append((header, "\(lifetime.components.seconds + 1)s"))
+                hasLifetimes = true
+            }
             message.data.reserveCapacity(draft.contentBytes + 128)
             message.data.append(json: draft, embeddingJSON: true)
             messages.append(message)
@@ -57,6 +70,7 @@ final class Publication: Sendable {
         self.messages = messages
         self.mailboxes = mailboxes
         self.dueTimes = dueTimes
+        isRemovedLater = hasLifetimes || !dueTimes.isEmpty
         self.key = key
         self.begun = begun
     }
