@@ -8,7 +8,7 @@ import XCTest
 final class QueueMappingTests: XCTestCase {
     private func settings(_ json: String, changing base: ConsumerSettings? = nil) throws -> ConsumerSettings {
         let fields = try JSONFields(body: Array(json.utf8), names: SettingsPatch.fieldNames, example: "{}")
-        return try ConsumerSettings(fields, changing: base, defaultDeadTo: nil)
+        return try ConsumerSettings(fields, of: "jobs", changing: base, retriesForever: true)
     }
 
     func testSettingsThatNATSCannotGuaranteeAreRejectedByName() {
@@ -16,7 +16,7 @@ final class QueueMappingTests: XCTestCase {
             (#""sender":"a""#, "sender"), (#""match":{"a":"b"}"#, "match"), (#""ordered":true"#, "ordered"),
             (#""maxLeasedPerGroup":1"#, "maxLeasedPerGroup"), (#""push":{}"#, "push"),
             (#""recipients":["a"]"#, "recipients"), (#""recipientPrefix":"a""#, "recipientPrefix"),
-            (#""delay":"1s""#, "delay"), (#""attempts":3"#, "deadTo"), (#""lease":"0s""#, "lease"),
+            (#""delay":"1s""#, "delay"), (#""lease":"0s""#, "lease"),
         ] {
             XCTAssertThrowsError(try settings(#"{"recipient":"jobs",\#(members)}"#)) {
                 XCTAssertEqual(($0 as? Problem)?.detail.contains(name), true, "\($0)")
@@ -25,12 +25,15 @@ final class QueueMappingTests: XCTestCase {
         XCTAssertThrowsError(try settings("{}"))
     }
 
-    func testAttemptsAreLimitedOnlyWithDeadTo() throws {
+    func testLimitedAttemptsSurviveWithoutDeadTo() throws {
         XCTAssertEqual(try settings(#"{"recipient":"jobs"}"#).attempts, 0)
         let limited = try settings(#"{"recipient":"jobs","deadTo":"failed","maxLeased":5}"#)
         XCTAssertEqual([limited.isLast(attempt: 9), limited.isLast(attempt: 10)], [false, true])
         let patched = try settings(#"{"deadTo":null}"#, changing: limited)
-        XCTAssertEqual([patched.attempts, patched.maxLeased], [0, 5])
+        XCTAssertEqual([patched.attempts, patched.maxLeased], [10, 5])
+        XCTAssertEqual(patched.deadTo, "jobs.dead")
+        XCTAssertEqual(try settings(#"{"recipient":"jobs","attempts":3}"#).deadTo, "jobs.dead")
+        XCTAssertThrowsError(try settings(#"{"recipient":"jobs.dead","attempts":3}"#))
     }
 
     func testALeaseRestoresTheDeliveryOfEitherAckSubject() throws {

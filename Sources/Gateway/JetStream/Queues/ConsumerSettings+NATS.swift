@@ -8,20 +8,23 @@ extension ConsumerSettings {
         "recipient", "lease", "attempts", "backoff", "maxLeased", "paused", "deadTo", "labels", "keep",
         "removeHandled",
     ]
-    private static let deadToAdvice: String = "NATS can't list dead letters, so set deadTo."
+    private static let deadToAdvice: String = "NAME.dead is too long, or is the queue's recipient, so set deadTo."
 
     /// Applies the body of a `PUT` or a `PATCH`, and rejects what NATS can't guarantee.
     ///
     /// - Parameters:
     ///   - base: the settings that a `PATCH` changes; nil for a `PUT`.
-    ///   - defaultDeadTo: applies unless the body names a recipient, or asks for unlimited attempts.
-    init(_ body: JSONFields, changing base: ConsumerSettings?, defaultDeadTo: ExactText?) throws(Problem) {
+    ///   - retriesForever: whether attempts are unlimited if the body has neither `attempts` nor `deadTo`.
+    init(_ body: JSONFields, of name: ExactText, changing base: ConsumerSettings?, retriesForever: Bool) throws(Problem)
+    {
         self = try SettingsPatch(body).applied(to: base ?? ConsumerSettings())
         let given = body.omittingNulls
         // NATS counts messages that wait for a retry as leased, so a low default would let failing jobs stop a queue.
         if given["maxLeased"] == nil, base == nil || body["maxLeased"] != nil { maxLeased = ConsumerLimits.openMax }
-        if deadTo == nil, attempts > 0, defaultDeadTo != recipient { deadTo = defaultDeadTo }
-        if deadTo == nil, given["attempts"] == nil { attempts = 0 }
+        let hasDefaultAttempts = base == nil && deadTo == nil && given["attempts"] == nil
+        if hasDefaultAttempts, retriesForever || defaultDeadTo(of: name) == nil { attempts = 0 }
+        // Store the default, because older gateways rely on it.
+        if deadTo == nil, attempts > 0 { deadTo = defaultDeadTo(of: name) }
         // A flag may be false, because the response to a `GET` has them all.
         for field in Self.table.map(\.name) where !Self.supported.contains(field) {
             guard let value = given[field], value != .boolean(false) else { continue }
@@ -36,8 +39,21 @@ extension ConsumerSettings {
         }
     }
 
-    func requireDeadTo() throws(Problem) {
-        guard deadTo == nil else { return }
+    /// The recipient that replaces a cluster's list of dead letters; nil if the name does not allow one.
+    func defaultDeadTo(of name: ExactText) -> ExactText? {
+        let dead = ExactText("\(name.text).dead")
+        return dead != recipient && Draft.partyViolation(dead.text) == nil ? dead : nil
+    }
+
+    /// The settings as a cluster would have them. They decide which scopes a caller needs.
+    func withoutDefaultDeadTo(of name: ExactText) -> ConsumerSettings {
+        var settings = self
+        if deadTo == defaultDeadTo(of: name) { settings.deadTo = nil }
+        return settings
+    }
+
+    func deadLetterRecipient(of name: ExactText) throws(Problem) -> ExactText {
+        if let recipient = deadTo ?? defaultDeadTo(of: name) { return recipient }
         throw .notOnThisEngine("dead without deadTo", .init(field: "dead"), advice: Self.deadToAdvice)
     }
 

@@ -33,7 +33,7 @@ extension QueueBroker {
     private func copy(_ delivery: Delivery, of queue: Queue, cause: (attempts: Int, reason: String?))
         async throws(Problem)
     {
-        guard let deadTo = queue.settings.deadTo else { preconditionFailure("only a queue with deadTo has dead jobs") }
+        let deadTo = try queue.settings.deadLetterRecipient(of: queue.name)
         let partition = queue.mailbox.partition
         let stream = log.streams[partition.number]
         // A job that has expired or was deleted needs no copy.

@@ -105,7 +105,6 @@ final class QueueBroker: Sendable {
         async throws(Problem)
     {
         let settings = queue.settings
-        if areDead { try settings.requireDeadTo() }
         let attempts = await attemptLog.attempts(of: deliveries, in: queue)
         func isDead(_ attempt: AttemptLog.Attempt) -> Bool { areDead || settings.isLast(attempt: attempt.number) }
         let dead = attempts.filter(isDead)

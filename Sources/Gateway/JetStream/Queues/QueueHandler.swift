@@ -91,11 +91,15 @@ final class QueueHandler: Sendable {
         try serve(call) { [self] () throws(Problem) in
             let current = try await directory.current(name)
             let base = isPatch ? try usable(current, by: call.caller).settings : nil
-            let deadTo = isPatch ? nil : Self.defaultDeadTo(of: name, for: call)
+            // Released programs expect unlimited attempts from a plain `PUT`. Every client's `create` is conditional.
+            let isConditional = call.exchange.request.header(.ifNoneMatch) == "*"
+            let retriesForever = !isConditional && (current?.settings.attempts ?? 0) == 0
             let fields = try messages.settingsFields(of: call)
-            let settings = try ConsumerSettings(fields, changing: base, defaultDeadTo: deadTo)
-            if !isPatch { try call.checkPreconditions(of: name, from: current?.settings, to: settings) }
-            try call.caller.requireChange(of: name, from: current?.settings, to: settings)
+            let settings = try ConsumerSettings(fields, of: name, changing: base, retriesForever: retriesForever)
+            let old = current?.settings.withoutDefaultDeadTo(of: name)
+            let new = settings.withoutDefaultDeadTo(of: name)
+            if !isPatch { try call.checkPreconditions(of: name, from: old, to: new) }
+            try call.caller.requireChange(of: name, from: old, to: new)
             do throws(ConsumerError) { try settings.validate() } catch { throw Problem(error) }
             if let current, current.settings.filter != settings.filter {
                 let recipient = current.settings.recipient?.text ?? ""
@@ -112,19 +116,6 @@ final class QueueHandler: Sendable {
             let queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
             return .json(text: .object { add(queue, to: &$0) }, status: current == nil ? .created : .ok)
         }
-    }
-
-    /// The `create` of every client sends `If-None-Match`, which also rules out a change to an existing queue. The
-    /// default never makes creating or removing a queue need a scope that the caller lacks.
-    private static func defaultDeadTo(of name: ExactText, for call: RoutedRequest) -> ExactText? {
-        let recipient = ExactText("\(name.text).dead")
-        let onlyCreates = call.exchange.request.header(.ifNoneMatch) == "*"
-        guard onlyCreates, Draft.partyViolation(recipient.text) == nil else { return nil }
-        var settings = ConsumerSettings()
-        settings.deadTo = recipient
-        let mayRedirect = (try? call.caller.requireRedirect(to: recipient)) != nil
-        let mayRemove = (try? call.caller.require(.remove, on: settings)) != nil
-        return mayRedirect && mayRemove ? recipient : nil
     }
 
     private func sequence(after start: ConsumerOperation.Position, in partition: Partition) async throws(Problem)
@@ -155,7 +146,8 @@ final class QueueHandler: Sendable {
         let stream = log.streams[mailbox.partition.number]
         let info = try await stream.info()
         if info.config.hasLimits {
-            let advice = "Limits delete unhandled jobs, so remove those of \(info.config.name)."
+            let advice =
+                "Limits delete unhandled jobs. Remove those of \(info.config.name), or turn off keep and removeHandled."
             throw refusal("with max_age, max_bytes or max_msgs", advice)
         }
         guard addsCleanup else { return }
@@ -194,7 +186,7 @@ final class QueueHandler: Sendable {
         let name = try call.consumerName()
         try serve(call) { [self] () throws(Problem) in
             let queue = try usable(await directory.current(name), by: call.caller)
-            try call.caller.require(.remove, on: queue.settings)
+            try call.caller.require(.remove, on: queue.settings.withoutDefaultDeadTo(of: name))
             try await directory.remove(queue)
             return Response(status: .noContent)
         }
