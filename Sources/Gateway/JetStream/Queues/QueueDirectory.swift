@@ -86,7 +86,7 @@ final class QueueDirectory: Sendable {
         return found.min { $0.mailbox.partition.number < $1.mailbox.partition.number }
     }
 
-    private func find(_ name: ExactText, in partition: Partition) async throws(Problem) -> Queue? {
+    func find(_ name: ExactText, in partition: Partition) async throws(Problem) -> Queue? {
         let address = Queue.address(of: name, in: partition)
         let info: ConsumerInfo? = try await call("INFO.\(address)") { reply, data in
             if reply.error?.errCode == Self.consumerNotFound { return .some(nil) }

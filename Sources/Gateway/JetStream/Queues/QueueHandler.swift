@@ -21,17 +21,6 @@ extension JetStreamLog {
             Route(.post, path + "/extend", needs: .receive, query: copies, handler.changeLeases(.extend)),
         ]
     }
-
-    package func backlogs() async -> [(consumer: String, messages: UInt64)] {
-        let directory = QueueDirectory(log: self)
-        let used = streams.filter { ($0.knownInfo?.state.consumerCount ?? 0) > 0 }
-        // A partition that does not respond has no series, and must not hide those of the others.
-        let lists = try? await used.concurrentMap { stream async throws(Problem) -> [ConsumerInfo] in
-            (try? await directory.consumers(in: stream.partition)) ?? []
-        }
-        let queues: [Queue] = (lists ?? []).joined().compactMap { Queue($0, partitions: streams.count) }
-        return queues.sorted { $0.name < $1.name }.map { ($0.name.text, $0.info.numPending) }
-    }
 }
 
 /// Creates, inspects and removes consumers.
@@ -114,7 +103,8 @@ final class QueueHandler: Sendable {
             var config = try ConsumerConfiguration(name, settings, mailbox: mailbox, start: first)
             if let current, !current.mayChangeAckWait { config.ackWait = current.info.config.ackWait }
             let queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
-            return .json(text: .object { add(queue, to: &$0) }, status: current == nil ? .created : .ok)
+            let dead = await log.deadLetterCounts(of: [queue])[name]
+            return .json(text: .object { add(queue, dead: dead, to: &$0) }, status: current == nil ? .created : .ok)
         }
     }
 
@@ -163,7 +153,8 @@ final class QueueHandler: Sendable {
         let name = try call.consumerName()
         try serve(call) { [self] () throws(Problem) in
             let queue = try visible(await directory.current(name), to: call.caller)
-            return .json(text: .object { add(queue, withBacklog: true, to: &$0) })
+            let dead = await log.deadLetterCounts(of: [queue])[name]
+            return .json(text: .object { add(queue, dead: dead, withBacklog: true, to: &$0) })
         }
     }
 
@@ -176,8 +167,9 @@ final class QueueHandler: Sendable {
                 $0.name.hasPrefix(prefix) && $0.name > after && $0.isVisible(to: call.caller)
             }
             let page = Array(found.prefix(limit))
+            let dead = await log.deadLetterCounts(of: page)
             return call.page(after: (page.last?.name ?? after).text, more: found.count > limit) { json in
-                json.add("consumers", objects: page) { add($1, withBacklog: true, to: &$0) }
+                json.add("consumers", objects: page) { add($1, dead: dead[$1.name], withBacklog: true, to: &$0) }
             }
         }
     }
@@ -192,7 +184,7 @@ final class QueueHandler: Sendable {
         }
     }
 
-    private func add(_ queue: Queue, withBacklog: Bool = false, to json: inout [UInt8]) {
+    private func add(_ queue: Queue, dead: UInt64?, withBacklog: Bool = false, to json: inout [UInt8]) {
         let (info, partition) = (queue.info, queue.mailbox.partition)
         let start = info.start
         let deleted = log.streams[partition.number].knownInfo?.state.deletedThrough ?? 0
@@ -202,7 +194,7 @@ final class QueueHandler: Sendable {
         json.add("gap", deleted >= start && deleted >= info.ackFloor.streamSeq)
         json.add("leased", info.numAckPending)
         json.add("waiting", 0)
-        json.add("dead", 0)
+        json.add("dead", dead ?? 0)
         guard withBacklog else { return }
         json.add("unread", info.numPending)
         json.add("backlog", info.numPending)

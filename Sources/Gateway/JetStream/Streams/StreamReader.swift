@@ -261,6 +261,12 @@ extension StreamReader {
         try await value { message(sequence, orNextOf: subject, completion: $0) }
     }
 
+    func messageCount(of mailbox: Mailbox) async throws(Problem) -> UInt64 {
+        let body = Array(#"{"subjects_filter":"\#(mailbox.subject)"}"#.utf8)
+        let info: StreamInfo = try await value { askLeader("INFO", body, until: .now, parse: \.info, completion: $0) }
+        return info.state.subjects?.values.first ?? 0
+    }
+
     /// A new leader reports unapplied messages as missing, so this trusts only one that has applied the message.
     func messageUnlessDeleted(_ sequence: UInt64) async throws(Problem) -> StoredMessage? {
         if let stored = try await message(sequence) { return stored }

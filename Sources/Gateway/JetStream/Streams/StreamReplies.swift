@@ -72,6 +72,8 @@ struct StreamInfo: Sendable {
         /// The messages that were deleted between the first and the last.
         let numDeleted: UInt64?
         let consumerCount: Int?
+        /// The number of messages of each subject that the request has named.
+        let subjects: [String: UInt64]?
         /// Replaces the start of the stream, if only handled jobs and delivered schedules were removed after it.
         var markedThrough: UInt64?
 

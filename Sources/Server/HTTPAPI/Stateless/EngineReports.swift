@@ -43,11 +43,15 @@ struct EngineReports: Sendable {
         let known = http.response(routes: call.table, after: knownMetrics())
         call.exchange.park(until: Self.backlogTimeout) { known }
         Task {
-            let backlogs = await engine.backlogs()
+            let queues = await engine.queueCounts()
             var metrics = MetricsText()
             metrics.begin("consumer_backlog_messages", .gauge, "Unread messages.")
-            for (consumer, messages) in backlogs {
-                metrics.add("consumer_backlog_messages", ["consumer": consumer], Double(messages))
+            for queue in queues {
+                metrics.add("consumer_backlog_messages", ["consumer": queue.consumer], Double(queue.unread))
+            }
+            metrics.begin("consumer_messages", .gauge, "The consumer's open messages.")
+            for case (let consumer, _, let dead?) in queues {
+                metrics.add("consumer_messages", ["consumer": consumer, "state": "dead"], Double(dead))
             }
             var response = known
             response.body += metrics.text.utf8

@@ -7,9 +7,12 @@ package protocol ExternalEngine: MessageLog, MessageSource, TokenAuthority {
     var status: EngineStatus { get }
     /// The routes below `/consumers` that the engine supports.
     func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route]
-    /// The unread messages of each consumer that responds.
-    func backlogs() async -> [(consumer: String, messages: UInt64)]
+    /// The counts of each consumer that responds.
+    func queueCounts() async -> [QueueCounts]
 }
+
+/// `dead` is nil if the partition of the dead letters does not respond.
+package typealias QueueCounts = (consumer: String, unread: UInt64, dead: UInt64?)
 
 extension ExternalEngine {
     package var source: any MessageSource { self }
