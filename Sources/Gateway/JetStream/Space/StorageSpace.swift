@@ -131,7 +131,8 @@ final class StorageSpace: Sendable {
             switch shortage {
             case .partition(let partition): ("The partition \(partition.stream)", "add or enlarge NATS servers")
             case .server(let name): ("The NATS server \(name)", "add or enlarge NATS servers")
-            case .account: ("The NATS account", "raise the account's max_file. A lost server counts until it is removed")
+            case .account:
+                ("The NATS account", "raise the account's max_file. A lost server counts until it is removed")
             }
         return "\(subject) is nearly full, and the rest is reserved for the results and dead letters of accepted jobs. "
             + "Run workers, shorten removeHandled, or \(remedy)."
