@@ -45,8 +45,9 @@ export class Queue {
       if (!(error instanceof TandemError)) throw error;
       if (error.status === 412) return false;
       const isGateway = error.type === "not-on-this-engine";
-      if (isGateway && settings.removeHandled === undefined) return this.create({ ...settings, removeHandled: null });
-      throw error;
+      if (!isGateway || settings.removeHandled !== undefined) throw error;
+      // removeHandled implies keep, which must stay.
+      return this.create({ ...settings, removeHandled: null, keep: settings.keep ?? true });
     }
   }
 

@@ -53,7 +53,9 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
             await self._transport.call("PUT", self._path, body, headers={"If-None-Match": "*"})
         except TandemError as error:
             if error.type == "not-on-this-engine" and "removeHandled" not in given:
+                # removeHandled implies keep, which must stay.
                 settings["remove_handled"] = None
+                settings.setdefault("keep", True)
                 return await self.create(**settings)
             if error.status == 412:
                 return False
