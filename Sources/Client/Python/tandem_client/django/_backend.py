@@ -35,7 +35,7 @@ from .._settings import Settings
 from .._threads import run_inline
 from .._values import JSON, message
 from ._options import options_of
-from ._results import ENQUEUED_ATTRIBUTE, read_job, task_result
+from ._results import ENQUEUED_ATTRIBUTE, has_readable_results, read_job, task_result
 
 _OPTIONS: JSON = {
     "URL": None,
@@ -55,6 +55,7 @@ _PRIORITY_STEPS = [-49, -9, -1, 0, 1, 2, 10, 50, 100]
 # Django makes a backend for each thread or request, so what they share is kept here.
 _tasks: dict[str, Task] = {}
 _created_queues: set[tuple[Tandem, str]] = set()
+_readable_results: dict[Tandem, bool] = {}
 
 
 @functools.cache
@@ -102,13 +103,15 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
         if (self._tandem, queue.name) not in _created_queues:
             run_inline(create_if_allowed(queue._queue, self.options["QUEUE_SETTINGS"]))
             _created_queues.add((self._tandem, queue.name))
+        if self._tandem not in _readable_results:
+            _readable_results[self._tandem] = run_inline(has_readable_results(queue._queue))
         is_deferred = task.run_after and task.run_after.timestamp() > timezone.now().timestamp()
         job = queue.enqueue(
             record["call"],
             priority=_priority(task),
             delay=task.run_after.astimezone() if is_deferred else None,
             attributes=trace | ({ENQUEUED_ATTRIBUTE: record["enqueued"]} if is_deferred else {}),
-            result=self.options["KEEP_RESULTS"],
+            result=self.options["KEEP_RESULTS"] if _readable_results[self._tandem] else False,
         )
         object.__setattr__(result, "id", f"{task.queue_name}:{job.id}")
         task_enqueued.send(type(self), task_result=result)

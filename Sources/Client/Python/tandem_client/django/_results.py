@@ -18,7 +18,7 @@ from django.utils import timezone
 
 from .._calls import parse_call
 from .._errors import TandemError
-from .._queue import AsyncJobHandle
+from .._queue import AsyncJobHandle, AsyncQueue
 from .._values import JSON
 
 # The timestamp of a delayed job is the time of its delivery, so the job carries the time when it was enqueued.
@@ -54,6 +54,17 @@ def task_result(task: Task, job: int | str, status: TaskResultStatus, record: JS
 def message_record(message: JSON) -> JSON:
     enqueued = message.get("attributes", {}).get(ENQUEUED_ATTRIBUTE) or message.get("timestamp")
     return {"call": message["content"], "enqueued": enqueued}
+
+
+async def has_readable_results(queue: AsyncQueue) -> bool:
+    """A result needs the job's state. A gateway refuses that request for every token, and even without such a job."""
+    try:
+        await queue._transport.call("GET", f"{queue._path}/messages/1?preview=1")
+    except TandemError as error:
+        if not error.status or error.status >= 500:
+            raise
+        return error.type != "not-on-this-engine"
+    return True
 
 
 async def read_job(job: AsyncJobHandle) -> tuple[TaskResultStatus, JSON]:
