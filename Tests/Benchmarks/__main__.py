@@ -73,7 +73,7 @@ def main():
     compatible = kinds.add_parser("sqs", help="send, receive and delete through the SQS API and the native one")
     compatible.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
     nats = kinds.add_parser("gateway", help="tandem-gateway and direct NATS clients")
-    nats.add_argument("table", nargs="*", help="send, batch, queue, sync (all)")
+    nats.add_argument("table", nargs="*", help="send, batch, queue, sync, scale (all)")
     nats.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
     python = kinds.add_parser("workers", help="empty jobs per second for a Python worker, beside RQ and Celery")
     python.add_argument("--rounds", type=int, default=3, help="the figures are medians of this many rounds (3)")

@@ -6,6 +6,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 
 import loads
+import scaleout
 from servers import Failure, Nats, Tandem, ask
 
 PARTITIONS = 8
@@ -59,12 +60,16 @@ class SmallGateway(Gateway):
 
 
 def comparison(programs: loads.Programs, names: list[str], seconds: int, rounds: int) -> Iterator[str]:
-    tables = {"send": sending, "batch": batches, "queue": queues, "sync": syncing}
+    tables = {"send": sending, "batch": batches, "queue": queues, "sync": syncing, "scale": scaling}
     if unknown := set(names) - set(tables):
         raise Failure(f"unknown table {min(unknown)}; choose from {', '.join(tables)}")
     for name in names or tables:
         yield from tables[name](programs, seconds, rounds)
         yield ""
+
+
+def scaling(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
+    return scaleout.table(seconds, rounds)
 
 
 def rows(label: str, speeds: dict[str, list[loads.Speed]]) -> Iterator[str]:

@@ -193,6 +193,7 @@ class Etcd(Servers):
 class Nats(Servers):
     url = "nats://127.0.0.1:14421"
     numbers: tuple[int, ...] = (1, 2, 3)
+    store_bytes = 10**10
 
     def __init__(self, fsync=False, link=None):
         super().__init__(link)
@@ -222,7 +223,7 @@ class Nats(Servers):
                 server_name: n{number}
                 listen: "127.0.0.1:1442{number}"
                 http: "127.0.0.1:1452{number}"
-                jetstream {{ store_dir: "{self.folder}/{number}", max_mem: 1G, max_file: 10G{sync} }}
+                jetstream {{ store_dir: "{self.folder}/{number}", max_mem: 1G, max_file: {self.store_bytes}{sync} }}
                 cluster {{
                   name: benchmark, listen: "127.0.0.1:1462{number}", advertise: "{peers[number]}", routes: [ {routes} ]
                 }}
