@@ -5,7 +5,7 @@ package import Logging
 package import Messaging
 import Synchronization
 
-/// Messages in partitioned JetStream streams. `docs/operate/gateway.md` describes the guarantees.
+/// Messages in partitioned JetStream streams. `docs/reference/gateway-behavior.md` describes the guarantees.
 package final class JetStreamLog: ExternalEngine {
     package static let partitionsMax = Partition.countMax
     private static let statusInterval = DispatchTimeInterval.seconds(2)

@@ -118,7 +118,7 @@ extension JetStreamLog {
 
     /// Records how far the stream was deleted before the gateways remove anything from it.
     ///
-    /// Removing jobs, results and schedules moves the start of a stream, which readers would take for a gap.
+    /// Removing jobs, schedules and expired messages moves the start of a stream, which readers would take for a gap.
     /// While this message exists, they use its value instead. An operator's purge deletes it with the messages.
     func markRemovals(in stream: StreamReader) async throws(Problem) {
         guard stream.knownInfo?.hasRemovalMark != true else { return }
