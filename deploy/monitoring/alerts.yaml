@@ -290,3 +290,40 @@ groups:
           summary: "The consumer state of {{ $labels.job }} uses {{ $value | humanize1024 }}B of 80 MiB"
           description: Remove unused consumers, discard dead letters, or cancel scheduled messages.
           runbook_url: docs/operate/alerts.md#tandemconsumerstatefilling
+
+      # The remaining rules are for gateways.
+      - alert: TandemPartitionUnavailable
+        expr: max by (job, stream) (tandem_partition_available) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The partition {{ $labels.stream }} is unavailable"
+          description: Find the cause in `tandem status`. Start or replace its NATS servers.
+          runbook_url: docs/operate/alerts.md#tandempartitionunavailable
+
+      - alert: TandemPartitionFull
+        expr: max by (job, stream) (tandem_partition_full) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The partition {{ $labels.stream }} refuses senders"
+          description: Add workers, or add space to NATS.
+          runbook_url: docs/operate/alerts.md#tandempartitionfull
+
+      - alert: TandemPartitionFilling
+        expr: max by (job, stream) (tandem_partition_filling) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The partition {{ $labels.stream }} removes handled jobs early"
+          description: Add space to NATS, or shorten removeHandled.
+          runbook_url: docs/operate/alerts.md#tandempartitionfilling
+
+      - alert: TandemPartitionDeletesJobs
+        expr: max by (job, stream) (tandem_partition_deletes_jobs) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The partition {{ $labels.stream }} has limits that delete unhandled jobs"
+          description: Remove max_age, max_bytes and max_msgs from the stream.
+          runbook_url: docs/operate/alerts.md#tandempartitiondeletesjobs

@@ -434,3 +434,51 @@ tests:
               summary: a:12345 reports disk-full
               description: See the problem in `tandem status`, and its remedy at http://a:12345/problems/disk-full.
               runbook_url: docs/operate/alerts.md#tandemcriticalproblem
+
+  - name: TandemPartitionUnavailable
+    interval: 1m
+    input_series:
+      - { series: 'tandem_partition_available{job="tandem",instance="a",stream="TANDEM_0"}', values: 0x9 }
+      - { series: 'tandem_partition_available{job="tandem",instance="a",stream="TANDEM_1"}', values: 1x9 }
+    alert_rule_test: [{ alertname: TandemPartitionUnavailable, eval_time: 1m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemPartitionUnavailable",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{job="tandem",severity="critical",stream="TANDEM_0"}', value: 1 }
+
+  - name: TandemPartitionFull
+    interval: 1m
+    input_series:
+      - { series: 'tandem_partition_full{job="tandem",instance="a",stream="TANDEM_0"}', values: 1x9 }
+      - { series: 'tandem_partition_full{job="tandem",instance="a",stream="TANDEM_1"}', values: 0x9 }
+    alert_rule_test: [{ alertname: TandemPartitionFull, eval_time: 1m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemPartitionFull",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{job="tandem",severity="critical",stream="TANDEM_0"}', value: 1 }
+
+  - name: TandemPartitionFilling
+    interval: 1m
+    input_series:
+      - { series: 'tandem_partition_filling{job="tandem",instance="a",stream="TANDEM_0"}', values: 1x9 }
+      - { series: 'tandem_partition_filling{job="tandem",instance="a",stream="TANDEM_1"}', values: 0x9 }
+    alert_rule_test: [{ alertname: TandemPartitionFilling, eval_time: 4m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemPartitionFilling",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning",stream="TANDEM_0"}', value: 1 }
+
+  - name: TandemPartitionDeletesJobs
+    interval: 1m
+    input_series:
+      - { series: 'tandem_partition_deletes_jobs{job="tandem",instance="a",stream="TANDEM_0"}', values: 1x9 }
+      - { series: 'tandem_partition_deletes_jobs{job="tandem",instance="a",stream="TANDEM_1"}', values: 0x9 }
+    alert_rule_test: [{ alertname: TandemPartitionDeletesJobs, eval_time: 4m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemPartitionDeletesJobs",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning",stream="TANDEM_0"}', value: 1 }

@@ -91,8 +91,9 @@ def test_queries_return_data_and_an_outage_raises_alerts(sandbox, report):
     outage = {"TandemNoPrimary", "TandemNodeDown", "TandemNodeNotReady", "TandemProblem", "TandemRequestErrors"}
     wait_until("no alerts", lambda: not outage & prometheus.alerts())
     # promtool's invented series cannot reveal a rule that names a metric which nodes do not export.
+    # The gateway suite checks the metrics of partitions.
     for rule in RULES:
-        for metric in re.findall(r"(?:tandem|process)_\w+", rule["expr"]):
+        for metric in re.findall(r"(?:tandem|process)_(?!partition_)\w+", rule["expr"]):
             wait_for_data(metric)
 
     for node in nodes[1:]:
