@@ -10,9 +10,16 @@ import urllib.parse
 
 import nats
 import pytest
-from harness import CLOSE, TANDEM, TIMEOUT, Node, kill, wait_for_http, wait_until
+from harness import CLOSE, TANDEM, TIMEOUT, Node, kill, recipe, wait_for_http, wait_until
 
 GATEWAY = f"{TANDEM}-gateway"
+
+
+def documented_accounts(limits: str = "") -> str:
+    settings = recipe(
+        "Configure NATS", {"jetstream: enabled": f"jetstream {{ {limits} }}"} if limits else {}, name="gateway"
+    )
+    return settings[settings.index("accounts") : settings.index("cluster")]
 
 
 class Gateway(Node):
@@ -25,20 +32,36 @@ class Gateway(Node):
 
 
 class Nats:
-    def __init__(self, sandbox, size=3, settings="", host="127.0.0.1", name="nats", launch=True, sync=False):
+    def __init__(
+        self, sandbox, size=3, settings="", host="127.0.0.1", name="nats", launch=True, sync=False, store_bytes=0
+    ):
         self.sandbox = sandbox
         self.program = "nats-server"
         self.addresses = {f"{name}-{number}": f"{host}:{sandbox.port()}" for number in range(size)}
         routes = {server: f"127.0.0.1:{sandbox.port()}" for server in self.addresses}
-        urls = json.dumps([f"nats://{route}" for route in routes.values()])
+        self.routes = json.dumps([f"nats://{route}" for route in routes.values()])
+        self.settings = settings
+        self.storage = ", sync_interval: always" if sync else ""
+        self.storage += f", max_file_store: {store_bytes}" if store_bytes else ""
         self.processes = {}
-        for server, address in self.addresses.items():
-            cluster = f'cluster {{ name: test, listen: "{routes[server]}", routes: {urls} }}' if size > 1 else ""
-            storage = f"store_dir: {server}" + (", sync_interval: always" if sync else "")
-            own = f'server_name: {server}, listen: "{address}", jetstream {{ {storage} }}'
-            sandbox.write(f"{server}.conf", f"{own}\n{cluster}\n{settings}")
+        for server, route in routes.items():
+            self.write_settings(server, route)
             if launch:
                 self.launch(server)
+
+    def write_settings(self, name: str, route: str, extra: str = "") -> None:
+        cluster = (
+            f'cluster {{ name: test, listen: "{route}", routes: {self.routes} }}' if len(self.addresses) > 1 else ""
+        )
+        own = f'server_name: {name}, listen: "{self.addresses[name]}", jetstream {{ store_dir: {name}{self.storage} }}'
+        self.sandbox.write(f"{name}.conf", f"{own}\n{cluster}\n{self.settings}\n{extra}")
+
+    def add(self, name: str) -> None:
+        """Starts another server, and waits until NATS can place a stream on it."""
+        self.addresses[name] = f"127.0.0.1:{self.sandbox.port()}"
+        self.write_settings(name, f"127.0.0.1:{self.sandbox.port()}", f"server_tags: [{name}]")
+        self.launch(name)
+        self.retry(f"$JS.API.STREAM.CREATE.{name}", {"name": name, "placement": {"tags": [name]}})
 
     def launch(self, name):
         # With several threads, a race at startup can leave NATS 2.10.27 unable to send Raft messages.
@@ -46,13 +69,14 @@ class Nats:
 
     def wait_for_all(self):
         """Waits until NATS can place a stream on every server."""
-        probe = {"name": "PROBE", "num_replicas": len(self.addresses)}
+        self.retry("$JS.API.STREAM.CREATE.PROBE", {"name": "PROBE", "num_replicas": len(self.addresses)})
 
-        def is_placed():
+    def retry(self, subject: str, body: object, **credentials: str) -> None:
+        def succeeds():
             with contextlib.suppress(OSError, nats.errors.Error):
-                return "error" not in self.reply("$JS.API.STREAM.CREATE.PROBE", probe, timeout=3)
+                return "error" not in self.reply(subject, body, timeout=3, **credentials)
 
-        wait_until("all NATS servers", is_placed)
+        wait_until(subject, succeeds)
 
     def flags(self, prefix="nats://", partitions=4):
         return [*(f"--nats={prefix}{address}" for address in self.addresses.values()), f"--partitions={partitions}"]
@@ -75,11 +99,11 @@ class Nats:
         assert process.returncode == status, error
         return error
 
-    def reply(self, subject, body, headers=None, timeout=30):
+    def reply(self, subject, body, headers=None, timeout=30, **credentials):
         """Calls NATS as an operator's tool or another application does."""
 
         async def call():
-            async with await nats.connect(list(self.addresses.values())) as client:
+            async with await nats.connect(list(self.addresses.values()), **credentials) as client:
                 data = json.dumps(body).encode() if body else b""
                 return json.loads((await client.request(subject, data, timeout=timeout, headers=headers)).data)
 

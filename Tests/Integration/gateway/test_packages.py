@@ -5,15 +5,10 @@ import sys
 import threading
 
 import pytest
-from harness import TANDEM, recipe, wait_until, write_task_example
-from jetstream import Queue
+from harness import TANDEM, wait_until, write_task_example
+from jetstream import Queue, documented_accounts
 from tandem_client import Fail, Rejected, Tandem, Unavailable
 from test_cleanup import handle, start
-
-
-def documented_account():
-    settings = recipe("Configure NATS", {"max_file: 90GB": "max_file: 6MB"}, name="gateway")
-    return settings[settings.index("accounts") : settings.index("cluster")]
 
 
 def fill(queue):
@@ -27,7 +22,7 @@ def fill(queue):
 
 
 def test_workers_alone_drain_a_full_account(sandbox, report):
-    _, gateway = start(sandbox, documented_account())
+    _, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
     queue = Tandem(gateway.url).queue("jobs")
     queue.create()
     handles = fill(queue)
@@ -59,7 +54,7 @@ def test_workers_alone_drain_a_full_account(sandbox, report):
 
 
 def test_a_full_account_shortens_only_a_cleanup_of_up_to_a_day(sandbox):
-    _, gateway = start(sandbox, documented_account())
+    _, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
     usual, audit = Queue([gateway], "usual"), Queue([gateway], "audit")
     for queue, age in ((audit, "2d"), (usual, "1d")):
         queue.create(removeHandled=age)
@@ -68,10 +63,11 @@ def test_a_full_account_shortens_only_a_cleanup_of_up_to_a_day(sandbox):
     fill(Tandem(gateway.url).queue("jobs"))
     wait_until("the early removal", lambda: gateway.contents("usual") == ["unread"])
     assert gateway.contents("audit") == ["handled", "unread"]
+    assert "removed early" in str(gateway.status()["warnings"])
 
 
 def test_later_jobs_leave_space_for_the_one_that_holds_back_the_cleanup(sandbox):
-    _, gateway = start(sandbox, documented_account())
+    _, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
     queue = Queue([gateway], "jobs")
     queue.create(removeHandled="0s", lease="1h", deadTo=queue.dead_to)
     fill(Tandem(gateway.url).queue("jobs"))

@@ -1,0 +1,74 @@
+"""A queue keeps the settings that it would have in a cluster."""
+
+from typing import Any
+
+import pytest
+from harness import ROOT, TANDEM, Sandbox, wait_until
+from jetstream import Nats, Queue
+from secured import Secret
+from tandem_client import Rejected, Tandem
+from test_cleanup import SECOND, handle, start
+
+
+def test_apply_after_a_migration_keeps_the_attempts(sandbox: Sandbox) -> None:
+    [node], (_, gateway) = sandbox.cluster(1), start(sandbox)
+    setup = "queues: {jobs: {recipient: jobs, attempts: 3}, usual: {recipient: usual}}"
+    apply = [TANDEM, "apply", "-f", sandbox.write("tandem.yaml", setup)]
+    sandbox.run(*apply, f"--url={node.url}")
+    sandbox.run(TANDEM, "migrate", f"--url={node.url}", f"--gateway={gateway.url}")
+    output = sandbox.run(*apply, f"--url={gateway.url}")
+    queues = gateway.get("/consumers").json()["consumers"]
+    assert [(each["attempts"], each.get("deadTo")) for each in queues] == [(3, "jobs.dead"), (10, "usual.dead")]
+    assert "deadTo" not in output
+
+
+def test_create_needs_the_same_scopes_as_in_a_cluster(sandbox: Sandbox) -> None:
+    secret, servers = Secret(sandbox), Nats(sandbox)
+    gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}")
+    gateway.use_tls(secret.ca, secret.admin)
+    gateway.wait_for_leaders()
+    settings: dict[str, Any]
+    for server in (secret.cluster()[0], gateway):
+        for name, scopes, settings in [
+            ("own", ["--scope=receive:own"], {"remove_handled": None, "attempts": 3}),
+            ("limited", ["--scope=receive", "--scope=send", "--to=limited"], {}),
+            ("shop/jobs", ["--scope=receive", "--scope=send", "--prefix=shop/"], {}),
+        ]:
+            client = Tandem(server.url, ca=secret.ca, token=secret.token("new", name, *scopes))
+            queue = client.queue(name)
+            assert queue.create(**settings) and not queue.create(**settings)
+            assert queue.status()["attempts"] == settings.get("attempts", 10)
+            client.request("DELETE", Queue([server], name).path)
+
+
+def test_limits_that_delete_jobs_are_refused_or_reported(sandbox: Sandbox) -> None:
+    servers, gateway = start(sandbox)
+    client = Tandem(gateway.url)
+    client.send("a", "early", "skipped")
+    assert client.queue("early").create(after="latest") and client.queue("early").status()["keep"]
+    servers.configure(max_age=60 * SECOND)
+    wait_until("the warning", lambda: "delete unhandled jobs" in str(gateway.status()["warnings"]))
+    assert 'tandem_partition_deletes_jobs{stream="TANDEM_0"} 1\n' in gateway.get("/metrics").text
+    assert not client.queue("early").create()
+    with pytest.raises(Rejected, match="max_age"):
+        client.queue("jobs").create()
+    script = f"""import {{ Tandem }} from "{ROOT}/Sources/Client/JavaScript/src/index.js";
+        await new Tandem("{gateway.url}").queue("jobs").create();"""
+    status, errors = sandbox.attempt("node", sandbox.write("create.mjs", script))
+    assert status == 1 and "max_age" in errors, errors
+    assert client.queue("jobs").create(remove_handled=None)
+
+
+@pytest.mark.parametrize("attempts", [0, 3])
+def test_dead_letters_count_until_they_are_handled(sandbox: Sandbox, attempts: int) -> None:
+    gateway = Nats(sandbox).ready_gateway()
+    queue, dead = Queue([gateway], "jobs"), Queue([gateway], "jobs.dead")
+    queue.create(attempts=attempts)
+    for _ in queue.send("a", "b"):
+        queue.post("nack", leases=[queue.lease(wait="20s")[0]["lease"]], dead=True)
+    assert gateway.get("/consumers").json()["consumers"][0]["dead"] == 2
+    metric = 'tandem_consumer_messages{consumer="jobs",state="dead"} 2\n'
+    wait_until("the metric", lambda: metric in gateway.get("/metrics").text)
+    dead.create()
+    assert handle(dead, 1) == ["a"]
+    wait_until("the lower count", lambda: queue.show()["dead"] == 1)
