@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// Members that answer heartbeats, but are slow or make no progress.
@@ -56,7 +57,8 @@ final class LagTests: XCTestCase {
         }
     }
 
-    func testLeaderStaysIfNoOtherNodeWouldDoBetter() {
+    func testLeaderStaysIfNoOtherNodeWouldDoBetter() throws {
+        try skipUnlessExhaustive()
         let causes: [(String, (inout Network) -> Void)] = [
             ("the append is still on its way", { $0.reportsLosses = false }),
             ("the others have no quorum", { $0.crash("c") }),
@@ -111,7 +113,8 @@ final class LagTests: XCTestCase {
         XCTAssertEqual(successors, ["b", "c"])
     }
 
-    func testSimilarDisksChangeNothing() {
+    func testSimilarDisksChangeNothing() throws {
+        try skipUnlessExhaustive()
         for period in [5, 20] {
             start()
             write(steps: 400, syncing: ["a": period + 1, "b": period, "c": period])
@@ -133,7 +136,8 @@ final class LagTests: XCTestCase {
 
     // MARK: Peers
 
-    func testStatusTellsStalledPeersFromSlowAndDeadOnes() {
+    func testStatusTellsStalledPeersFromSlowAndDeadOnes() throws {
+        try skipUnlessExhaustive()
         start(["a", "b", "c", "d", "e"], entriesMax: 1)
         network.crash("e")
         write(steps: 400, syncing: ["c": 20, "d": 1000])
@@ -166,7 +170,8 @@ final class LagTests: XCTestCase {
         network.start("b")
     }
 
-    func testBackupThatIsSecondsBehindDelaysNoWrite() {
+    func testBackupThatIsSecondsBehindDelaysNoWrite() throws {
+        try skipUnlessExhaustive()
         startDegraded()
         XCTAssertEqual(write(steps: 600, syncing: ["b": 30]), 0)
         XCTAssertTrue(network.status("a").isDegraded)
@@ -187,7 +192,7 @@ final class LagTests: XCTestCase {
 
     func testBackupThatHangsWhileRejoiningDelaysWritesOnce() {
         startDegraded()
-        let isRejoining = (1...100).contains { _ in write(steps: 2, syncing: ["b": 2]) > 0 }
+        let isRejoining = (1...100).contains { step in write(steps: 1, syncing: ["b": 1 + step % 2]) > 0 }
         XCTAssertTrue(isRejoining && network.status("a").isDegraded)
         XCTAssertEqual(write(steps: 100), 19, accuracy: 2)
     }

@@ -19,10 +19,17 @@ final class RetentionWorkload {
 
     func start() {
         guard world.knobs.compaction > 0, world.now < .zero + .microseconds(world.knobs.duration) else { return }
-        let change = choose()
+        let change = world.knobs.liveFrom > 0 ? Self.steadyRule : choose()
         world.trace("the operator asks for \(change)")
         world.leader?.replica?.receive(.replica(.retain(change) { _ in }))
         world.schedule(.action(start), in: .milliseconds(random.pick([5, 100, 300, 900])))
+    }
+
+    /// Leaves both garbage and survivors. Trims wait for no peer during an erasure, or without survivors.
+    private static var steadyRule: RetentionChange {
+        var rule = RetentionRule(name: "a", recipient: "r0", isPrefix: false)
+        rule.limits = RetentionPolicy(maxMessages: 2)
+        return .setRule(rule)
     }
 
     private func choose() -> RetentionChange {

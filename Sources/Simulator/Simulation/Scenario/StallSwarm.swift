@@ -43,7 +43,7 @@ struct StallSwarm {
         (knobs.delayMax, knobs.diskMax, knobs.lateAnswers) = (drawn.delayMax, drawn.diskMax, drawn.lateAnswers)
         (knobs.firstSegmentBytes, knobs.segmentBytes) = (4096, 4096)
         (knobs.contentBytesMax, knobs.thinkMax, knobs.copiesPermille) = (700, 150_000, 0)
-        (knobs.compaction, knobs.keepMessages) = (2, 30)
+        knobs.compaction = 2
         (knobs.stallTimeout, knobs.appendStall) = (500_000, 300_000)
         (knobs.liveFrom, knobs.duration) = (4_000_000, 7_000_000)
         return knobs
