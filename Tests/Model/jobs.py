@@ -61,7 +61,7 @@ class Message:
     is_hidden: bool = False
     # When it may last have been within its limits.
     within_limits_at: float = 0
-    # Whether it has been certainly beyond a limit ever since a listing omitted it, without a restart.
+    # Whether it has been certainly beyond a limit ever since a listing omitted it, without a restart or a new rule.
     stays_hidden: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)

@@ -60,6 +60,10 @@ class Model:
         for job in consumer.having("moved"):
             # A seek also forgets the moves.
             job.doubts.add("acked")
+        for job in consumer.having("acked"):
+            if job.message.id > after and not job.message.is_stored:
+                # The seek takes back the ack, so the queue may report why it can't deliver the message again.
+                job.doubts.add("absent")
         for message in self.stored():
             if message.id > after and consumer.matches(message):
                 may_be_gone = message.is_at_risk or self.may_have_expired(message)
@@ -94,6 +98,9 @@ class Model:
         for message, rule in before.items():
             limit = (self.rule(message.recipient) or {}).get("maxMessages", math.inf)
             message.was_excess &= limit <= (rule or {}).get("maxMessages", 0)
+            if rule != self.rule(message.recipient):
+                message.within_limits_at = self.ended
+                message.stays_hidden = False
 
     def removal_ages(self, message: Message, certain: bool) -> set[str]:
         """The values of `removeHandled` that certainly or possibly apply to the message."""

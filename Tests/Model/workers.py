@@ -33,9 +33,7 @@ class Workers(Session):
         for delivery in deliveries:
             job = consumer.deliver(delivery["message"]["id"], self.model.began, self.model.ended)
             require(delivery["attempt"] == job.attempt, "attempt", f"{delivery} is not attempt {job.attempt}")
-            # A backup can hide a message shortly before its primary does.
-            is_hidden = job.message.stays_hidden and "failover" not in self.features
-            require(not is_hidden, "limit", f"{consumer.name} got message {job.message.id} beyond its limit")
+            require(not job.message.stays_hidden, "limit", f"{consumer.name} got the hidden message {job.message.id}")
             job.lease = delivery["lease"]
             jobs.append(job)
         still_eligible = consumer.eligible(now)
