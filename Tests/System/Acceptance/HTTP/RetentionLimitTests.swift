@@ -75,6 +75,7 @@ final class RetentionLimitTests: SystemTestCase {
             #"{"recipient":"jobs","removeHandled":"1d","maxMessages":3}"#
         )
         try await backup.expect(201, "PUT /consumers/loose", #"{"recipient":"loose"}"#)
+        try await storeResultUnderAnotherQueue(on: backup)
         try await send(1...5, to: "room.x", on: backup)
         let code = try await send([1], to: "code", on: backup)[0]
         try await send(1...3, to: "jobs", on: backup)
@@ -86,6 +87,7 @@ final class RetentionLimitTests: SystemTestCase {
                 try await eventually("200") { "\(try await node.get("/retention/usage").status)" }
                 try await eventually("3 4 5") { try await list("recipient=room.x&consistency=stale", on: node) }
                 try await eventually("3") { try await usage(of: "room.x", on: node) }
+                try await eventually("1") { try await usage(of: "shop.mail.results.7", on: node) }
                 try await eventually("") { try await list("recipient=code", on: node) }
                 try assertProblem(try await node.get("/messages/\(code)"), 410, mentions: "retention rule")
                 try await send([4], to: "jobs", on: node, status: 507)
@@ -117,6 +119,7 @@ final class RetentionLimitTests: SystemTestCase {
         let lists = [
             "recipientPrefix=room.&limit=1": "3 4 7 8", "recipient=room.x&order=desc&limit=1": "4 3",
             "recipient=room.x&after=\(ids[1])": "3 4", "consumer=room.x": "3 4",
+            "participant=room.x": "3 4", "participant=a&participant=room.y": "7 8",
         ]
         for (query, expected) in lists { try await eventually(expected) { try await list(query, on: node) } }
         try assertProblem(
@@ -136,8 +139,25 @@ final class RetentionLimitTests: SystemTestCase {
         try await eventually("2 3 4") { try await list("recipient=room.x", on: node) }
     }
 
-    func testResultOutlivesTheCleanupOfAnotherQueue() async throws {
-        let (_, node) = try await start(nodes: 1, ballast: 0)
+    func testSubscriberGetsAllOfABurstAndALaterOneStartsAtTheLimit() async throws {
+        let (cluster, node) = try await start(nodes: 1)
+        try await node.expect(200, "PUT /retention/rules/room", #"{"recipient":"room","maxMessages":2}"#)
+        try await send([0], to: "room", on: node)
+        var contents: [String] = []
+        for try await message in cluster.client().follow(recipient: "room") {
+            contents.append(message.content)
+            if message.content == "0" { try await send(1...50, to: "room", on: node) }
+            if message.content == "50" { break }
+        }
+        XCTAssertEqual(contents, (0...50).map(String.init))
+
+        try await eventually("49 50") { try await list("recipient=room", on: node) }
+        var later = cluster.client().follow(recipient: "room").makeAsyncIterator()
+        let first = try await later.next()
+        XCTAssertEqual(first?.content, "49")
+    }
+
+    private func storeResultUnderAnotherQueue(on node: API) async throws {
         try await node.expect(
             201,
             "PUT /consumers/audit",
@@ -148,6 +168,11 @@ final class RetentionLimitTests: SystemTestCase {
             "POST /messages",
             #"{"sender":"shop.mail","recipient":"shop.mail.results.7","content":"sent","expires":"1d"}"#
         )
+    }
+
+    func testResultOutlivesTheCleanupOfAnotherQueue() async throws {
+        let (_, node) = try await start(nodes: 1, ballast: 0)
+        try await storeResultUnderAnotherQueue(on: node)
         try await send([String(repeating: "x", count: 50_000)], to: "shop.other", on: node)
         // A change of the rules makes the cleaner look at once.
         try await node.expect(200, "PUT /retention/rules/other", #"{"recipient":"other"}"#)
