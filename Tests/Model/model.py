@@ -251,5 +251,5 @@ class Model:
             for job in [*consumer.jobs.values(), *consumer.former]:
                 if job.message.id in listed:
                     may_be_dropped = job.message.was_limited and job.state not in PENDING
-                    job.doubts -= RACES - {"dropped"} if may_be_dropped else RACES
+                    job.doubts -= RACES - {"dropped", "absent"} if may_be_dropped else RACES
                 require(job.outcomes, "order", f"{consumer.name} has passed over message {job.message.id}")
