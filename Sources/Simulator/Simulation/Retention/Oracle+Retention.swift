@@ -41,6 +41,8 @@ extension Oracle {
             .map(\.index.rawValue).filter { !isRemoved($0, at: index) }
         let log = replica.directory.log
         guard contents.cutThrough >= log.summary.base.index.rawValue else {
+            // A snapshot has replaced the log. Readers have used its contents since the replica staged it.
+            guard !replica.core.applier.isInstallingSnapshot else { return }
             // A repair has just replaced the start of the log, and the replica learns of it in its next turn.
             guard replica.machine.scrubber?.isIntact == true, replica.core.health.isIntact else { return }
             return blame(replica, .onlyCopyCut, "needs entries after \(contents.cutThrough)")
