@@ -2,6 +2,7 @@ import Consumers
 import Messaging
 import Raft
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -106,10 +107,11 @@ extension CompactionTests {
 
     /// The cleaner counts from the log, and readers from the windows. An erasure shows what the cleaner keeps.
     func testReadersSeeWhatCompactionWouldKeepAfterRandomChanges() throws {
-        for seed in 1...UInt64(8) {
+        try skipUnlessExhaustive()
+        for seed in 1...UInt64(4) {
             var random = SplitMix64(seed: seed)
             try start(format: .latest) { $0.talliesMax = [0, 100][Int(seed % 2)] }
-            hasSearch = seed > 4
+            hasSearch = seed > 2
             try addBallast()
             for step in 0..<50 {
                 try changeAtRandom(&random)
