@@ -111,13 +111,13 @@ struct ConsumerChecker {
     }
 
     private mutating func apply(_ change: ConsumerChange) {
+        require(format >= change.firstFormat, .formatTooNew, "\(change) is written in format \(format.rawValue)")
         switch change {
         case .define(let new):
             if consumers[new.name] == nil { consumers[new.name] = .init(settings: new.settings, after: new.after) }
             consumers[new.name]?.change(to: new.settings, with: messages.values)
         case .remove(let name): (consumers[name], sentKeys[name], moveCounts[name]) = (nil, nil, nil)
         case .rememberKeys(let name, let sent):
-            require(.fourth, for: change)
             for entry in sent { remember(entry, of: name) }
         case .forgetKeys(let name, let id): forgetKeys(through: id, of: name)
         case .seek(let name, let id):
@@ -132,31 +132,22 @@ struct ConsumerChecker {
             requireNoneUnread(name, through: id)
             consumers[name]?.after = id
         case .advanceLanes(let name, let frontier, let cursors, _):
-            require(.fourth, for: change)
             advanceLanes(of: name, to: frontier, cursors)
         case .releaseHold(let name, let id): releaseHold(of: name, through: id)
         case .releaseHolds(let from, let id):
-            require(.fourth, for: change)
             let names = consumers.filter { $0.value.settings.keep && $0.value.released == from }.map(\.key)
             for name in names.sorted() { releaseHold(of: name, through: id) }
         case .open(let name, let opened):
-            if opened.contains(where: { $0.storedExpiry != nil }) { require(.seventh, for: change) }
             for message in opened { open(message, of: name) }
         case .close(let name, let ids, let isAck): for id in ids { close(id, of: name, isAck: isAck) }
         case .pack(let name, let ids):
-            require(.fourth, for: change)
             for id in ids { pack(id, of: name) }
         case .recurring, .defineHook, .removeHook: break
-        case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter: require(.fifth, for: change)
-        case .requestErasure: require(.seventh, for: change)
-        case .history: require(.sixth, for: change)
-        case .moved: require(.fourth, for: change)
+        case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter, .history, .moved, .requestErasure: break
         case .moveTask(let name, let task):
-            require(.fourth, for: change)
             require(task.moved == (moveCounts[name] ?? 0), .notStoredOnce, "\(name) miscounts in \(task)")
             moveCounts[name] = task.status == .running ? task.moved : nil
         case .schedule(let schedule, let isLogged):
-            if isLogged { require(.fourth, for: change) }
             add(schedule.decoded(number: index), isLogged: isLogged)
         case .unschedule(let numbers): for number in numbers { unschedule(number) }
         case .deleteMessage(let id):
@@ -164,10 +155,6 @@ struct ConsumerChecker {
             guard deleted.insert(id).inserted, let copy = messages[id], let origin = copy.dead else { return }
             justify { $0.recipient == origin.recipient && $0.content == copy.content }
         }
-    }
-
-    private func require(_ first: Format, for change: ConsumerChange) {
-        require(format >= first, .formatTooNew, "\(change) is written in format \(format.rawValue)")
     }
 
     private mutating func remember(_ sent: SentKey, of name: ExactText) {

@@ -1,0 +1,17 @@
+import Consumers
+import Raft
+
+extension ConsumerChange {
+    /// The oldest format in which a primary may write the change.
+    var firstFormat: Format {
+        switch self {
+        case .rememberKeys, .advanceLanes, .releaseHolds, .pack, .moved, .moveTask: .fourth
+        case .schedule(_, isLogged: true): .fourth
+        case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter: .fifth
+        case .history: .sixth
+        case .open(_, let messages) where messages.contains { $0.storedExpiry != nil }: .seventh
+        case .requestErasure: .seventh
+        default: .first
+        }
+    }
+}
