@@ -58,7 +58,8 @@ final class Attempts: DispatcherPart {
     {
         let reason = storable(reason, of: name) ?? message.reason
         // An extension that arrives after the release must not revive the lease.
-        return uncounted(message, reason: LeaseExpiry(legacyReason: reason) != nil ? nil : reason, delay: delay ?? .zero)
+        let isExpiry = LeaseExpiry(legacyReason: reason) != nil
+        return uncounted(message, reason: isExpiry ? nil : reason, delay: delay ?? .zero)
     }
 
     /// Whether the message waits only because its lease timed out, so that its worker may still resume it.

@@ -42,5 +42,7 @@ extension ConsumerResult {
         if case .hook(let hook, let isNew) = self { (hook, isNew) } else { mismatch() }
     }
 
-    private func mismatch(_ property: String = #function) -> Never { fatalError("the result has no \(property)") }
+    private func mismatch(_ property: String = #function) -> Never {
+        preconditionFailure("the result has no \(property)")
+    }
 }

@@ -41,6 +41,7 @@ extension OpenMessage {
     fileprivate static let hasStartBit: UInt8 = 0x40
     /// The bits of `LeaseExpiry`. Written since the seventh format.
     fileprivate static let expiryBits: UInt8 = 0x30
+    fileprivate static let flagBits = hasLaneBit | hasStartBit | expiryBits
 
     var encodedSize: Int {
         let startBytes = storedStart == nil ? 0 : 7 + (worker?.utf8.count ?? 0)
@@ -215,7 +216,7 @@ extension ByteReader {
             let (messageID, stateByte) = try (id(), UInt8(number(bytes: 1)))
             var message = try OpenMessage(
                 id: messageID,
-                state: Self.tag(stateByte & ~(OpenMessage.hasLaneBit | OpenMessage.hasStartBit | OpenMessage.expiryBits)),
+                state: Self.tag(stateByte & ~OpenMessage.flagBits),
                 attempt: Int(number(bytes: 4)),
                 stamp: stamp(),
                 since: time(),
