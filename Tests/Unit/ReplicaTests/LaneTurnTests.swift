@@ -29,6 +29,8 @@ final class LaneTurnTests: XCTestCase {
 
     func testExampleOfTheDesignPage() throws {
         let queue = try DispatchFixture()
+        // The example assumes that all jobs are in memory.
+        queue.dispatcher.context.activate(try XCTUnwrap(queue.dispatcher.state["q"])).prefetch = 1000
         send("abc", times: 30, to: queue)
         XCTAssertEqual(try lease(13, from: queue), "abcaaabbbccca")
         XCTAssertEqual(try lease(13, from: queue), "aabbbcccaaabb")
