@@ -16,8 +16,8 @@ from servers import Failure, Nats, Tandem, ask
 PARTITIONS = 24
 QUEUES = 48
 # Per second, for all gateways together. It is the same for each size, because NATS batches more under a higher load.
-RATE = 192
-STORE_BYTES = 32 << 20
+RATE = 96
+STORE_BYTES = 12 << 20
 
 
 class Client(http.client.HTTPConnection):
@@ -77,7 +77,8 @@ class Deployment(Nats):
                 name = f"queue-{len(partitions)}"
                 partitions.append(client.enqueue(name)["id"] % 256)
                 if partitions.count(partitions[-1]) <= QUEUES // PARTITIONS:
-                    client.call("PUT", f"/consumers/{name}", {"recipient": name, "after": "latest", "lease": "10m"})
+                    # A worker waits longer than the lease, so it also gets a job whose delivery was lost.
+                    client.call("PUT", f"/consumers/{name}", {"recipient": name, "after": "latest", "lease": "15s"})
                     self.queues.append(name)
 
     def cpu_seconds(self) -> list[float]:
