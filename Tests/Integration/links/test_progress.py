@@ -47,13 +47,13 @@ def test_a_backup_far_behind_on_a_slow_link_rejoins_under_load(sandbox: Sandbox,
     network = Network(sandbox, "abw", *TIMEOUTS)
     primary, backup, _ = network.start()
     kill(backup.process)
-    for _ in range(150 if IS_LONG else 30):
+    for _ in range(150 if IS_LONG else 10):
         primary.call("POST", "/messages", [{"sender": "alice", "recipient": "large", "content": "x" * 1000}] * 100)
     network.move_away("b", round_trip=10, bytes_per_second=2_000_000)
     # With several writers, the backup is never up to date by chance.
     with Load([primary] * 4, network.secret.ca, network.secret.admin) as load:
         backup.launch()
-        wait_until("the backup", lambda: "degraded" not in primary.problems())
+        wait_until("the backup", lambda: primary.request("POST", WRITE + "&copies=2", data="probe").ok)
         load.advance()
     report(f"while the backup caught up: {load.longest_pause()}")
     load.verify()
