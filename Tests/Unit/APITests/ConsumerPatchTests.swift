@@ -92,6 +92,15 @@ final class ConsumerPatchTests: SecuredTestCase {
         XCTAssertEqual(changes, ["scope-missing", "200", "200", "200"])
     }
 
+    func testSizeLimitSetsKeepAndNeedsTheScopesOfSendersAndReceivers() throws {
+        let callers = try [user("bob"), staff(.receive(nil)), staff(.admin)]
+        let outcomes = try callers.map { try change(.patch, #"{"maxBytes":"2KiB"}"#, as: $0) }
+        XCTAssertEqual(outcomes, ["scope-missing", "scope-missing", "200"])
+        XCTAssertEqual(stored.maxBytes, 2048)
+        XCTAssertTrue(stored.keep)
+        XCTAssertEqual(try change(.patch, #"{"maxBytes":null}"#, as: callers[1]), "scope-missing")
+    }
+
     func testNewFilterNeedsTheScopesOfANewConsumer() throws {
         func outcome(_ body: String, as caller: HTTPFields) throws -> String {
             let current = stored
