@@ -14,6 +14,8 @@ final class Prefetcher: DispatcherPart {
     private static let watchedLanesMax = 256
     /// How many messages a read may return for a lane that is passing expired or collapsed ones.
     private static let passedPerRead = 5000
+    /// Fewer if rules have limits, because dropping a job takes longer and a slow event loop delays heartbeats.
+    private static let passedPerReadWithLimits = 1000
 
     private let tracker: OpenTracker
     private let removals: Removals
@@ -134,7 +136,8 @@ final class Prefetcher: DispatcherPart {
         let spans: [CandidateRead.Span] = lanes.map { .init(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
         let passesMany = lanes.contains(where: \.isSearching) && (queue.lanes.countsExpired || collapses(queue))
         let share = lanes.first.map(queue.share) ?? 1
-        read(.unread(spans, limit: max(share, passesMany ? Self.passedPerRead : 0)), for: queue)
+        let passed = context.limits == nil ? Self.passedPerRead : Self.passedPerReadWithLimits
+        read(.unread(spans, limit: max(share, passesMany ? passed : 0)), for: queue)
     }
 
     private func collapses(_ queue: DeliveryQueue) -> Bool { context[queue.name]?.settings.collapse == true }
