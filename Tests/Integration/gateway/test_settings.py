@@ -27,13 +27,13 @@ def test_create_needs_the_same_scopes_as_in_a_cluster(sandbox: Sandbox) -> None:
     gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}")
     gateway.use_tls(secret.ca, secret.admin)
     gateway.wait_for_leaders()
-    settings: dict[str, Any]
+    cases: list[tuple[str, list[str], dict[str, Any]]] = [
+        ("own", ["--scope=receive:own"], {"remove_handled": None, "attempts": 3}),
+        ("limited", ["--scope=receive", "--scope=send", "--to=limited"], {}),
+        ("shop/jobs", ["--scope=receive", "--scope=send", "--prefix=shop/"], {}),
+    ]
     for server in (secret.cluster()[0], gateway):
-        for name, scopes, settings in [
-            ("own", ["--scope=receive:own"], {"remove_handled": None, "attempts": 3}),
-            ("limited", ["--scope=receive", "--scope=send", "--to=limited"], {}),
-            ("shop/jobs", ["--scope=receive", "--scope=send", "--prefix=shop/"], {}),
-        ]:
+        for name, scopes, settings in cases:
             client = Tandem(server.url, ca=secret.ca, token=secret.token("new", name, *scopes))
             queue = client.queue(name)
             assert queue.create(**settings) and not queue.create(**settings)
