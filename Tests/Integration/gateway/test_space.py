@@ -101,7 +101,7 @@ def test_a_replaced_server_no_longer_counts(sandbox: Sandbox) -> None:
     servers.add("nats-4")
     administer(servers, "Replace a server", {})
     wait_until("the new replica", lambda: "nats-4" in gateway.status()["partitions"][0].get("replicas", []))
-    gateway.wait_for_leaders()
+    wait_until("its copy", lambda: gateway.status()["partitions"][0].get("lagging") == [])
     if servers.version < (2, 15):
         for name in ("nats-0", "nats-1"):
             servers.restart(name)
