@@ -55,8 +55,8 @@ class Message:
     is_at_risk: bool = False
     # Whether it has been beyond the size limit of its current rule. The node may act on that later.
     was_excess: bool = False
-    # Whether a limit of a rule may have covered it at some time. A lease may then have dropped its jobs.
-    was_limited: bool = False
+    # When a limit of a rule may last have covered it; 0 for never. A lease may then have dropped its jobs.
+    limited_at: float = 0
     # Whether the last listing omitted it because of such a limit.
     is_hidden: bool = False
     # When it may last have been within its limits.

@@ -13,6 +13,8 @@ from jobs import EARLY, JSON, LATE, PENDING, RACES, Consumer, Job, Message, cove
 EXPIRED_GRACE = 60
 # How many seconds old the cutoff of a size limit can be.
 CUTOFF_AGE = 1
+# Within how many seconds readers see that a limit has begun or ceased to cover a message.
+LIMIT_DELAY = 5
 
 
 class Model:
@@ -174,9 +176,6 @@ class Model:
                 return True
         return False
 
-    def may_be_hidden(self, message: Message) -> bool:
-        return self.rule(message.recipient) is not None and self.is_beyond_limit(message, certain=False)
-
     # Time and compaction
 
     def advance(self, began: float, ended: float) -> None:
@@ -190,7 +189,8 @@ class Model:
         for message in stored:
             is_droppable = self.is_beyond_limit(message, certain=False)
             message.is_at_risk = message.is_at_risk or is_droppable or self.is_finished(message, certain=False)
-            message.was_limited |= self.may_be_hidden(message)
+            if is_droppable and self.rule(message.recipient):
+                message.limited_at = ended
             if not (is_droppable and self.is_beyond_limit(message, certain=True)):
                 message.within_limits_at = ended
                 message.stays_hidden = False
@@ -240,9 +240,10 @@ class Model:
             names = [consumer.name for consumer, _ in self.pending(message)]
             need = f"{' and '.join(names)} had not handled it" if names else "nothing allows that"
             require(message.is_at_risk, "loss", f"message {message.id} was removed, but {need}")
-            message.is_hidden = self.may_be_hidden(message)
+            message.is_hidden = message.limited_at > self.began - LIMIT_DELAY
             if message.is_hidden:
-                message.stays_hidden = message.within_limits_at < self.began - CUTOFF_AGE
+                has_rule = self.rule(message.recipient) is not None
+                message.stays_hidden = has_rule and message.within_limits_at < self.began - CUTOFF_AGE
                 continue
             message.is_stored = False
             for _, job in self.pending(message):
@@ -250,6 +251,6 @@ class Model:
         for consumer in self.consumers.values():
             for job in [*consumer.jobs.values(), *consumer.former]:
                 if job.message.id in listed:
-                    may_be_dropped = job.message.was_limited and job.state not in PENDING
+                    may_be_dropped = job.message.limited_at > 0 and job.state not in PENDING
                     job.doubts -= RACES - {"dropped", "absent"} if may_be_dropped else RACES
                 require(job.outcomes, "order", f"{consumer.name} has passed over message {job.message.id}")
