@@ -76,6 +76,7 @@ extension CompactionTests {
         try run(for: 2)
         XCTAssertEqual(try lease(10, from: "codes"), [])
         XCTAssertEqual(departures(of: "codes").dropped, 3)
+        XCTAssertEqual(replica.core.consumers.snapshot["codes"]?.gap, true)
     }
 
     func testQueueLimitCountsOnlyItsOwnUnhandledJobs() throws {

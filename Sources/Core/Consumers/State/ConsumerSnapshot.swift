@@ -99,8 +99,10 @@ package struct ConsumerSnapshot: Sendable {
 
     private func complete(_ stored: Consumer) -> Consumer {
         var consumer = state.withCounts(stored)
-        consumer.gap =
-            log.hasRetentionPolicy && (stored.gap || state.unreadAfter(stored) < log.lastRemoved(for: stored.settings))
+        // A lease can drop jobs at a rule's limit before the first compaction.
+        let hasLostJobs = stored.gap && (log.hasRetentionPolicy || departures(of: stored.name).dropped > 0)
+        let isPassed = log.hasRetentionPolicy && state.unreadAfter(stored) < log.lastRemoved(for: stored.settings)
+        consumer.gap = hasLostJobs || isPassed
         return consumer
     }
 }
