@@ -19,6 +19,8 @@ struct FoundJob: Sendable {
     let id: UInt64
     let stage: Stage
     var message: Message?
+    /// Whether the message is unread and beyond a limit, so that the response must omit it.
+    var isHidden = false
 
     /// Whether workers have yet to finish it.
     var isPending: Bool {
@@ -77,7 +79,8 @@ struct JobFinder: Sendable {
         }
         // A job beyond a limit stays pending until a lease or compaction drops it.
         guard !isLive, message.hasExpired(at: step.now) || snapshot.state.deleted.contains(id) else {
-            return FoundJob(id: id, stage: open.map { .open($0) } ?? .unread, message: message)
+            if let open { return FoundJob(id: id, stage: .open(open), message: message) }
+            return FoundJob(id: id, stage: .unread, message: message, isHidden: !isLive)
         }
         // The worker of an expired message can still acknowledge it.
         if let open, open.state == .leased { return FoundJob(id: id, stage: .open(open)) }

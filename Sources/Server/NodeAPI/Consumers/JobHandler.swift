@@ -46,7 +46,7 @@ struct JobHandler: RouteHandler {
                 json.add("detail", detail)
                 json.add("waitsFor", obstacle?.cause.rawValue)
                 if let blocker = obstacle?.blocker { json.add("blockedBy", blocker) }
-                if let message = job.message { json.add(message: message, previewBytes: previewBytes) }
+                if let message = job.message, !job.isHidden { json.add(message: message, previewBytes: previewBytes) }
             }
             return response.holding(reservation)
         }

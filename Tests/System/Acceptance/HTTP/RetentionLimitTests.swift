@@ -132,6 +132,10 @@ final class RetentionLimitTests: SystemTestCase {
         let mailbox = try await node.expect(200, "GET /consumers/room.x")
         XCTAssertEqual("\(mailbox.unread)", "2")
         XCTAssertTrue(mailbox.gap.isTrue)
+        let hidden = try await node.expect(200, "GET /consumers/room.x/messages/\(ids[1])")
+        XCTAssertEqual("\(hidden.message)", "absent")
+        let visible = try await node.expect(200, "GET /consumers/room.x/messages/\(ids[2])")
+        XCTAssertEqual("\(visible.message.content)", "3")
         try await node.expect(204, "POST /consumers/room.y/ack", #"{"through":\#(ids[7])}"#)
         try await eventually("2") { "\(try await node.expect(200, "GET /consumers/room.y").totals.dropped)" }
 
