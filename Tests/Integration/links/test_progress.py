@@ -11,7 +11,7 @@ from slow_links import Network
 
 IS_LONG = os.environ.get("TANDEM_LONG_TESTS") == "1"
 # The short run shares its machine with other tests, which can pause a node for longer than the default timeout.
-TIMEOUTS = [] if IS_LONG else ["--election-timeout=500ms"]
+TIMEOUTS = [] if IS_LONG else ["--election-timeout=1s"]
 WRITE = "/messages?sender=alice&recipient=large"
 Report = Callable[[str], None]
 
@@ -34,7 +34,8 @@ def test_a_primary_with_a_slow_disk_transfers_leadership(sandbox: Sandbox, repor
     network = Network(sandbox, names, *TIMEOUTS)
     primary, backup, *_ = network.start()
     with Load([backup], network.secret.ca, network.secret.admin) as load:
-        primary.delay(250)
+        # The backups must be four times as fast, also on a busy machine.
+        primary.delay(250 if IS_LONG else 600)
         start = time.monotonic()
         wait_until("the transfer", lambda: primary.status()["state"] == "follower")
         load.advance()
