@@ -136,6 +136,21 @@ final class LagTests: XCTestCase {
 
     // MARK: Peers
 
+    func testCandidateWaitsForAVoterWithASlowDisk() {
+        start()
+        // Only b gets this entry, so c can't win.
+        network.cuts = [("a", "c")]
+        write(steps: 1)
+        network.crash("a")
+        network["c"].syncsAtOnce = false
+        for _ in 1...6 where network.leader == nil {
+            network.run(for: .milliseconds(700))
+            network.sync("c")
+            network.settle()
+        }
+        XCTAssertEqual(network.leader, "b")
+    }
+
     func testStatusTellsStalledPeersFromSlowAndDeadOnes() throws {
         try skipUnlessExhaustive()
         start(["a", "b", "c", "d", "e"], entriesMax: 1)

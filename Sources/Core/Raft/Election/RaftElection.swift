@@ -34,6 +34,8 @@ package struct RaftElection: Hashable, Sendable {
     private(set) var deadline: Instant
     /// The current randomized election timeout.
     private var timeout: Duration
+    /// How much longer a candidate waits, because votes have arrived too late since this node last knew a leader.
+    private var extraVoteWait: Duration = .zero
     /// The time at which fast failover ends. Until then, rejected pre-votes are retried quickly.
     private var expeditedUntil: Instant = .zero
     /// The voters that granted their vote in the current campaign, without duplicates.
@@ -71,13 +73,14 @@ package struct RaftElection: Hashable, Sendable {
         forgetVotes()
         campaignStart = now
         self.timeout = timeout
-        deadline = now + timeout
+        deadline = now + timeout + extraVoteWait
     }
 
     mutating func becomeLeader(_ id: NodeID) {
         precondition(role == .candidate, "a \(role.rawValue) cannot become leader")
         role = .leader
         leader = id
+        extraVoteWait = .zero
         expeditedUntil = .zero
         forgetVotes()
     }
@@ -89,6 +92,7 @@ package struct RaftElection: Hashable, Sendable {
         self.leader = leader
         leaderHeard = now
         leaderPause = pause
+        extraVoteWait = .zero
         expeditedUntil = .zero
         deadline = now + pause + timeout
     }
@@ -121,6 +125,13 @@ package struct RaftElection: Hashable, Sendable {
 
     /// Delays the next campaign by at least `delay`, so that the current one can succeed.
     mutating func postpone(for delay: Duration, now: Instant) { deadline = max(deadline, now + delay) }
+
+    /// Backs off after a vote that arrived too late. Each new term needs another write on the voter, so a voter with a
+    /// slow disk would otherwise miss every campaign.
+    mutating func recordLateVote(_ settings: RaftSettings) {
+        guard leader == nil else { return }
+        extraVoteWait = min(max(extraVoteWait, settings.electionTimeout) * 2, settings.voteTimeout)
+    }
 
     // MARK: Counting
 

@@ -128,7 +128,10 @@ extension RaftNode {
             reply.isPreVote
             ? election.role == .preCandidate && (!reply.granted || reply.term == term.next)
             : election.role == .candidate && reply.term == term
-        guard answersCampaign else { return }
+        guard answersCampaign else {
+            if reply.granted, !reply.isPreVote { election.recordLateVote(settings) }
+            return
+        }
         election.count(voter, granted: reply.granted)
         if !reply.granted { expediteAfterRefusal() }
         concludeElection()
