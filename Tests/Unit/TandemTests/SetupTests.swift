@@ -29,6 +29,20 @@ final class SetupTests: XCTestCase {
         try SetupPlan(SetupFile(text: new), cluster: cluster(old), prunes: true, updatesSecrets: false)
     }
 
+    func testOmittedFieldsKeepTheDefaultsOfAGateway() throws {
+        func lines(from old: String, to new: String) throws -> [String] {
+            let gateway = ClusterSetup(try cluster("queues: {q: {recipient: q\(old)}}").settings, isGateway: true)
+            let file = try SetupFile(text: "queues: {q: {recipient: q\(new)}}")
+            return try SetupPlan(file, cluster: gateway, prunes: false, updatesSecrets: false).lines
+        }
+        let defaults = ", deadTo: q.dead, maxLeased: 100000"
+        XCTAssertEqual(try lines(from: defaults, to: ""), [])
+        XCTAssertEqual(try lines(from: ", maxLeased: 1000", to: ""), [])
+        XCTAssertEqual(try lines(from: defaults, to: ", maxLeased: 1000").last, "    maxLeased: 100000 → 1000")
+        XCTAssertEqual(try lines(from: ", maxLeased: 5", to: "").last, "    maxLeased: 5 → 100000")
+        XCTAssertEqual(try lines(from: ", deadTo: other", to: "").last, #"    deadTo: "other" → none"#)
+    }
+
     func testAMistakeIsReportedWithItsLine() throws {
         let hook = "hooks:\n  h:\n    provider: github\n    recipient: a\n"
         let message = "    message:\n      sender: a\n      recipient: b\n      content: c\n"

@@ -19,13 +19,17 @@ struct ClusterSetup {
     private(set) var standIns: [StandIn] = []
     /// Why a kind is missing from `settings`.
     private(set) var refusals: [ResourceKind: TandemError] = [:]
+    private(set) var isGateway = false
 
     /// The problems of a token without the scope, a gateway, and an older release.
     static let refusalNames: [String?] = [
         "scope-missing", "not-on-this-engine", "no-such-path", "not-supported-yet",
     ]
 
-    init(_ settings: [ResourceKind: [ExactText: SetupValue]]) { self.settings = settings }
+    init(_ settings: [ResourceKind: [ExactText: SetupValue]], isGateway: Bool = false) {
+        self.settings = settings
+        self.isGateway = isGateway
+    }
 
     init(reading client: TandemClient) async throws {
         for kind in ResourceKind.allCases {
@@ -35,6 +39,7 @@ struct ClusterSetup {
                 if kind == .consumer { readStates(of: responses) }
             } catch let error as TandemError where Self.refusalNames.contains(error.problem?.name) {
                 refusals[kind] = error
+                if error.problem?.name == "not-on-this-engine" { isGateway = true }
             }
         }
         if settings.isEmpty, let refusal = refusals[.consumer] { throw refusal }

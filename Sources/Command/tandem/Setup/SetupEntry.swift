@@ -13,6 +13,8 @@ struct SetupEntry {
     private(set) var settings = SetupValue.empty
     private let directory: String
 
+    private static let gatewayMaxLeased = SetupValue(.literal("100000"))
+
     init(_ kind: ResourceKind, name: String, _ source: SetupValue, directory: String) throws {
         self.kind = kind
         self.name = name
@@ -40,6 +42,22 @@ struct SetupEntry {
 
     func error(at line: Int? = nil, _ message: String) -> SetupError {
         SetupError(line ?? source.line, "\(title): \(message)")
+    }
+
+    /// Gives the fields that the file omits the values that they have on a gateway.
+    func withGatewayDefaults(current: SetupValue?) -> SetupEntry {
+        var entry = self
+        if settings["deadTo"] == nil, current?["deadTo"] == SetupValue(.text("\(name).dead")) {
+            entry.settings["deadTo"] = current?["deadTo"]
+        }
+        let omitsLimit = source["maxLeased"]?.isNull ?? true
+        // A cluster's default stays, because `tandem export` omits it.
+        if omitsLimit, current?["maxLeased"] != settings["maxLeased"] {
+            entry.settings["maxLeased"] = Self.gatewayMaxLeased
+        }
+        // A comparison depends on the order of the fields.
+        entry.settings = kind.settings(in: entry.settings)
+        return entry
     }
 
     /// Reads and checks the secrets, and adds them to a request's body.

@@ -58,7 +58,8 @@ struct SetupPlan {
                 if entry.kind == .rule { try Self.claimScope(of: entry, among: &ruleNames) }
                 let current = cluster[entry.kind, entry.name]
                 let stored = entry.kind == .consumer ? cluster.pushCredentials(of: entry.name) : nil
-                let change = try SetupChange(entry, current: current, stored: stored, updatesSecrets: updatesSecrets)
+                let wanted = cluster.isGateway ? entry.withGatewayDefaults(current: current) : entry
+                let change = try SetupChange(wanted, current: current, stored: stored, updatesSecrets: updatesSecrets)
                 if let change { changes.append(change) }
             }
         }
