@@ -19,7 +19,7 @@ def test_apply_after_a_migration_keeps_the_attempts(sandbox: Sandbox) -> None:
     output = sandbox.run(*apply, f"--url={gateway.url}")
     queues = gateway.get("/consumers").json()["consumers"]
     assert [(each["attempts"], each.get("deadTo")) for each in queues] == [(3, "jobs.dead"), (10, "usual.dead")]
-    assert "deadTo" not in output
+    assert output == "No changes." and [each["maxLeased"] for each in queues] == [100_000] * 2
 
 
 def test_create_needs_the_same_scopes_as_in_a_cluster(sandbox: Sandbox) -> None:
@@ -41,7 +41,7 @@ def test_create_needs_the_same_scopes_as_in_a_cluster(sandbox: Sandbox) -> None:
             client.request("DELETE", Queue([server], name).path)
 
 
-def test_limits_that_delete_jobs_are_refused_or_reported(sandbox: Sandbox) -> None:
+def test_limits_that_delete_jobs_are_refused_or_reported(sandbox: Sandbox, caplog: pytest.LogCaptureFixture) -> None:
     servers, gateway = start(sandbox)
     client = Tandem(gateway.url)
     client.send("a", "early", "skipped")
@@ -51,11 +51,14 @@ def test_limits_that_delete_jobs_are_refused_or_reported(sandbox: Sandbox) -> No
     assert 'tandem_partition_deletes_jobs{stream="TANDEM_0"} 1\n' in gateway.get("/metrics").text
     assert not client.queue("early").create()
     with pytest.raises(Rejected, match="max_age"):
-        client.queue("jobs").create()
+        client.queue("jobs").create(keep=True)
+    assert client.queue("python").create() and "python can lose unhandled jobs" in caplog.text
     script = f"""import {{ Tandem }} from "{ROOT}/Sources/Client/JavaScript/src/index.js";
-        await new Tandem("{gateway.url}").queue("jobs").create();"""
+        const client = new Tandem("{gateway.url}");
+        await client.queue("script").create();
+        await client.queue("jobs").create({{ keep: true }});"""
     status, errors = sandbox.attempt("node", sandbox.write("create.mjs", script))
-    assert status == 1 and "max_age" in errors, errors
+    assert status == 1 and "max_age" in errors and "script can lose unhandled jobs" in errors, errors
     assert client.queue("jobs").create(remove_handled=None)
 
 

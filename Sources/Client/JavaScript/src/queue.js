@@ -46,8 +46,15 @@ export class Queue {
       if (error.status === 412) return false;
       const isGateway = error.type === "not-on-this-engine";
       if (!isGateway || settings.removeHandled !== undefined) throw error;
-      // removeHandled implies keep, which must stay.
-      return this.create({ ...settings, removeHandled: null, keep: settings.keep ?? true });
+    }
+    try {
+      // removeHandled implies keep, which stays unless the gateway's stream has limits.
+      return await this.create({ ...settings, removeHandled: null, keep: settings.keep ?? true });
+    } catch (error) {
+      if (!(error instanceof TandemError) || error.type !== "not-on-this-engine" || settings.keep) throw error;
+      const isNew = await this.create({ ...settings, removeHandled: null });
+      console.warn(`Tandem: the queue ${this.name} can lose unhandled jobs: ${error.message}`);
+      return isNew;
     }
   }
 

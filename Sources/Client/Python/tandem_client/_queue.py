@@ -11,7 +11,7 @@ from ._handlers import Job
 from ._runners import WorkOptions
 from ._signals import Stop, stop_on_signals
 from ._tasks import TaskHandler, TaskQueue
-from ._transport import Transport, target
+from ._transport import Transport, log, target
 from ._values import (
     JSON,
     RESULT_ATTRIBUTE,
@@ -53,14 +53,25 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
             await self._transport.call("PUT", self._path, body, headers={"If-None-Match": "*"})
         except TandemError as error:
             if error.type == "not-on-this-engine" and "removeHandled" not in given:
-                # removeHandled implies keep, which must stay.
-                settings["remove_handled"] = None
-                settings.setdefault("keep", True)
-                return await self.create(**settings)
+                return await self._create_without_cleanup(settings)
             if error.status == 412:
                 return False
             raise
         return True
+
+    async def _create_without_cleanup(self, settings: QueueSettings) -> bool:
+        """removeHandled implies keep, which stays unless the gateway's stream has limits."""
+        settings["remove_handled"] = None
+        kept = settings.copy()
+        kept.setdefault("keep", True)
+        try:
+            return await self.create(**kept)
+        except TandemError as error:
+            if error.type != "not-on-this-engine" or "keep" in settings:
+                raise
+            is_new = await self.create(**settings)
+            log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
+            return is_new
 
     async def status(self) -> JSON:
         """The settings, and counts such as `unread`, `leased`, `waiting` and `dead`."""
