@@ -1,3 +1,4 @@
+import Dispatch
 import Synchronization
 import TandemThreads
 
@@ -24,6 +25,9 @@ final class Puller: Sendable {
         case interrupted
     }
 
+    /// Takes a message that arrives after its pull has timed out. It must not block.
+    typealias LateHandler = @Sendable (Item) -> Void
+
     private struct Pull {
         let request: UInt64
         let requested: Int
@@ -37,6 +41,7 @@ final class Puller: Sendable {
     private final class Inbox: Sendable {
         let prefix: String
         let pull = Mutex<Pull?>(nil)
+        let onLate = Mutex<LateHandler?>(nil)
 
         init(prefix: String) { self.prefix = prefix }
     }
@@ -46,9 +51,12 @@ final class Puller: Sendable {
     private static let idleInboxesMax: Int = 256
     /// How long after a pull's expiry its last reply may arrive.
     private static let grace: Duration = .seconds(1)
+    private static let lateInboxesMax: Int = 1024
+    private static let lateInboxSeconds: Int = 30
 
     private let client: NATSClient
     private let inboxes = Mutex<(idle: [Inbox], count: UInt64)>(([], 0))
+    private let lateInboxes = Atomic(0)
 
     init(client: NATSClient) { self.client = client }
 
@@ -56,7 +64,7 @@ final class Puller: Sendable {
     /// would be lost until its lease expires.
     ///
     /// - Parameter expiry: never zero. At `max_ack_pending`, NATS keeps even a pull with `no_wait` until it expires.
-    func pull(_ count: Int, from queue: Queue, expiry: Duration) async -> ([Item], End) {
+    func pull(_ count: Int, from queue: Queue, expiry: Duration, onLate: @escaping LateHandler) async -> ([Item], End) {
         let batch = count > 1 ? #","no_wait":true,"max_bytes":\#(Self.bytesMax)"# : ""
         let body: [UInt8] = Array(#"{"batch":\#(count),"expires":\#(expiry.wholeNanoseconds)\#(batch)}"#.utf8)
         let inbox = takeInbox()
@@ -71,10 +79,24 @@ final class Puller: Sendable {
             }
         }
         let items = inbox.pull.withLock { $0.take()?.items ?? [] }
+        if case .failure(.noReply) = result {
+            closeLater(inbox, onLate: onLate)
+            return (items, .interrupted)
+        }
         // If NATS may still deliver to the pull, close the inbox. NATS then drops the pull.
         let end = (try? result.get()) ?? .interrupted
         if end == .interrupted || !keep(inbox) { client.unsubscribe(from: inbox.prefix + "*") }
         return (items, end)
+    }
+
+    /// Messages may be on their way. Without a subscription, they would reach no worker until their leases expire.
+    private func closeLater(_ inbox: Inbox, onLate: @escaping LateHandler) {
+        inbox.onLate.withLock { $0 = onLate }
+        let hasRoom = lateInboxes.add(1, ordering: .relaxed).newValue <= Self.lateInboxesMax
+        DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(hasRoom ? Self.lateInboxSeconds : 0)) { [self] in
+            client.unsubscribe(from: inbox.prefix + "*")
+            lateInboxes.subtract(1, ordering: .relaxed)
+        }
     }
 
     private func receive(_ message: NATSMessage, in inbox: Inbox) {
@@ -84,7 +106,10 @@ final class Puller: Sendable {
             pull?.items.append(item)
             return pull.map { (request: $0.request, isComplete: $0.isComplete) }
         }
-        guard let progress else { return giveBack(item) }
+        guard let progress else {
+            guard let onLate = inbox.onLate.withLock({ $0 }) else { return giveBack(item) }
+            return onLate(item)
+        }
         if progress.isComplete { client.complete(progress.request, .success(message)) }
     }
 

@@ -91,9 +91,10 @@ extension QueueBroker {
             expiry > Self.briefExpiry ? nil : try await permit(for: count, of: stream)
         let isSlowToPull = stream.knownInfo?.isFromOldServer == true && queue.availableJobs >= Self.largeBacklog
         let expiry = isSlowToPull ? max(expiry, Self.backlogExpiry) : expiry
-        var (items, end) = await puller.pull(count, from: queue, expiry: expiry)
+        let onLate: Puller.LateHandler = { [self] item in Task { await releaseLate(item, of: queue) } }
+        var (items, end) = await puller.pull(count, from: queue, expiry: expiry, onLate: onLate)
         if items.isEmpty, end == .tooLarge {
-            (items, end) = await puller.pull(1, from: queue, expiry: expiry)
+            (items, end) = await puller.pull(1, from: queue, expiry: expiry, onLate: onLate)
         }
         release?(items.reduce(0) { $0 + $1.data.count })
         guard !items.isEmpty else { return end == .interrupted ? .interrupted : .empty }
@@ -118,6 +119,15 @@ extension QueueBroker {
         }
         recordLastAttempts(among: batch.repeated, of: queue)
         return .jobs(batch.jobs)
+    }
+
+    /// The delay outlasts other pulls that have timed out, which would otherwise get the job in turn.
+    private func releaseLate(_ item: Puller.Item, of queue: Queue) async {
+        guard let (delivery, _) = Delivery.parse(ackSubject: item.ackSubject) else { return puller.giveBack(item) }
+        await attempt("release late jobs without counting an attempt", on: queue) { () throws(Problem) in
+            try await attemptLog.recordRelease(of: [delivery], in: queue)
+        }
+        log.client.publish(Signal.redeliver(after: Self.waitingExpiry).body, to: item.ackSubject)
     }
 
     /// Returns whether there were any.
