@@ -18,7 +18,7 @@ package struct RaftStatus: Hashable, Sendable {
         /// The peer's history differs from the leader's.
         package var historyDiffers: Bool
         package var isCatchingUp: Bool
-        /// The peer is `stallTimeout` or more behind, even if it makes progress.
+        /// The peer is `stallTimeout` or more behind, and is not catching up from a recent snapshot.
         package var isLagging: Bool
         /// How long the peer has responded without progress, if that is `stallTimeout` or more.
         package var stall: Duration?
@@ -93,7 +93,7 @@ extension RaftNode {
             isOut: peer.id == leadership?.backup?.id && leadership?.backup?.isOut == true,
             historyDiffers: peer.history.different != nil,
             isCatchingUp: isCatchingUp(peer),
-            isLagging: peer.lag.backlog(at: now) >= settings.stallTimeout,
+            isLagging: peer.isLagging(settings, now: now),
             stall: reportableStall(of: peer)
         )
     }

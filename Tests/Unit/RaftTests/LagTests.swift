@@ -178,6 +178,43 @@ final class LagTests: XCTestCase {
         XCTAssertEqual(network.status("a").peers.map(\.isCatchingUp), [false, false])
     }
 
+    private var isLastPeerLagging: Bool? { network.status("a").peers.last?.isLagging }
+
+    /// Lets c install a snapshot so slowly that a trim outdates it.
+    private func installOutdatedSnapshot() {
+        start()
+        network.crash("c")
+        write(steps: 5)
+        network.trim("a", through: 5)
+        network.start("c")
+        write(steps: 10, syncing: ["c": 1000])
+        network.run(for: .seconds(6))
+        XCTAssertEqual(isLastPeerLagging, true)
+        network.trim("a", through: 10)
+        syncLastPeer(through: 5)
+    }
+
+    private func syncLastPeer(through index: LogIndex) {
+        for _ in 1...5 where network.status("a").peers.last?.match != index { write(steps: 1, syncing: ["c": 1]) }
+        XCTAssertEqual(network.status("a").peers.last?.match, index)
+    }
+
+    func testPeerGetsLimitedTimeForItsNextSnapshot() {
+        installOutdatedSnapshot()
+        network.run(for: .seconds(55))
+        XCTAssertEqual(isLastPeerLagging, false)
+        network.run(for: .seconds(6))
+        XCTAssertEqual(isLastPeerLagging, true)
+    }
+
+    func testPeerThatStallsAfterItsSnapshotLagsAgain() {
+        installOutdatedSnapshot()
+        syncLastPeer(through: 10)
+        XCTAssertEqual(isLastPeerLagging, false)
+        network.run(for: .seconds(6))
+        XCTAssertEqual(isLastPeerLagging, true)
+    }
+
     private func startDegraded() {
         start(["a", "b"], witnesses: ["w"])
         network.crash("b")

@@ -62,6 +62,8 @@ final class Progress {
     private var extraDelay: Duration?
     /// Since when the extra delay has been below `degradeAfter` without shrinking much, and its value at that time.
     private var plateau: (since: Instant, delay: Duration)?
+    /// When the peer's latest `snapshotGrace` ends.
+    private var graceEnd = Instant.zero
     /// The number of appends that got no response since `match` last advanced.
     var lostAppends = 0
     var diskProbe: DiskProbe?
@@ -125,6 +127,14 @@ final class Progress {
         return plateau.map { now >= $0.since + settings.stallTimeout } ?? false
     }
 
+    /// A peer that has installed a snapshot gets time to catch up. Otherwise each trim could outdate its next snapshot.
+    func isLagging(_ settings: RaftSettings, now: Instant) -> Bool {
+        // A peer shows no progress while it receives a snapshot.
+        let mayBeAdvancing = phase == .lacking || lag.stall(at: now) < settings.stallTimeout
+        if now < graceEnd, mayBeAdvancing { return false }
+        return lag.backlog(at: now) >= settings.stallTimeout
+    }
+
     /// Whether a retry has failed too.
     var isLosingAppends: Bool { !lag.isCurrent && lostAppends >= 2 }
 
@@ -178,6 +188,12 @@ final class Progress {
             phase = .replicating
             next = match.next
         }
+    }
+
+    /// A grace period is never extended, so that the log stays bounded beside a peer that can't keep up.
+    func acceptedSnapshot(through index: LogIndex, _ settings: RaftSettings, now: Instant) {
+        if index > match, now >= graceEnd { graceEnd = now + settings.snapshotGrace }
+        accepted(index, settings, now: now)
     }
 
     /// Whether a rejection is current rather than a stale reply to an earlier append.

@@ -147,5 +147,7 @@ extension RaftSettings {
             degradeAfter: .microseconds(knobs.degradeAfter)
         )
         stallTimeout = .microseconds(knobs.stallTimeout)
+        // A run lasts only seconds, and must see trims resume.
+        snapshotGrace = stallTimeout
     }
 }
