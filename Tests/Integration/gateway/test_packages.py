@@ -39,7 +39,7 @@ def test_workers_alone_drain_a_full_account(sandbox, report):
         if number == 1 and job.attempt < 3:
             raise ValueError("broken")
         handled.append(number)
-        return [number, job.content[1][:1000]]
+        return [number, "y" * 1000]
 
     # The results and dead letters need twice the reserve, so the cleanup must free space meanwhile.
     queue.work(run, concurrency=4, until_empty=True, stop=threading.Event())

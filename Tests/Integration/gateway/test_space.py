@@ -7,7 +7,7 @@ import shlex
 import pytest
 from harness import ROOT, Sandbox, kill, recipe, wait_until
 from jetstream import Gateway, Nats, Queue, documented_accounts
-from tandem_client import Job, JobFailed, Tandem
+from tandem_client import Tandem
 from test_cleanup import handle, start
 
 STORE_BYTES = 16 << 20
@@ -112,38 +112,13 @@ def test_a_replaced_server_no_longer_counts(sandbox: Sandbox) -> None:
     assert len(gateway.contents("jobs")) == 29
 
 
-@pytest.mark.parametrize("limits", ["", "max_file: 30MB"], ids=["server", "account"])
-def test_results_that_do_not_fit_are_omitted_and_reported(sandbox: Sandbox, limits: str) -> None:
-    _, gateway = deploy(sandbox, 3, 1, limits)
-    queue = Tandem(gateway.url).queue("jobs")
-    queue.create()
-    jobs = [queue.enqueue(number, result=True) for number in range(400)]
-    fill(gateway, "ballast")
-    handled: list[int] = []
-
-    def run(job: Job) -> str:
-        handled.append(job.content)
-        return "y" * 20_000
-
-    queue.work(run, concurrency=4, until_empty=True)
-    assert sorted(handled) == list(range(400)) and queue.status()["dead"] == 0
-    reasons = []
-    for job in jobs:
-        try:
-            assert job.result() == "y" * 20_000
-        except JobFailed as error:
-            reasons.append(error.reason)
-    assert set(reasons) == {"no result: the job succeeded, but its result was omitted because NATS was full"}
-    assert len(reasons) < 400 and f"NATS was full: {len(reasons)}." in str(gateway.status()["warnings"])
-
-
 def test_jobs_that_wait_for_space_are_reported_and_resume(sandbox: Sandbox) -> None:
     servers, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
     servers.require(2, 12)
     wait_until("the short key window", lambda: gateway.status()["partitions"][0].get("keyWindowSeconds") == 1)
     queue = Tandem(gateway.url).queue("jobs")
-    Queue([gateway], "jobs").create(removeHandled="2d", attempts=10, deadTo="jobs.dead")
-    queue.enqueue_many(["x" * 20_000] * 20, result=5)
+    queue.create()
+    queue.enqueue_many(range(20), result=5)
     fill(gateway, "ballast")
     problems = []
 

@@ -72,10 +72,6 @@ export class JobHandle {
     let job;
     for (let isLastRound = false; ; isLastRound = now() >= watch.deadline) {
       const result = await watch.result();
-      if (result?.content.omitted) {
-        const reason = `no result: the job succeeded, but its result was omitted because ${result.content.omitted}`;
-        throw Object.assign(new JobFailed(this.id, reason), { message: `job ${this.id} has ${reason}` });
-      }
       if (result) return result.content.value;
       if (job?.state === "done") {
         const causes = `not asked for, ${job.outcome === "acked" ? "or expired" : otherCauses}`;

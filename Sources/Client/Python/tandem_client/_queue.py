@@ -154,9 +154,6 @@ class AsyncJobHandle:
         is_last_round = False
         while True:
             if stored := await self._stored_result(deadline, waits=state is None):
-                if "omitted" in stored:
-                    reason = f"no result: the job succeeded, but its result was omitted because {stored['omitted']}"
-                    raise JobFailed(f"Job {self.id} of {name} has {reason}", reason)
                 return stored["value"]
             self._check(state or {})
             if is_last_round:

@@ -318,7 +318,7 @@ actor Worker {
             guard case .failure(let error) = await acknowledge([delivery], sending: results) else { return }
             guard options.sendsJobResults, error.problem?.name == "not-on-this-engine" else { throw error }
             // A gateway can't send with an ack.
-            for result in results { try await JobResult.store(result, with: consumer.client) }
+            for result in results { _ = try await consumer.client.send(result) }
             try await acknowledge([delivery]).get()
         case .nack(let failure):
             try await consumer.nack(

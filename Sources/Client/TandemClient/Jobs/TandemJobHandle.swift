@@ -29,9 +29,6 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
         guard let message = try await waitForSuccess(timeout: timeout) else {
             throw TandemError(.noResult, "\(self) succeeded, but its result has expired or was not requested")
         }
-        if let marker = try? message.decodeContent(as: JobResult.Marker.self) {
-            throw TandemError(.noResult, "\(self) succeeded, but its result was omitted because \(marker.omitted)")
-        }
         do {
             return try message.decodeContent(as: JobResult.Content<Job.Output>.self).value
         } catch {

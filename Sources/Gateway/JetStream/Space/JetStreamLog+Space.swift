@@ -3,26 +3,6 @@ import HTTPAPI
 import Messaging
 
 extension JetStreamLog {
-    /// A result has a longer envelope than its job, and a marker would have that too.
-    private static let resultEnvelopeBytes: Int = 128
-
-    /// Admits a result to the reserve, or returns false if a marker must replace it.
-    ///
-    /// Waiting for space helps only if the removal of a job frees about as much as its result takes.
-    func admit(_ publication: Publication, of result: JobResult, key: String?) async throws(Problem) -> Bool {
-        if (try? space.admit(publication, as: .largeResult)) != nil { return true }
-        // A worker with a random key does not expect `keyReused`, and would run the job again.
-        let mayOmit = key?.hasSuffix(".results.\(result.job)") == true
-        if mayOmit, let queue = try await QueueDirectory(log: self).current(result.queue) {
-            let partition = queue.mailbox.partition
-            let job = try await streams[partition.number].message(partition.sequence(through: result.job))
-            let freedBytes = job?.data.count ?? 0
-            guard publication.messages[0].data.count <= freedBytes + Self.resultEnvelopeBytes else { return false }
-        }
-        try await requireSpace(for: publication, ofJob: result.job, in: result.queue)
-        return true
-    }
-
     /// Admits the result or the dead letter of a job to the reserve.
     func requireSpace(for outcome: Publication, ofJob id: UInt64, in name: ExactText) async throws(Problem) {
         do throws(Problem) {

@@ -8,8 +8,6 @@ struct SpaceBudget {
         /// Keeping handled jobs for all of `removeHandled`.
         case history = 85
         case newMessage = 90
-        /// A result that is larger than its job. The margin up to `firstAttempt` is for the markers of omitted ones.
-        case largeResult = 93
         /// Starting a job that wants a result. The margin up to `outcome` is for the jobs that are running.
         case firstAttempt = 95
         /// Retries go first, because the oldest open jobs are among them.

@@ -12,14 +12,11 @@ final class StorageSpace: Sendable {
         /// The size of the latest new message, if it was refused.
         var refusedBytes: [Partition: Int] = [:]
         var earlyRemovals: [Partition: MonotonicInstant] = [:]
-        var omittedResults = 0
-        var lastOmission: MonotonicInstant?
         var setupWarning: String?
     }
 
     /// An early removal ends the shortage that caused it, so its report must last longer.
     private static let earlyRemovalReportTime: Duration = .seconds(3600)
-    private static let omissionReportTime: Duration = .seconds(3600)
 
     private let account: AccountUsage
     private let partitions: [Partition]
@@ -63,13 +60,6 @@ final class StorageSpace: Sendable {
     }
 
     func recordEarlyRemoval(in partition: Partition) { state.withLock { $0.earlyRemovals[partition] = .now } }
-
-    func recordOmittedResult() {
-        state.withLock { state in
-            state.omittedResults += 1
-            state.lastOmission = .now
-        }
-    }
 
     /// Whether the partition needs a cleanup, or has recently lost handled jobs to one.
     func isFilling(_ partition: Partition) -> Bool {
@@ -120,16 +110,10 @@ final class StorageSpace: Sendable {
     }
 
     var warnings: [String] {
-        let general = [state.withLock { $0.setupWarning }, omissionWarning].compactMap { $0 }
+        let setup = state.withLock { $0.setupWarning }.map { [$0] } ?? []
         let filling = partitions.filter(isFilling).map(\.stream).joined(separator: ", ")
-        guard !filling.isEmpty else { return general }
-        return general + ["Handled jobs are removed early in \(filling). Add space, or shorten removeHandled."]
-    }
-
-    private var omissionWarning: String? {
-        let (count, last) = state.withLock { ($0.omittedResults, $0.lastOmission) }
-        guard let last, .now < last + Self.omissionReportTime else { return nil }
-        return "Results that this gateway omitted because NATS was full: \(count). Add space, or expire results sooner."
+        guard !filling.isEmpty else { return setup }
+        return setup + ["Handled jobs are removed early in \(filling). Add space, or shorten removeHandled."]
     }
 
     private func setupWarning(hasAccountLimit: Bool, isSpread: Bool) -> String? {

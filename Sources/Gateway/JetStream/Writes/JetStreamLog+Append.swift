@@ -38,36 +38,11 @@ extension JetStreamLog {
         guard needsPreparation else { return publish(publication, for: write) }
         Task {
             do throws(Problem) {
-                if let result, try await !admit(publication, of: result, key: write.key?.text) {
-                    return try await omit(result, of: write, key: key)
-                }
+                if let result { try await requireSpace(for: publication, ofJob: result.job, in: result.queue) }
                 try await prepare(publication)
                 publish(publication, for: write)
             } catch {
                 write.refuse(error)
-            }
-        }
-    }
-
-    /// Stores a marker under the result's key. Workers ack after `keyReused`, whereas they would retry a 507.
-    private func omit(_ result: JobResult, of write: MessageWrite, key: String?) async throws(Problem) {
-        var draft = write.drafts[0]
-        draft.content = #"{"omitted":"NATS was full"}"#
-        draft.isJSON = true
-        draft.attributes = [:]
-        let marker = Publication([draft], key: key, streams: streams, begun: write.begun)
-        try await requireSpace(for: marker, ofJob: result.job, in: result.queue)
-        try await prepare(marker)
-        publish(marker) { [self] in
-            switch $0 {
-            case .success(let stored) where stored.isDuplicate: replay(write, marker, last: stored.sequence)
-            case .success:
-                space.recordOmittedResult()
-                let detail =
-                    "NATS is nearly full, so the gateway used this Idempotency-Key for a marker that says that the "
-                    + "result was omitted. Acknowledge the job."
-                write.refuse(Problem(.keyReused, detail))
-            case .failure(let problem): write.refuse(problem)
             }
         }
     }
