@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdbool.h>
@@ -89,6 +90,16 @@ static double one_way(const struct settings *settings) {
   return (settings->round_trip + settings->jitter * random() / RAND_MAX) / 2;
 }
 
+/* TCP splits the bytes of one read into segments of the size that the connection has negotiated. */
+static bool has_oversized_packet(const struct direction *direction, ssize_t length, long limit) {
+  if (limit == 0 || length <= limit) return false;
+  int segment_bytes = INT_MAX;
+  /* Only one end is a TCP socket, and the other call fails. */
+  getsockopt(direction->source, IPPROTO_TCP, TCP_MAXSEG, &segment_bytes, &(socklen_t){sizeof segment_bytes});
+  getsockopt(direction->destination, IPPROTO_TCP, TCP_MAXSEG, &segment_bytes, &(socklen_t){sizeof segment_bytes});
+  return segment_bytes > limit;
+}
+
 static void take(struct direction *direction, const struct settings *settings, double *link_busy_until) {
   char bytes[CHUNK_BYTES];
   bool is_limited = settings->bytes_per_second > 0;
@@ -97,7 +108,7 @@ static void take(struct direction *direction, const struct settings *settings, d
   if (length < 0 && errno == EAGAIN) return;
   direction->has_read_end = length <= 0;
   if (length < 0) length = 0;
-  if (settings->packet_bytes_max > 0 && length > settings->packet_bytes_max) direction->is_blocked = true;
+  if (has_oversized_packet(direction, length, settings->packet_bytes_max)) direction->is_blocked = true;
   if (direction->is_blocked && length > 0) return;
   double sent = now();
   if (is_limited) {

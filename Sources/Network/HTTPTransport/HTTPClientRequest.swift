@@ -25,6 +25,8 @@ package struct HTTPClientRequest: Sendable {
     package var gracePeriod: Duration?
     /// Receives a response that arrives in the grace period.
     package var onLateResponse: (@Sendable (HTTPClientResponse) -> Void)?
+    /// The maximum TCP segment size, if the request opens a connection. Only `HTTPClient` supports it.
+    package var segmentBytesMax: Int32?
     /// The maximum size of the response body.
     package var responseBytesMax: Int
     /// Called with `Content-Length` before the body is received. If it returns false, the response is too large.

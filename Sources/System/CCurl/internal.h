@@ -24,6 +24,7 @@ struct ccurl_transfer {
   struct curl_slist *fields;
   size_t fields_capacity;
   struct ccurl_direction direction;
+  int segment_bytes_max;
   bool repeatable;
   /* libcurl was about to resend a request that is not repeatable. */
   bool repetition_refused;

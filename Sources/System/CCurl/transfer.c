@@ -110,8 +110,12 @@ static int request_begins(void *transfer_pointer, char *remote, char *local, int
 static int socket_made(void *transfer, curl_socket_t socket, curlsocktype purpose) {
   (void)purpose;
   setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &UNSENT_BYTES_MAX, sizeof UNSENT_BYTES_MAX);
+  int segment_bytes = ((struct ccurl_transfer *)transfer)->segment_bytes_max;
+  if (segment_bytes > 0) setsockopt(socket, IPPROTO_TCP, TCP_MAXSEG, &segment_bytes, sizeof segment_bytes);
   return ccurl_engine_adopt(transfer, socket) ? CURL_SOCKOPT_OK : CURL_SOCKOPT_ERROR;
 }
+
+void ccurl_transfer_limit_segments(ccurl_transfer *transfer, int bytes) { transfer->segment_bytes_max = bytes; }
 
 static void set_lasting_options(struct ccurl_transfer *transfer) {
   CURL *easy = transfer->easy;

@@ -16,7 +16,7 @@ WRITE = "/messages?sender=alice&recipient=large"
 Report = Callable[[str], None]
 
 
-@pytest.mark.parametrize("names", ["abc", "abw", "abcde"] if IS_LONG else ["abc"])
+@pytest.mark.parametrize("names", ["abc", "abw", "abcde"] if IS_LONG else ["abc", "abw"])
 def test_writes_resume_if_the_large_packets_of_the_primary_vanish(sandbox: Sandbox, report: Report, names: str) -> None:
     network = Network(sandbox, names, *TIMEOUTS)
     primary, backup, *_ = network.start()
@@ -27,6 +27,9 @@ def test_writes_resume_if_the_large_packets_of_the_primary_vanish(sandbox: Sandb
     report(f"{names}: writes resumed after {time.monotonic() - start:.1f} s")
     assert len(find_primary(network.nodes).contents("large")) == 1
     assert ("degraded" if "w" in names else "replication-blocked") in primary.problems()
+    # Even without its contents, a batch of this size needs several packets.
+    batch = {"json": [{"sender": "a", "recipient": "b", "content": "x"}] * 100, "headers": {"Idempotency-Key": "batch"}}
+    wait_until("a batch", lambda: backup.request("POST", "/messages", **batch).ok)
 
 
 @pytest.mark.parametrize("names", ["abc", "abcde"] if IS_LONG else ["abc"])

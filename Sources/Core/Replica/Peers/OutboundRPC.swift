@@ -23,6 +23,7 @@ package struct OutboundRPC: Sendable {
     package internal(set) var knowsBoot = false
     /// Whether the receiver accepts entries as raw bytes after the JSON.
     package internal(set) var takesBytes = false
+    package internal(set) var isForWitness = false
 }
 
 /// Reports that an outbound RPC has finished, with a reply or a failure.

@@ -67,6 +67,7 @@ package final class RPCSender: ReplicaComponent {
         message.known = context.directory.recordedBoot(of: message.receiver)
         message.knowsBoot = channel.knowsBoot
         message.takesBytes = formats[peer]?.allows(.binaryAppends) ?? false
+        message.isForWitness = node.membership[peer]?.kind == .witness
         shell.send(message)
     }
 

@@ -40,6 +40,7 @@ final class CurlHandle {
             guard ccurl_transfer_set_proxy(pointer, request.proxy) else { return false }
             proxy = request.proxy
         }
+        ccurl_transfer_limit_segments(pointer, request.segmentBytesMax ?? 0)
         let sendsBody = !request.body.isEmpty || [.post, .put, .patch].contains(request.method)
         let fields = RequestHead.lines(for: request, host: transfer.destination?.host, sendsBody: sendsBody)
         let sendsBodyAtOnce = request.body.count <= Self.bodyBytesAtOnceMax

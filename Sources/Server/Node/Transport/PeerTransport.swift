@@ -22,6 +22,9 @@ final class PeerTransport: Sendable {
     private static let appendGracePeriod = Duration.seconds(30)
     /// The minimum rate at which a peer is assumed to persist entries. It extends the wait for the reply.
     private static let bytesPerSecondMin = 4 << 20
+    /// Fits the minimum MTU of IPv6. No node can replace the primary of a degraded pair, so its appends must reach the
+    /// witness even with a wrong MTU. They have no message contents, so the additional packets are few.
+    private static let witnessSegmentBytes: Int32 = 1200
 
     init(_ node: NodeRuntime, cluster: ClusterID) {
         self.node = node
@@ -52,6 +55,7 @@ final class PeerTransport: Sendable {
             return undelivered("can't encode the request: \(error)")
         }
         if let health = node.published.healthHeader { outgoing.headers[HealthVerdict.fieldName] = health }
+        if message.isForWitness { outgoing.segmentBytesMax = Self.witnessSegmentBytes }
         let isControl = message.request.lane == .control
         if !isControl { outgoing.gracePeriod = Self.appendGracePeriod }
         outgoing.onLateResponse = { [self] response in

@@ -125,6 +125,8 @@ bool ccurl_transfer_prepare(ccurl_transfer *transfer, const char *url, const cha
                             bool alone);
 /* Sends the following requests through the proxy at this URL; NULL: directly. Returns false if out of memory. */
 bool ccurl_transfer_set_proxy(ccurl_transfer *transfer, const char *url);
+/* Sets the maximum TCP segment size of the connections that this transfer opens; 0: the system's default. */
+void ccurl_transfer_limit_segments(ccurl_transfer *transfer, int bytes);
 /* Resumes a transfer that was paused by CCURL_LATER. Must not be called from a callback. */
 void ccurl_transfer_resume(ccurl_transfer *transfer);
 /* Whether libcurl sent the request again after a reused connection ended. */
