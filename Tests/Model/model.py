@@ -133,7 +133,7 @@ class Model:
     def is_protected(self, message: Message) -> bool:
         return any(consumer.keeps for consumer, _ in self.pending(message))
 
-    def is_beyond_limit(self, message: Message, certain: bool) -> bool:
+    def is_beyond_limit(self, message: Message, certain: bool, counted: list[Message] | None = None) -> bool:
         """Whether a limit certainly or possibly removes the message, although a consumer may not have handled it."""
         rule = self.rule(message.recipient)
         limits = rule or (self.policy if self.policy and not self.removal_ages(message, not certain) else {})
@@ -141,7 +141,8 @@ class Model:
             return False
         is_excess = message.was_excess
         if certain and is_excess:
-            newer = [m for m in self.counted(message.recipient, certain) if m.id > message.id]
+            counted = self.counted(message.recipient, certain) if counted is None else counted
+            newer = [m for m in counted if m.id > message.id]
             is_excess = len(newer) >= limits.get("maxMessages", math.inf)
         if self.is_protected(message):
             return is_excess and limits.get("whenFull") == "drop"
@@ -186,12 +187,14 @@ class Model:
             if limit := (self.rule(recipient) or {}).get("maxMessages"):
                 for id in sorted(message.id for message in stored if message.recipient == recipient)[:-limit]:
                     self.messages[id].was_excess = True
+        # Counting again for each message would take most of the model's time.
+        counted = {name: self.counted(name, certain=True) for name in {m.recipient for m in stored if m.was_excess}}
         for message in stored:
             is_droppable = self.is_beyond_limit(message, certain=False)
             message.is_at_risk = message.is_at_risk or is_droppable or self.is_finished(message, certain=False)
             if is_droppable and self.rule(message.recipient):
                 message.limited_at = ended
-            if not (is_droppable and self.is_beyond_limit(message, certain=True)):
+            if not (is_droppable and self.is_beyond_limit(message, True, counted.get(message.recipient))):
                 message.within_limits_at = ended
                 message.stays_hidden = False
             if is_droppable:
