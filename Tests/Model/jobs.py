@@ -82,6 +82,11 @@ class Job:
         """The states that the job may be in. A vanished job has left for one of the reasons in `doubts`."""
         return self.doubts | {self.state} - {"vanished"}
 
+    @property
+    def may_be_beyond_limit(self) -> bool:
+        """Whether a rule may have hidden the job. Only its queue can tell whether it is still pending."""
+        return self.message.limited_at > 0 and "dropped" in self.doubts
+
 
 @dataclass(eq=False)
 class Consumer:
@@ -185,7 +190,11 @@ class Consumer:
         for other in rivals:
             is_replaced = other.message.id < id
             require(is_replaced or other.doubts, "collapse", f"{what} instead of {other.message.id}")
-            other.state = "collapsed" if is_replaced else "vanished"
+            # The lease does not reach a later job that a limit hides. It stays unread until the queue drops it.
+            if is_replaced:
+                other.state = "collapsed"
+            elif not other.may_be_beyond_limit:
+                other.state = "vanished"
         for other in self.predecessors(job):
             require(other.doubts, "order", f"{what} while {other.message.id} is {other.state}")
             other.state = "vanished"

@@ -110,7 +110,7 @@ class Session:
         """A listing can't tell whether a queue has dropped a job beyond a limit, so this asks the queue."""
         for consumer in self.model.consumers.values():
             for job in consumer.having(*PENDING):
-                if job.message.limited_at > 0 and "dropped" in job.doubts:
+                if job.may_be_beyond_limit:
                     status, report = self.node.request("GET", f"/consumers/{consumer.name}/messages/{job.message.id}")
                     has_left = status == 404 or report["state"] == "done"
                     if has_left and job.message.expires > time.time() + EARLY:
