@@ -31,6 +31,7 @@ final class ConsumerAdmin: DispatcherPart {
         changed.settings = settings
         if settings.filter != consumer.settings.filter {
             changed.start = changeFilter(of: consumer, to: settings.filter)
+            reroute(changed)
             context.count(unread, for: consumer.name, becomesWatched: settings.isMonitored)
         }
         if settings.removeHandled != consumer.settings.removeHandled { updateFormerCleanups(of: changed) }
@@ -41,13 +42,18 @@ final class ConsumerAdmin: DispatcherPart {
     private func changeFilter(of consumer: Consumer, to filter: MessageFilter) -> UInt64? {
         // The consumer has passed the earlier messages of new recipients without receiving them, so its cleanup must
         // not cover those. The former filter keeps covering the earlier messages of the old recipients.
-        let passed = context.state.lastPassed(by: consumer)
+        let passed = max(context.state.lastPassed(by: consumer), consumer.lastCutover)
         let hasNewRecipients = filter.recipientsOnly != consumer.settings.filter.recipientsOnly
         endFilter(of: consumer, through: passed, cleanup: hasNewRecipients ? consumer.cleanup : nil)
-        if let queue = queues[consumer.name] {
-            queues.change(queue, to: filter, context.state.lanes[consumer.name], context.log.lastMessage)
-        }
+
         return hasNewRecipients ? max(passed, consumer.start ?? 0) : consumer.start
+    }
+
+    /// Makes the consumer's leases follow its new filter.
+    func reroute(_ consumer: Consumer) {
+        guard let queue = queues[consumer.name] else { return }
+        queues.change(queue, to: consumer.filter, context.state.lanes[consumer.name], context.log.lastMessage)
+        queues.wake(queue)
     }
 
     /// A new `removeHandled` also applies to the messages of the consumer's former filters.
@@ -61,7 +67,7 @@ final class ConsumerAdmin: DispatcherPart {
         }
     }
 
-    private func endFilter(of consumer: Consumer, through last: UInt64, cleanup: Cleanup?) {
+    func endFilter(of consumer: Consumer, through last: UInt64, cleanup: Cleanup?) {
         guard cleanup != nil || context.state.open[consumer.name] != nil else { return }
         let former = FormerFilter(
             ended: context.environment.stamp(),
@@ -150,6 +156,7 @@ final class ConsumerAdmin: DispatcherPart {
         if id > 0 { passed.skipped += UInt64(context.state.open[name]?.ids(in: 1...id).count ?? 0) }
         context.count(passed, for: name)
         context.beginHistory(of: name)
+        if let consumer = context[name] { reopenPeriods(of: consumer, after: id) }
         reset(name, by: .seek(name, after: id))
     }
 

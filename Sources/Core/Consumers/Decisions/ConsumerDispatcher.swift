@@ -49,7 +49,7 @@ package final class ConsumerDispatcher {
     let tracker: OpenTracker
     private let attempts: Attempts
     private let rates: LeaseRates
-    private let admin: ConsumerAdmin
+    let admin: ConsumerAdmin
     private let removals: Removals
     let timers: OpenTimers
     private let prefetcher: Prefetcher
@@ -290,7 +290,7 @@ package final class ConsumerDispatcher {
     }
 
     /// Returns nil if the result is determined later. A part validates a request completely before it changes anything.
-    private func result(of request: ConsumerRequest, _ key: IdempotencyKey?, _ call: UInt64) throws(ConsumerError)
+    func result(of request: ConsumerRequest, _ key: IdempotencyKey?, _ call: UInt64) throws(ConsumerError)
         -> ConsumerResult?
     {
         switch request {
@@ -307,6 +307,7 @@ package final class ConsumerDispatcher {
         case .cancelScheduled(let number, let envelope):
             guard scheduler.cancel([number], envelope: { _ in envelope }) > 0 else { throw .noSuchMessage }
         case .cancelSchedules(let envelopes): return .count(scheduler.cancel(envelopes.keys.sorted()) { envelopes[$0] })
+        case .setup(let transaction): try commit(transaction)
         case .recurring(let request): return try recurring.decide(request)
         case .hook(let name, _, let update): return try hooks.decide(name, update)
         case .deleteMessage(let id, let envelope, let readAt): try removals.deleteMessage(id, envelope, readAt: readAt)

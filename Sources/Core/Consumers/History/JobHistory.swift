@@ -62,14 +62,18 @@ extension ConsumerState {
     }
 
     mutating func recordHandled(through id: UInt64, by name: ExactText) {
-        guard !history.copies.isEmpty, let filter = table[name]?.settings.filter else { return }
-        history.copies.remove(through: id, matching: filter)
+        guard !history.copies.isEmpty, let filter = table[name]?.filter else { return }
+        for segment in filter.segments(through: id) { history.copies.remove(in: segment) }
     }
 
     /// The consumer has passed messages that its new filter matches, without receiving them.
     mutating func recordFilterChange(of consumer: Consumer) {
         let passed = lastPassed(by: consumer)
-        updateExits(of: consumer.name) { $0.doubt(through: passed) }
+        if consumer.filter.period(of: passed) == nil { forgetOutcomes(of: consumer.name, through: passed) }
+    }
+
+    mutating func forgetOutcomes(of name: ExactText, through last: UInt64) {
+        updateExits(of: name) { $0.doubt(through: last) }
     }
 
     mutating func recordSeek(of name: ExactText, to target: UInt64) {

@@ -50,11 +50,15 @@ struct MovedCopies: Sendable {
         encodedSize -= copy.encodedSize
     }
 
-    /// Removes the copies that a consumer with this filter passes with an ack or a seek.
-    mutating func remove(through last: UInt64, matching filter: MessageFilter) {
+    /// Removes the copies that a consumer passes with an ack or a seek.
+    mutating func remove(in segment: MessageFilter.Segment) {
+        let filter = segment.filter
         let recipients = filter.recipientNames.isEmpty ? byRecipient.map { $0.key } : filter.recipientNames
         for recipient in recipients where filter.includes(recipient: recipient.text) {
-            while let first = byRecipient[recipient]?.first, first <= last { remove(first) }
+            let passed = Array(
+                (byRecipient[recipient] ?? IDSet()).ids(after: segment.after).prefix { $0 <= segment.through }
+            )
+            for id in passed { remove(id) }
         }
     }
 

@@ -47,7 +47,7 @@ final class DeliveryQueue {
 
     fileprivate init(_ consumer: Consumer, _ stored: LaneCursors?, lastMessage: UInt64, in queues: DeliveryQueues) {
         name = consumer.name
-        filter = consumer.settings.filter
+        filter = consumer.filter
         usage = CacheUsage(partOf: queues.usage)
         lanes = LaneSet(stored, lastMessage: lastMessage, usage: usage)
         removalCount = queues.removalCount
@@ -198,8 +198,8 @@ final class DeliveryQueues {
         return nil
     }
 
-    func forEach(matching envelope: Envelope, _ body: (DeliveryQueue) -> Void) {
-        byFilter.forEach(matching: envelope) { queue in
+    func forEach(matching envelope: Envelope, id: UInt64, _ body: (DeliveryQueue) -> Void) {
+        byFilter.forEach(matching: envelope, id: id) { queue in
             catchUp(queue)
             body(queue)
         }

@@ -74,7 +74,7 @@ final class Prefetcher: DispatcherPart {
             }
             return decoded
         }
-        queues.forEach(matching: envelope) { queue in
+        queues.forEach(matching: envelope, id: id) { queue in
             if !queue.waiters.isEmpty { queues.wake(queue) }
             guard envelope.lane.isPlain else {
                 return queue.lanes.recordArrival(id, in: envelope.lane, queue.mayPrefetch ? message() : nil)

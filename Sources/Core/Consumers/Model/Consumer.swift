@@ -16,6 +16,21 @@ package struct Consumer: Hashable, Sendable {
     var start: UInt64?
     /// Whether a worker has asked for a lease. It is stored from format 5 on, unless the consumer has `keep` or `push`.
     package var hasWorkers = false
+    /// What the consumer received before each of its cutovers. Requires format 7.
+    package var periods: [MessageFilter.Period] = []
+
+    /// Selects the consumer's messages. Unlike `settings.filter`, it is also right for those before a cutover.
+    package var filter: MessageFilter {
+        var filter = settings.filter
+        filter.periods = periods
+        return filter
+    }
+
+    /// Whether other consumers have replaced this one, so that it gets no new messages.
+    package var isDraining: Bool { periods.last?.through == .max }
+
+    /// The last id before the latest cutover; 0 if there was none.
+    package var lastCutover: UInt64 { periods.last { $0.through < .max }?.through ?? 0 }
 }
 
 /// The number of open messages in each state.

@@ -50,6 +50,8 @@ package enum ConsumerLimits {
     package static let deduplicationWindow: Duration = .seconds(300)
     /// How many of its latest move tasks a consumer remembers.
     package static let rememberedMoveTasks: Int = 10
+    /// How many of its latest cutovers a consumer remembers.
+    package static let periodsMax = 100
     /// A lease response ends once its messages have this many bytes.
     package static let leaseBytesMax = 4 << 20
 

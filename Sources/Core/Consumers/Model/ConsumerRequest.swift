@@ -20,6 +20,8 @@ package indirect enum ConsumerRequest: Sendable {
     /// The caller checks that the id belongs to a message. With its envelope, the consumers that have not read the
     /// message count it too. `readAt` is an index that was applied before the message was read.
     case deleteMessage(UInt64, Envelope? = nil, readAt: UInt64 = .max)
+    /// It must be alone in its batch.
+    case setup(SetupTransaction)
 
     /// Checks the limits that don't depend on the state.
     package func validate() throws(ConsumerError) {
@@ -30,6 +32,7 @@ package indirect enum ConsumerRequest: Sendable {
         case .schedule(let drafts): if drafts.isEmpty { throw .invalid(field: "messages", rule: "is empty") }
         case .recurring(let request): try request.validate()
         case .hook(let name, _, _): try ConsumerLimits.requireName(name, "name")
+        case .setup(let transaction): for case .request(let request) in transaction.steps { try request.validate() }
         case .cancelScheduled, .cancelSchedules, .deleteMessage: break
         }
     }

@@ -192,7 +192,7 @@ final class DeadLetters: DispatcherPart {
         }
         guard context.state.hasSpaceForDeletion else { throw .stateFull }
         var count = 0
-        for copy in copies where consumer.hasMoved(copy) && removals.isStored(copy.id) {
+        for copy in copies where consumer.mayRedrive(copy, in: context.state) && removals.isStored(copy.id) {
             removals.delete(copy.id, copy.envelope)
             count += 1
             guard !discard, let origin = copy.dead else { continue }
@@ -212,6 +212,16 @@ extension Consumer {
     /// Whether the message is a dead letter that this consumer moved to `deadTo`.
     package func hasMoved(_ message: Message) -> Bool {
         guard let origin = message.dead else { return false }
-        return ExactText(origin.consumer) == name && settings.filter.includes(recipient: origin.recipient)
+        return ExactText(origin.consumer) == name && filter.everIncludes(recipient: origin.recipient)
+    }
+
+    /// Whether the consumer has moved the dead letter, or has replaced the one that did and has the same `deadTo`.
+    package func mayRedrive(_ copy: Message, in state: ConsumerState) -> Bool {
+        guard let origin = copy.dead else { return false }
+        guard !hasMoved(copy) else { return true }
+        var job = copy.envelope
+        job.recipient = origin.recipient
+        let isOrphan = state.table[ExactText(origin.consumer)]?.filter.matches(job, id: .max) != true
+        return isOrphan && settings.deadTo == ExactText(copy.recipient) && filter.matches(job, id: .max)
     }
 }

@@ -39,9 +39,11 @@ final class FormerFilters: DispatcherPart {
         return false
     }
 
-    /// Whether another consumer may still need a message. It does not look for the consumers within a prefix.
+    /// Whether a consumer may still need a message. It does not look for the consumers within a prefix.
     private func mayBeHeld(_ former: FormerFilter) -> Bool {
         let receivers = context.state.receivers
+        let isBeforeCutover = context[former.consumer]?.filter.period(of: former.through) != nil
+        if isBeforeCutover, context.state.retentionHold(of: former.consumer) < former.through { return true }
         return former.recipients.recipientNames.contains { recipient in
             let names = receivers.keeping.values(including: recipient) + receivers.others.values(including: recipient)
             return names.contains { $0 != former.consumer && context.state.retentionHold(of: $0) < former.through }

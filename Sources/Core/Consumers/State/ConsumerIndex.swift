@@ -38,9 +38,9 @@ struct ConsumerIndex<Value: Equatable & Sendable>: Sendable {
     }
 
     /// Calls `body` once for each value whose filter matches.
-    func forEach(matching envelope: Envelope, _ body: (Value) -> Void) {
+    func forEach(matching envelope: Envelope, id: UInt64 = .max, _ body: (Value) -> Void) {
         for value in byRecipient[ExactText(envelope.recipient)] ?? [] { body(value) }
-        for part in parts { part.forEach(matching: envelope, body) }
+        for part in parts { part.forEach(matching: envelope, id: id, body) }
     }
 
     /// False if no filter includes the recipient.
@@ -54,7 +54,7 @@ struct ConsumerIndex<Value: Equatable & Sendable>: Sendable {
 
     /// The values whose filters include the recipient. It tests every filter that has further conditions.
     func values(including recipient: ExactText) -> [Value] {
-        (byRecipient[recipient] ?? []) + parts.flatMap { $0.values { $0.includes(recipient: recipient.text) } }
+        (byRecipient[recipient] ?? []) + parts.flatMap { $0.values { $0.everIncludes(recipient: recipient.text) } }
     }
 }
 

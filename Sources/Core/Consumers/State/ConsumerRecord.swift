@@ -58,6 +58,8 @@ package enum ConsumerChange: Hashable, Sendable {
 
     /// Makes the cleaner begin an erasure that covers this record, and changes no state. Requires format 7.
     case requestErasure
+    /// Replaces `Consumer.periods`. The outcomes up to `unknownThrough` become unknown. Requires format 7.
+    case setPeriods(ExactText, [MessageFilter.Period], unknownThrough: UInt64 = 0)
 }
 
 /// A scheduled draft in its stored form.
@@ -126,6 +128,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case removeFormerFilter = 53
         case history = 60
         case requestErasure = 75
+        case setPeriods = 80
     }
 
     package var changes: [ConsumerChange]
@@ -174,6 +177,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .addFormerFilter: try .addFormerFilter(reader.formerFilter())
         case .removeFormerFilter: try .removeFormerFilter(reader.stamp())
         case .history: try .history(reader.historyChange())
+        case .setPeriods: try .setPeriods(reader.name(), reader.periods(), unknownThrough: reader.id())
         case .pack: try .pack(reader.name(), reader.ids())
         case .advanceLanes:
             try .advanceLanes(reader.name(), frontier: reader.id(), reader.cursors(), gap: reader.flag())
@@ -245,6 +249,10 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .history(let change):
             begin(.history)
             bytes.append(history: change)
+        case .setPeriods(let name, let periods, let unknownThrough):
+            begin(.setPeriods, name)
+            bytes.append(periods: periods)
+            bytes.append(littleEndian: unknownThrough)
         }
     }
 }

@@ -56,6 +56,13 @@ extension ConsumerSnapshot {
         return open.detailed.lazy.compactMap { $0.value.state == .leased ? $0.value.started : nil }.min()
     }
 
+    /// For each consumer, how many of its moved dead letters still wait at each recipient. Visits all of them.
+    package var movedCounts: [ExactText: [ExactText: Int]] {
+        state.history.copies.byID.reduce(into: [:]) {
+            $0[$1.value.source, default: [:]][$1.value.recipient, default: 0] += 1
+        }
+    }
+
     /// Whether the consumer has moved the message to `deadTo`. Nil if it may have forgotten.
     package func hasMoved(_ id: UInt64, from name: ExactText) -> Bool? {
         let remembered = state.moved[name] ?? []

@@ -32,7 +32,7 @@ extension ConsumerSnapshot {
 }
 
 extension SortedMap where Key == ExactText {
-    fileprivate func sum(inside prefix: ExactText, _ size: (Value) -> Int) -> Int {
+    func sum(inside prefix: ExactText, _ size: (Value) -> Int) -> Int {
         let longer = elements(after: prefix).lazy.prefix { $0.key.hasPrefix(prefix) }
         return longer.reduce(self[prefix].map(size) ?? 0) { $0 + size($1.value) }
     }

@@ -186,6 +186,7 @@ package struct ConsumerState: Sendable {
         case .addFormerFilter(let former): receivers.add(former)
         case .removeFormerFilter(let ended): receivers.removeFormer(ended)
         case .history(let change): applyHistory(change, at: index)
+        case .setPeriods(let name, let periods, let last): setPeriods(periods, of: name, unknownThrough: last)
         }
     }
 
@@ -198,6 +199,14 @@ package struct ConsumerState: Sendable {
         set(consumer.name, consumer)
         guard open[defined.name] != nil else { return }
         updateOpen(defined.name, affecting: { _ in [] }, { $0.trackGroups(defined.settings.groupLimit != nil) })
+    }
+
+    private mutating func setPeriods(_ periods: [MessageFilter.Period], of name: ExactText, unknownThrough: UInt64) {
+        guard var consumer = table[name] else { return }
+        if unknownThrough > 0 { forgetOutcomes(of: name, through: unknownThrough) }
+        consumer.periods = periods
+        protectionVersion += 1
+        set(name, consumer)
     }
 
     /// Applies a retention directive.
@@ -335,7 +344,7 @@ package struct ConsumerState: Sendable {
     package init(decoding bytes: ArraySlice<UInt8>) throws(ByteCodingError) {
         var reader = ByteReader(bytes)
         let version = try reader.number(bytes: 1)
-        guard (1...4).contains(version) else {
+        guard (1...5).contains(version) else {
             throw ByteCodingError("consumer state version \(version) requires a newer release")
         }
         var found = Receivers()
@@ -376,6 +385,9 @@ package struct ConsumerState: Sendable {
             for _ in try reader.items() { receivers.add(try reader.formerFilter()) }
         }
         if version >= 4 { try history.decode(from: &reader) }
+        if version >= 5 {
+            for _ in try reader.items() { apply(try .setPeriods(reader.name(), reader.periods()), at: 0) }
+        }
         guard reader.isAtEnd else { throw ByteCodingError("the consumer state has trailing bytes") }
     }
 }

@@ -40,8 +40,11 @@ struct ConsumerTable: Sendable {
     private var chunks: [Chunk] = []
     private(set) var count = 0
     private var byteCount = 0
+    /// They are outside the rows, so that a lookup need not decode them. No list is empty.
+    private(set) var periods = SortedMap<ExactText, [MessageFilter.Period]>()
+    private var periodBytes = 0
 
-    var encodedSizeMax: Int { RowDelta.encodedSizeMax(rows: count, bytes: byteCount) }
+    var encodedSizeMax: Int { RowDelta.encodedSizeMax(rows: count, bytes: byteCount) + periodBytes }
 
     private static let chunkBytes = 8192
 
@@ -61,7 +64,9 @@ struct ConsumerTable: Sendable {
     private func consumer(_ chunk: Int, _ row: Int) -> Consumer {
         var reader = ByteReader(chunks[chunk].bytes[chunks[chunk].range(row)])
         do {
-            return try reader.consumer()
+            var consumer = try reader.consumer()
+            if !periods.isEmpty { consumer.periods = periods[consumer.name] ?? [] }
+            return consumer
         } catch {
             preconditionFailure("a validated consumer can't be decoded: \(error)")
         }
@@ -111,6 +116,7 @@ struct ConsumerTable: Sendable {
             guard end == rows else { break }
             (index, first) = (index + 1, 0)
         }
+        usage.bytes += periods.sum(inside: prefix, \.encodedSize)
         return usage
     }
 
@@ -130,6 +136,7 @@ struct ConsumerTable: Sendable {
 
     /// Inserts, replaces or, with nil, removes a consumer.
     mutating func set(_ name: ExactText, _ consumer: Consumer?) {
+        setPeriods(consumer?.periods ?? [], of: name)
         let (index, row, isFound) = locate(name)
         var bytes: [UInt8] = []
         if let consumer { bytes.append(consumer: consumer) }
@@ -144,6 +151,15 @@ struct ConsumerTable: Sendable {
         } else if rows > 1, chunk.bytes.count > Self.chunkBytes {
             chunks.replaceSubrange(index...index, with: [chunk.copy(0..<rows / 2), chunk.copy(rows / 2..<rows)])
         }
+    }
+
+    private mutating func setPeriods(_ new: [MessageFilter.Period], of name: ExactText) {
+        // The size includes the counts of the lists that the state's version 5 adds.
+        func size(_ list: [MessageFilter.Period]) -> Int {
+            list.isEmpty ? 0 : 30 + name.text.utf8.count + list.encodedSize
+        }
+        let old = new.isEmpty ? periods.remove(name) : periods.set(name, new)
+        periodBytes += size(new) - size(old ?? [])
     }
 
     func encode(into bytes: inout [UInt8]) {

@@ -23,12 +23,12 @@ extension ConsumerState {
         guard hasKeepingConsumer || hasCleanup, let consumer = table[name] else { return nil }
         let settings = consumer.settings
         // A consumer with a former filter may have open messages of other recipients.
-        let filters = [settings.filter] + formerFilters(of: name).map(\.recipients)
+        let filters = consumer.filter.variants + formerFilters(of: name).map(\.recipients)
         guard settings.keep || filters.contains(where: { mayRemoveHandled(of: $0, under: rules) }) else { return nil }
         let position = unreadAfter(consumer)
         return KeepClaim(
             terms: KeepClaim.Terms(
-                filter: settings.filter,
+                filter: consumer.filter,
                 keep: settings.keep,
                 cleanup: consumer.cleanup,
                 isLimited: settings.sizeLimits.limitsSize
@@ -82,9 +82,9 @@ package struct KeepingConsumers: Sendable {
     package init(_ state: ConsumerState) { self.state = state }
 
     /// Whether any `keep` consumer receives the message.
-    package func receive(_ envelope: Envelope) -> Bool {
+    package func receive(_ envelope: Envelope, id: UInt64) -> Bool {
         var isReceived = false
-        state.receivers.keeping.forEach(matching: envelope) { _ in isReceived = true }
+        state.receivers.keeping.forEach(matching: envelope, id: id) { _ in isReceived = true }
         return isReceived
     }
 
@@ -164,7 +164,9 @@ package struct KeepingConsumers: Sendable {
         -> [ExactText]
     {
         var names: [ExactText] = []
-        index.forEach(matching: envelope) { if state.isUnhandled(id, in: envelope.lane, by: $0) { names.append($0) } }
+        index.forEach(matching: envelope, id: id) {
+            if state.isUnhandled(id, in: envelope.lane, by: $0) { names.append($0) }
+        }
         guard !state.receivers.formers.isEmpty else { return names }
         state.receivers.formersByRecipient.forEach(matching: envelope) { former in
             let name = former.consumer
@@ -182,7 +184,7 @@ package struct KeepingConsumers: Sendable {
             if let cleanup, cleanup.covers(id, stamp: stamp) { longest = max(longest ?? .zero, cleanup.age) }
         }
         // A dead letter that no filter matches still waits for an operator, unless its own queue was retired.
-        let awaitsOperator = envelope.isDeadLetter && !receive(envelope)
+        let awaitsOperator = envelope.isDeadLetter && !receive(envelope, id: id)
         if !awaitsOperator { state.receivers.cleanups.forEach(matching: envelope, consider) }
         state.receivers.formersByRecipient.forEach(matching: envelope) { former in
             if id <= former.through, !awaitsOperator || former.recipients.recipient != nil { consider(former.cleanup) }

@@ -4,7 +4,7 @@ import TandemCoding
 /// Leads from a message to the consumers that concern its retention. All but `formers` is derived from the consumers.
 struct Receivers: Sendable {
     private(set) var keeping = ConsumerIndex<ExactText>()
-    /// The `keep` consumers that have a condition on the sender or on attributes, by their recipients alone.
+    /// The `keep` consumers that have a condition on the sender, attributes or ids, by their recipients alone.
     private(set) var selective = ConsumerIndex<ExactText>()
     /// The consumers without `keep`, except mailboxes. There can be millions of those, and their name finds them.
     private(set) var others = ConsumerIndex<ExactText>()
@@ -24,24 +24,24 @@ struct Receivers: Sendable {
 
     mutating func replace(_ old: Consumer?, with new: Consumer?) {
         watchedCount += (new?.isWatched == true ? 1 : 0) - (old?.isWatched == true ? 1 : 0)
-        if let old, limits.remove(old.name) != nil { limited.remove(old.name, for: old.settings.filter) }
+        if let old, limits.remove(old.name) != nil { limited.remove(old.name, for: old.filter) }
         if let new, new.settings.sizeLimits.limitsSize {
             limits.set(new.name, new.settings.sizeLimits)
-            limited.insert(new.name, for: new.settings.filter)
+            limited.insert(new.name, for: new.filter)
         }
-        let hasSameFilter = old?.settings.filter == new?.settings.filter
+        let hasSameFilter = old?.filter == new?.filter
         guard !hasSameFilter || old?.settings.keep != new?.settings.keep || old?.cleanup != new?.cleanup else { return }
         if let old {
-            let filter = old.settings.filter
+            let filter = old.filter
             if old.settings.keep { keeping.remove(old.name, for: filter) }
-            if old.keepsSelectively { selective.remove(old.name, for: filter.recipientsOnly) }
+            for recipients in old.selectivelyKept { selective.remove(old.name, for: recipients) }
             if !old.settings.keep, !old.isMailbox { others.remove(old.name, for: filter) }
             if let cleanup = old.cleanup { cleanups.remove(cleanup, for: filter.recipientsOnly) }
         }
         if let new {
-            let filter = new.settings.filter
+            let filter = new.filter
             if new.settings.keep { keeping.insert(new.name, for: filter) }
-            if new.keepsSelectively { selective.insert(new.name, for: filter.recipientsOnly) }
+            for recipients in new.selectivelyKept { selective.insert(new.name, for: recipients) }
             if !new.settings.keep, !new.isMailbox { others.insert(new.name, for: filter) }
             if let cleanup = new.cleanup { cleanups.insert(cleanup, for: filter.recipientsOnly) }
         }
@@ -67,10 +67,12 @@ struct Receivers: Sendable {
 }
 
 extension Consumer {
-    fileprivate var keepsSelectively: Bool { settings.keep && settings.filter != settings.filter.recipientsOnly }
+    fileprivate var selectivelyKept: [MessageFilter] {
+        settings.keep && filter != filter.recipientsOnly ? filter.variants.map(\.recipientsOnly) : []
+    }
 
     /// Whether the consumer has no `keep`, and receives exactly the messages for its own name.
-    var isMailbox: Bool { !settings.keep && settings.filter.onlyRecipient == name }
+    var isMailbox: Bool { !settings.keep && periods.isEmpty && settings.filter.onlyRecipient == name }
 
     /// Whether the consumer is a queue, which counts every message that leaves it without an ack.
     package var isWatched: Bool { settings.isMonitored || hasWorkers }

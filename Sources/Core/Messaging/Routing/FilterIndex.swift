@@ -59,7 +59,7 @@ package struct FilterIndex<Value> {
             return
         }
         var recipients = Self.recipients(of: filter)
-        let conditions = rarestConditions(of: filter, among: recipients)
+        let conditions = filter.periods.isEmpty ? rarestConditions(of: filter, among: recipients) : []
         if recipients.count * conditions.count > Self.listingsMax { recipients = [.all] }
         let entry = Entry(filter: filter, recipients: recipients, conditions: conditions, values: [value])
         let position = freePositions.popLast() ?? entries.count
@@ -82,10 +82,12 @@ package struct FilterIndex<Value> {
     }
 
     /// Calls `body` once for each value whose filter matches.
-    package func forEach(matching envelope: Envelope, _ body: (Value) -> Void) {
+    ///
+    /// - Parameter id: `.max` for a message that is not stored yet.
+    package func forEach(matching envelope: Envelope, id: UInt64 = .max, _ body: (Value) -> Void) {
         func visit(_ list: [Int]?) {
             for position in list ?? [] {
-                guard let entry = entries[position], entry.filter.matches(envelope) else { continue }
+                guard let entry = entries[position], entry.filter.matches(envelope, id: id) else { continue }
                 for value in entry.values { body(value) }
             }
         }
@@ -122,6 +124,10 @@ package struct FilterIndex<Value> {
     }
 
     private static func recipients(of filter: MessageFilter) -> [Recipients] {
+        guard filter.periods.isEmpty else {
+            let names = filter.variants.map(\.recipientNames)
+            return names.contains([]) ? [.all] : Set(names.joined()).map(Recipients.name)
+        }
         if let prefix = filter.recipientPrefix { return [.prefix(prefix)] }
         return filter.restrictsRecipients ? Set(filter.recipientNames).map(Recipients.name) : [.all]
     }

@@ -17,6 +17,9 @@ package struct MessageFilter: Hashable, Sendable {
     package var match: [ExactText: [ExactText]] = [:]
     /// Messages with an earlier timestamp don't match. An envelope has no timestamp, so it is not checked for one.
     package var since: Timestamp?
+    /// Other filters that replace this one for older messages, oldest first. Only a consumer's filter has them, after a
+    /// cutover. Methods that get neither a message nor an id ignore them.
+    package var periods: [Period] = []
 
     package static let recipientsMax: Int = 100
     /// The maximum number of values in `match`, for all attributes together.
@@ -63,6 +66,7 @@ package struct MessageFilter: Hashable, Sendable {
 
     package func matches(_ message: Message) -> Bool {
         if let since, message.timestamp < since { return false }
+        if let period = period(of: message.id) { return period.filter?.matches(message) ?? false }
         // An envelope sorts the attributes, so make one only if they matter.
         return match.isEmpty
             ? includes(sender: message.sender, recipient: message.recipient) : matches(message.envelope)

@@ -16,6 +16,8 @@ package enum Feature: Hashable, Sendable {
     case typedMarkers
     /// `maxMessages` and `maxBytes` of queues, and leases that drop the jobs beyond a rule's limit.
     case queueLimits
+    /// Transactions of set-up changes, and cutovers.
+    case atomicChanges
 
     /// The first format that has the feature, and how an error message names it.
     @inline(__always) private var row: (format: Format, name: StaticString) {
@@ -43,6 +45,7 @@ package enum Feature: Hashable, Sendable {
         case .typedMarkers: (.seventh, "Recording the expiry of a lease")
         case .deliveryReports: (.sixth, "Reporting deliveries")
         case .queueLimits: (.seventh, "A queue's size limit")
+        case .atomicChanges: (.seventh, "A list of changes")
         case .runningJobs: (.sixth, "Cancelling a job")
         case .safeQueues: (.fifth, "removeHandled, or a change of a filter")
         }

@@ -75,8 +75,19 @@ package struct ConsumerCall: Sendable {
     }
 
     /// - Parameter exists: whether there is a consumer with a name.
-    func purpose(exists: (ExactText) -> Bool) -> Admission.Purpose {
+    func purpose(exists: (ExactText) -> Bool) -> Admission.Purpose { purpose(of: request, exists: exists) }
+
+    /// A transaction needs as much space as its most demanding step.
+    private func purpose(of transaction: SetupTransaction, exists: (ExactText) -> Bool) -> Admission.Purpose {
+        let purposes: [Admission.Purpose] = transaction.steps.map { step in
+            if case .request(let request) = step { purpose(of: request, exists: exists) } else { .record }
+        }
+        return [.messages, .followUp, .record].first(where: purposes.contains) ?? .release
+    }
+
+    private func purpose(of request: ConsumerRequest, exists: (ExactText) -> Bool) -> Admission.Purpose {
         switch request {
+        case .setup(let transaction): purpose(of: transaction, exists: exists)
         // These add work instead of draining a queue, so they can't use the space that is reserved for workers.
         case .schedule, .consumer(_, .redriveMoved(_, discard: false, _), _), .consumer(_, .sendOnce, _): .messages
         case .recurring(let request) where request.setsActiveMessage: .messages
@@ -143,6 +154,7 @@ extension ConsumerCall: AdmittedWrite {
             case .recurring: .recurringMessages
             case .hook(_, .slack?, _), .hook(_, .gitlab?, _): .slackAndGitLabHooks
             case .hook: .hooks
+            case .setup: .atomicChanges
             case .consumer(_, .sendOnce, _): .deduplication
             case .consumer(_, .cancel, _): .runningJobs
             case .consumer(_, .startMove, _): .moveTasks
@@ -163,7 +175,7 @@ extension ConsumerRequest {
             copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
         case .consumer(_, .sendOnce(let messages), _): messages.map(\.payload.count)
         case .recurring(let request): request.messageBytes.map { [$0] } ?? []
-        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage: []
+        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage, .setup: []
         }
     }
 }

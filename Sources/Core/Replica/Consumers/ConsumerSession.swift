@@ -172,6 +172,7 @@ final class ConsumerSession: ReplicaComponent {
 
     /// Returns the request if it must be held.
     private func take(_ call: ConsumerCall) -> ConsumerCall? {
+        if case .setup(let transaction) = call.request { return take(transaction, of: call) }
         if dispatcher.isBatchFull || call.messageBytes >= Self.largeBytes { propose() }
         guard !wasRejected else { return call }
         switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
@@ -196,6 +197,25 @@ final class ConsumerSession: ReplicaComponent {
             guard let next else { break }
             if isAccepted { decide(next, check(next, mayWait: false)) } else { next.completeEmpty() }
         }
+        return nil
+    }
+
+    /// Proposes a transaction in a batch of its own, together with its directives.
+    private func take(_ transaction: SetupTransaction, of call: ConsumerCall) -> ConsumerCall? {
+        propose()
+        guard !wasRejected else { return call }
+        guard transaction.retentionBasis.map(requests.retention.fence.hasSameRules(since:)) ?? true else {
+            replies.hold([(call, .failure(.outdatedRead))], until: node.lastIndex.rawValue)
+            return nil
+        }
+        decidedCount += 1
+        guard decide(call, check(call, mayWait: false)) else { return nil }
+        let directives = transaction.directives.map { directive in
+            guard case .configure(let policy, let options) = directive else { return directive }
+            return requests.retention.directive(setting: policy, options, in: applier.state)
+        }
+        propose(after: directives)
+        dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
         return nil
     }
 
@@ -240,25 +260,31 @@ final class ConsumerSession: ReplicaComponent {
         return requests.disk.hasSpace(usingReserve: bytes) ? nil : admission.recordLackOfSpace(bytes: bytes)
     }
 
-    private func propose() {
+    /// - Parameter directives: precede the batch, which must then have no messages.
+    private func propose(after directives: [Directive] = []) {
         guard !wasRejected, let batch = dispatcher.takeBatch() else { return }
         let decided = batch.replies.compactMap { id, result in calls.removeValue(forKey: id).map { ($0, result) } }
         let callCount = min(decidedCount, decided.count)
         decidedCount = 0
-        guard !batch.payloads.isEmpty else { return replies.hold(decided, until: lastProposed) }
-        if let reason = obstacle(bytes: batch.payloads.reduce(0) { $0 + $1.count + Entry.overhead }, copies: 1) {
+        let payloads = directives.isEmpty ? batch.payloads : directives.map(\.payload) + batch.payloads
+        guard !payloads.isEmpty else { return replies.hold(decided, until: lastProposed) }
+        if let reason = obstacle(bytes: payloads.reduce(0) { $0 + $1.count + Entry.overhead }, copies: 1) {
             abandon(decided)
             for (call, _) in decided { call.completion(.notAccepted(reason)) }
             return
         }
         let previous = node.lastIndex
         let ticket = replies.ticket(for: decided)
-        context.step(.propose(Proposal(ticket: ticket, payloads: batch.payloads, trailingRecords: batch.recordCount)))
+        let kind: Entry.Kind = directives.isEmpty ? .command : .directive
+        context.step(
+            .propose(Proposal(ticket: ticket, payloads: payloads, kind: kind, trailingRecords: batch.recordCount))
+        )
         // Raft may still reject the batch, because it checks at a later time than `obstacle` did. The ticket then
         // reports the rejection.
         guard node.lastIndex > previous else { return abandon(decided) }
         lastProposed = node.lastIndex.rawValue
         proposed.append((lastProposed, callCount))
+        if !directives.isEmpty { requests.retention.recordRuleChange() }
         for case (let call, .success(let result)) in decided {
             guard let peer = call.forwarder, let member = forwarders[peer] else { continue }
             dispatcher.record(result, of: call.request, through: member)

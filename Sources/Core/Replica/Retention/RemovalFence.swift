@@ -43,6 +43,9 @@ final class RemovalFence: ReplicaComponent {
         leads(since: basis) && basis >= max(marks.removal, marks.ruleChange, marks.protectionChange)
     }
 
+    /// Whether no entry after the basis changes a rule or the policy.
+    func hasSameRules(since basis: UInt64) -> Bool { leads(since: basis) && basis >= marks.ruleChange }
+
     /// Returns whether the directive was appended to the log.
     func propose(_ directive: Directive, for ticket: Ticket = ReplicaContext.ownTicket) -> Bool {
         guard let index = append(Proposal(ticket: ticket, payloads: [directive.payload], kind: .directive)) else {
@@ -66,6 +69,9 @@ final class RemovalFence: ReplicaComponent {
 
     /// Records that the last entry creates, rewinds or removes a `keep` consumer.
     func recordProtectionChange() { marks.protectionChange = node.lastIndex.rawValue }
+
+    /// Records that the last batch, a `SetupTransaction`, changes rules or the policy.
+    func recordRuleChange() { marks.ruleChange = node.lastIndex.rawValue }
 
     private func append(_ proposal: Proposal) -> UInt64? {
         let previous = node.lastIndex

@@ -58,7 +58,7 @@ package final class RemovalRule: Sendable {
             terms.category = .unhandled
             return
         }
-        guard terms.cleanupAge != nil || keeping.receive(envelope) else {
+        guard terms.cleanupAge != nil || keeping.receive(envelope, id: id) else {
             if cleanupAge != nil, terms.rule?.isQueueQuota == true { terms.category = .rejected }
             return
         }

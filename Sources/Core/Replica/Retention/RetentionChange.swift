@@ -28,6 +28,14 @@ package enum RuleRefusal: Hashable, Sendable {
     case rejected(UpdateRejection)
 }
 
+extension RetentionRules {
+    /// Why the rule can't be set, if at all.
+    package func refusal(of rule: RetentionRule) -> RuleRefusal? {
+        if let other = conflict(with: rule) { return .conflict(other.name) }
+        return self[rule.name] != nil || count < Self.countMax ? nil : .tooManyRules
+    }
+}
+
 extension RequestCoordinator {
     func change(_ change: RetentionChange, _ completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
         guard node.role == .leader else { return completion(.notAccepted(notPrimary)) }
@@ -40,10 +48,7 @@ extension RequestCoordinator {
             directive = retention.directive(setting: policy, options, in: applier.state)
         case .setRule(let rule):
             guard let rules = latestRules else { return completion(.notAccepted(.overloaded)) }
-            if let other = rules.conflict(with: rule) { return completion(.refused(.conflict(other.name))) }
-            guard rules[rule.name] != nil || rules.count < RetentionRules.countMax else {
-                return completion(.refused(.tooManyRules))
-            }
+            if let refusal = rules.refusal(of: rule) { return completion(.refused(refusal)) }
             directive = .setRule(rule)
         case .updateRule(let name, let update):
             guard let rules = latestRules else { return completion(.notAccepted(.overloaded)) }

@@ -51,6 +51,12 @@ final class RetentionController: ReplicaComponent {
         if fence.lastRuleChange > previous { cleaner.recordRuleChange() }
     }
 
+    /// Accounts for the directives of a `SetupTransaction` that was just appended to the log.
+    func recordRuleChange() {
+        fence.recordRuleChange()
+        cleaner.recordRuleChange()
+    }
+
     /// Accounts for messages or consumer records that were just appended to the log.
     ///
     /// - Parameter changesProtection: whether a record creates, rewinds or removes a `keep` consumer.

@@ -165,6 +165,7 @@ struct LedgerAdvance {
         case .removeFormerFilter(let ended): formerFilters.append(ended)
         case .deleteMessage(let id): touch([id])
         case .unschedule(let numbers): touch(numbers)
+        case .setPeriods(let name, _, _): consumers[name] = consumers[name] ?? false
         case .define(let consumer): consumers[consumer.name] = consumers[consumer.name] ?? false
         case .remove(let name), .seek(let name, _), .ackThrough(let name, _): consumers[name] = true
         default: break
@@ -195,9 +196,8 @@ struct LedgerAdvance {
             if claims.contains(where: { $0?.terms.isLimited == true }) {
                 changedQueues[name] = (claims[1]?.handledThrough ?? 0) + 1
             }
-            for case let claim? in claims where claim.terms.filter != filters.last {
-                filters.append(claim.terms.filter)
-            }
+            var seen: Set<MessageFilter> = []
+            filters += claims.flatMap { $0?.terms.filter.variants ?? [] }.filter { seen.insert($0).inserted }
             // The consumer may have open messages of other recipients.
             if claims.contains(where: { $0 != nil }) {
                 formerFilters += old.consumers.formerFilters(of: name).map(\.ended)

@@ -209,7 +209,7 @@ final class MessageFeed: Sendable {
             }
             var wanted: [MessageFilter: [Message]] = [:]
             for message in messages where !message.hasExpired(at: now) {
-                index.forEach(matching: message.envelope) { wanted[$0, default: []].append(message) }
+                index.forEach(matching: message.envelope, id: message.id) { wanted[$0, default: []].append(message) }
             }
             for (filter, messages) in wanted {
                 let batch = NewMessages(messages, through: through)

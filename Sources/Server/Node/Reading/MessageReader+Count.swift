@@ -32,16 +32,21 @@ extension MessageReader {
             query.lane = lane
             query.time = moment
             query.excess = excess
-            // A looser rule brings messages back, so such a range does not stay empty.
-            if let limits = limits(for: query) { return try count(query, within: limits) }
-            query.excess = .included
-            var rest = query
-            rest.after = emptyRanges.start(of: query)
-            let result = try count(rest)
-            let hasSearchedFar = result.emptyThrough >= rest.after + Self.rememberedIDsMin || result.stoppedAt != nil
-            if hasSearchedFar { emptyRanges.record(query, emptyThrough: result.emptyThrough) }
-            return result
+            return try filter.periods.isEmpty ? countVisible(query) : countAcrossPeriods(query)
         }
+    }
+
+    func countVisible(_ query: MessageQuery) throws -> MessageCount {
+        var query = query
+        // A looser rule brings messages back, so such a range does not stay empty.
+        if let limits = limits(for: query) { return try count(query, within: limits) }
+        query.excess = .included
+        var rest = query
+        rest.after = emptyRanges.start(of: query)
+        let result = try count(rest)
+        let hasSearchedFar = result.emptyThrough >= rest.after + Self.rememberedIDsMin || result.stoppedAt != nil
+        if hasSearchedFar { emptyRanges.record(query, emptyThrough: result.emptyThrough) }
+        return result
     }
 
     func countPages(_ query: MessageQuery) throws -> MessageCount {

@@ -106,6 +106,9 @@ extension MessageReader {
     func lanes(matching filter: MessageFilter, after: UInt64, through: UInt64, limit: Int) throws
         -> (found: [(lane: LaneKey, first: UInt64)], through: UInt64)
     {
+        guard filter.periods.isEmpty else {
+            return try lanesAcrossPeriods(of: filter, after: after, through: through, limit: limit)
+        }
         let snapshot = try snapshot()
         var search = LaneSearch(filter, after: after, limit: limit)
         if case let carried = min(snapshot.floor, through), after < carried {

@@ -176,7 +176,7 @@ struct EffectJudge {
             return new.isStricter(than: old) || (wasRetained && newLater.isStricter(than: oldLater))
         }
         if old.isKept, !new.isKept { return new.isStricter(than: old) }
-        let isHandledJob = new.isCleaned && after.keeping.receive(envelope) && hadQueue(message)
+        let isHandledJob = new.isCleaned && after.keeping.receive(envelope, id: message.id) && hadQueue(message)
         return !isHandledJob && exceeds(message, new, newer?.after)
     }
 

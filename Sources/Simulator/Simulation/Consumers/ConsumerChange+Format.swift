@@ -10,7 +10,7 @@ extension ConsumerChange {
         case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter: .fifth
         case .history: .sixth
         case .open(_, let messages) where messages.contains { $0.storedExpiry != nil }: .seventh
-        case .requestErasure: .seventh
+        case .requestErasure, .setPeriods: .seventh
         default: .first
         }
     }

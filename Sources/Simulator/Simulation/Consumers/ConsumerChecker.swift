@@ -142,7 +142,7 @@ struct ConsumerChecker {
         case .close(let name, let ids, let isAck): for id in ids { close(id, of: name, isAck: isAck) }
         case .pack(let name, let ids):
             for id in ids { pack(id, of: name) }
-        case .recurring, .defineHook, .removeHook: break
+        case .recurring, .defineHook, .removeHook, .setPeriods: break
         case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter, .history, .moved, .requestErasure: break
         case .moveTask(let name, let task):
             require(task.moved == (moveCounts[name] ?? 0), .notStoredOnce, "\(name) miscounts in \(task)")

@@ -38,7 +38,7 @@ extension SimulatedShell {
             Array((min(max(after, floor) + 1, through)...through).prefix(64))
         }
         func isAvailable(_ message: Message) -> Bool {
-            !message.hasExpired(at: read.time) && read.filter.matches(message.envelope)
+            !message.hasExpired(at: read.time) && read.filter.matches(message)
         }
         switch read.selection {
         case .unread(let spans, let limit):
@@ -52,7 +52,7 @@ extension SimulatedShell {
         case .lanes(let after, let last, _):
             // Like the message index, also report lanes whose messages have expired or have another sender.
             let (found, through) = try messages(among: ids(after: after, through: last), limit: 8) {
-                $0.lane != .plain && read.filter.includes(recipient: $0.recipient)
+                $0.lane != .plain && read.filter.everIncludes(recipient: $0.recipient)
             }
             var seen: Set<LaneKey> = []
             return Candidates(

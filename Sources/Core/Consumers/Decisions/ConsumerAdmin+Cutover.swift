@@ -1,0 +1,80 @@
+import Messaging
+
+// A cutover changes a consumer's filter only for the messages after one id. The consumers of one transaction use the
+// same id, so each message belongs to either the old or the new one, wherever their positions are.
+extension ConsumerAdmin {
+    /// Creates or changes a consumer, whose filter applies to the messages that are stored from now on.
+    func cutOver(_ name: ExactText, to settings: ConsumerSettings) throws(ConsumerError) {
+        let last = context.lastIndex
+        guard let consumer = context[name] else {
+            _ = try create(name, with: settings, at: .latest)
+            startCleanup(of: name, after: last)
+            return setPeriods([.init(nil, through: last)], of: name)
+        }
+        try endPeriod(of: consumer, through: last)
+        if consumer.isDraining { startCleanup(of: name, after: last) }
+        _ = try change(existing(name), to: settings)
+    }
+
+    /// Like `change`, but the messages that the consumer has passed keep their filter, and so their outcomes.
+    func refilter(_ name: ExactText, to settings: ConsumerSettings, unread: Departures) throws(ConsumerError) {
+        let consumer = try existing(name)
+        let position = context.unreadAfter(consumer)
+        let hasHistory = context.state.history.exits.lists[name] != nil
+        // Lanes can have unread messages before the last passed one, which must go if they count as skipped.
+        let last = unread.isEmpty ? context.state.lastPassed(by: consumer) : position
+        if hasHistory, last > consumer.lastCutover { try endPeriod(of: consumer, through: last) }
+        _ = try change(existing(name), to: settings, unread: unread)
+    }
+
+    /// Gives the consumer no message that is stored from now on.
+    func drain(_ name: ExactText) throws(ConsumerError) {
+        let consumer = try existing(name)
+        guard !consumer.isDraining else { return }
+        try endPeriod(of: consumer, through: context.lastIndex)
+        setPeriods(try existing(name).periods + [.init(nil, through: .max)], of: name)
+        // Its cleanup must not remove the later messages, which it never delivers.
+        endFilter(of: consumer, through: context.lastIndex, cleanup: consumer.cleanup)
+        startCleanup(of: name, after: .max)
+    }
+
+    /// Makes a backward seek replay messages with the current filter. The periods that have unread messages stay.
+    func reopenPeriods(of consumer: Consumer, after target: UInt64) {
+        let position = context.unreadAfter(consumer)
+        let passed = consumer.periods.prefix { $0.through <= position || ($0.filter == nil && $0.through < .max) }
+        guard let last = passed.last?.through, target < min(last, position) else { return }
+        let pending = Array(consumer.periods.dropFirst(passed.count))
+        let periods = pending.isEmpty ? [] : [.init(consumer.settings.filter, through: last)] + pending
+        setPeriods(periods, of: consumer.name, unknownThrough: target)
+    }
+
+    private func existing(_ name: ExactText) throws(ConsumerError) -> Consumer {
+        guard let consumer = context[name] else { throw .noSuchConsumer }
+        return consumer
+    }
+
+    private func endPeriod(of consumer: Consumer, through last: UInt64) throws(ConsumerError) {
+        var periods = consumer.periods.filter { $0.through < .max }
+        assert(consumer.lastCutover <= last, "periods ascend")
+        periods.append(.init(consumer.isDraining ? nil : consumer.settings.filter, through: last))
+        let forgotten = periods.count > ConsumerLimits.periodsMax ? periods.removeFirst().through : 0
+        guard forgotten <= context.state.retentionHold(of: consumer.name) else {
+            let cause = "has changed \(ConsumerLimits.periodsMax) times since the queue's oldest unhandled job"
+            throw .invalid(field: "recipient", rule: "\(cause); finish its jobs, or seek past message \(forgotten)")
+        }
+        try context.requireStateSpace()
+        setPeriods(periods, of: consumer.name, unknownThrough: forgotten)
+    }
+
+    private func setPeriods(_ periods: [MessageFilter.Period], of name: ExactText, unknownThrough: UInt64 = 0) {
+        context.write(.setPeriods(name, periods, unknownThrough: unknownThrough))
+        context.batch.changesProtection = true
+        if let changed = context[name] { reroute(changed) }
+    }
+
+    private func startCleanup(of name: ExactText, after start: UInt64) {
+        guard var consumer = context[name] else { return }
+        consumer.start = start
+        context.write(.define(consumer))
+    }
+}

@@ -1,0 +1,63 @@
+import MessageQueries
+import Messaging
+
+// A filter with periods is read one segment at a time, so that the index only ever sees plain filters.
+extension MessageReader {
+    func pageAcrossPeriods(_ query: MessageQuery) throws -> QueryResult {
+        let isAscending = query.order == .ascending
+        var result = QueryResult(
+            messages: [],
+            more: false,
+            scannedThrough: isAscending ? query.through : query.after + 1
+        )
+        var segments = (isAscending ? query.segments : query.segments.reversed())[...]
+        while var segment = segments.popFirst() {
+            segment.limit -= result.messages.count
+            segment.bytesMax -= result.approximateBytes
+            segment.allowsEncoded = false
+            let part = try page(segment)
+            result.messages += part.messages
+            result.forgottenThrough = result.forgottenThrough ?? part.forgottenThrough
+            result.precedesGap = part.precedesGap
+            let isFull = result.messages.count >= query.limit || result.approximateBytes >= query.bytesMax
+            guard part.more || (isFull && !segments.isEmpty) else { continue }
+            result.more = true
+            result.scannedThrough = part.scannedThrough
+            break
+        }
+        return result
+    }
+
+    func countAcrossPeriods(_ query: MessageQuery) throws -> MessageCount {
+        var total = MessageCount(0, emptyThrough: query.after)
+        for var segment in query.segments where total.count < query.limit && total.stoppedAt == nil {
+            segment.limit -= total.count
+            let part = try countVisible(segment)
+            if total.count == 0 { total.emptyThrough = part.emptyThrough }
+            total.count += part.count
+            total.stoppedAt = part.stoppedAt
+        }
+        return total
+    }
+
+    /// Ends with the first segment that has any lane.
+    func lanesAcrossPeriods(of filter: MessageFilter, after: UInt64, through: UInt64, limit: Int) throws
+        -> (found: [(lane: LaneKey, first: UInt64)], through: UInt64)
+    {
+        for segment in filter.segments(after: after, through: through) {
+            let part = try lanes(matching: segment.filter, after: segment.after, through: segment.through, limit: limit)
+            if !part.found.isEmpty || part.through < segment.through { return part }
+        }
+        return ([], through)
+    }
+}
+
+extension MessageQuery {
+    fileprivate var segments: [MessageQuery] {
+        filter.segments(after: after, through: through).map { segment in
+            var query = self
+            (query.filter, query.after, query.through) = segment
+            return query
+        }
+    }
+}
