@@ -6,6 +6,8 @@ package struct PlannedWrite: Sendable {
     private let method: HTTPRequest.Method
     private let path: String
     private let body: [UInt8]
+    /// In an atomic list, the definition that must still hold, in JSON.
+    package var expected: [UInt8]?
 
     /// - Parameter name: is encoded, and added to the path as its last segment.
     package init(_ method: HTTPRequest.Method, _ path: String, name: String? = nil, body: [UInt8]) {
@@ -20,6 +22,7 @@ package struct PlannedWrite: Sendable {
         var json = Array(#"{"method":"\#(method.rawValue)","path":"#.utf8)
         json.append(json: path)
         if !body.isEmpty { json += Array(#","body":"#.utf8) + body }
+        if let expected { json += Array(#","expected":"#.utf8) + expected }
         return json + "}".utf8
     }
 }
@@ -33,12 +36,25 @@ extension TandemClient {
     /// Counts what these writes would do to messages, and changes nothing.
     ///
     /// - Parameter wait: how long the cluster may keep counting while it has found no effect.
-    package func preview(_ writes: [PlannedWrite], wait: Duration = .zero) async throws(TandemError) -> SetupPreview {
+    package func preview(_ writes: [PlannedWrite], isAtomic: Bool = false, wait: Duration = .zero) async throws(TandemError) -> SetupPreview {
         var call = Call(.post, "/preview", isWrite: false)
-        call.body = Array(#"{"changes":["#.utf8)
-        call.body += writes.map(\.json).joined(separator: ",".utf8)
-        call.body += "]}".utf8
+        call.body = Self.body(of: writes, adding: isAtomic ? #","atomic":true"# : "")
         call.query(wait: wait)
         return try await result(of: call)
+    }
+
+    /// Makes all of these writes or none. Returns the queues that drain instead of being removed.
+    package func commit(_ writes: [PlannedWrite]) async throws(TandemError) -> [String] {
+        struct Response: Decodable { let draining: [String] }
+        var call = Call(.post, "/changes", isWrite: true)
+        call.body = Self.body(of: writes)
+        call.isIdempotent = true
+        return try await (result(of: call) as Response).draining
+    }
+
+    private static func body(of writes: [PlannedWrite], adding members: String = "") -> [UInt8] {
+        var body = Array(#"{"changes":["#.utf8)
+        body += writes.map(\.json).joined(separator: ",".utf8)
+        return body + "]\(members)}".utf8
     }
 }

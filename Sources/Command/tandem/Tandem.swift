@@ -112,7 +112,8 @@ struct Tandem: AsyncParsableCommand {
         case is ConsumerCommand.Set.Type: ConsumerOptions.commandLineOnly(in: arguments).union(["any"])
         case is ConsumerCommand.Create.Type:
             ConsumerOptions.commandLineOnly(in: arguments).union(ConsumerCommand.Create.commandLineOnly)
-        case is ConsumerCommand.Dead.Type, is ConsumerCommand.Redrive.Type:
+        case is ConsumerCommand.Cancel.Type: ["state", "group"]
+        case is ConsumerCommand.Dead.Type, is ConsumerCommand.Jobs.Type, is ConsumerCommand.Redrive.Type:
             Set(ConsumerCommand.SearchOptions.commandLineOnly)
         case is Apply.Type: Set(Apply.commandLineOnly)
         case is Migrate.Type: ["dry-run", "force"]

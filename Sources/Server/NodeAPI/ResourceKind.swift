@@ -1,6 +1,6 @@
 import Consumers
 package import HTTPAPI
-import Messaging
+package import Messaging
 import TandemAPI
 import TandemCoding
 
@@ -19,10 +19,28 @@ package enum ResourceKind: CaseIterable, Sendable {
         }
     }
 
+    package var path: String {
+        switch self {
+        case .consumer: "/consumers"
+        case .policy: "/retention"
+        case .rule: "/retention/rules"
+        case .hook: "/hooks"
+        case .recurring: "/recurring"
+        }
+    }
+
+    /// The fields of a response that define the resource. The others describe its operation.
+    package var definitionNames: [String] {
+        fieldNames.filter { !Self.stateNames.contains($0) } + (self == .consumer ? ["draining"] : [])
+    }
+
+    /// The fields of a `PUT` that describe a cluster's operation, not its set-up.
+    package static let stateNames: [String] = ["after", "paused"]
+    package static let changesMax: Int = SetupTransaction.changesMax
     package static let pushFieldNames: [String] = PushPatch.names
     /// The largest value of a consumer's `removeHandled`.
     package static let removeHandledMax: String = ConsumerLimits.removeHandledMax.shortForm
-    /// Marks a temporary consumer of `tandem apply`, which protects jobs but never delivers them.
+    /// Marks a temporary consumer of `tandem apply` 0.5.0, which protects jobs but never delivers them.
     package static let standInLabel: String = "tandem:stand-in"
 
     /// Makes the checks that need no cluster, and returns the settings as a `GET` would show them after the `PUT`.
@@ -51,6 +69,12 @@ package enum ResourceKind: CaseIterable, Sendable {
         }
     }
 
+    /// Parses a body that has only the fields of a consumer's filter.
+    package static func filter(of body: [UInt8]) throws(Problem) -> MessageFilter {
+        let fields = try JSONFields(body: body, names: SettingsPatch.filterNames, example: "{}")
+        return try SettingsPatch(fields).applied(to: ConsumerSettings()).filter
+    }
+
     private static func consumerSettings(_ name: ExactText, _ fields: JSONFields, keepsSecrets: Bool) throws(Problem)
         -> [UInt8]
     {
@@ -74,10 +98,6 @@ package enum ResourceKind: CaseIterable, Sendable {
         var definition = try body.definition(changing: nil)
         _ = try RecurringUpdate.loadZone(of: &definition.timetable)
         do { try RecurringRequest(name, .set(definition)).validate() } catch { throw Problem(error) }
-        return .object { json in
-            json.add(definition.timetable)
-            json.append(jsonKey: "message")
-            json.append(json: definition.draft, embeddingJSON: true)
-        }
+        return definition.json
     }
 }

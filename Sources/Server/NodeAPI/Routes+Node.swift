@@ -33,6 +33,7 @@ extension Routes {
             Route(.post, "/revocations", needs: .scope(.revoke), administration.revoke),
             Route(.get, "/usage", needs: .scope(.admin), query: ["by", "limit"], UsageHandler(node: node).list),
             Route(.post, "/preview", needs: .receive, query: ["wait"], PreviewHandler(node: node).preview),
+            Route(.post, "/changes", needs: .receive, query: ["copies"], ChangesHandler(node: node).commit),
             Route(.get, "/backup", needs: .scope(.admin), BackupHandler(node: node).backup),
 
             Route(.get, "/status", needs: .peerOr(.status), query: ["pretty"], status.report),

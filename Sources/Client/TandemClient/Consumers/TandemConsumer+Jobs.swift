@@ -61,11 +61,19 @@ extension TandemConsumer {
         public var group: String?
         /// Text in the reason of the last failure, in upper or lower case.
         public var reason: String?
+        /// The message's state. To redrive or cancel by it, the cluster must be newer than version 0.5.0.
+        public var state: OpenMessage.State?
 
         /// Creates a search. Without arguments, it matches every message.
         public init(group: String? = nil, reason: String? = nil) {
             self.group = group
             self.reason = reason
+        }
+
+        /// Creates a search for the messages in one state.
+        public init(state: OpenMessage.State?, group: String? = nil, reason: String? = nil) {
+            self.init(group: group, reason: reason)
+            self.state = state
         }
     }
 
@@ -101,7 +109,7 @@ extension TandemConsumer {
         matching search: Search
     ) -> AsyncThrowingStream<OpenMessage, any Error> {
         var call = Call(.get, path + "/open", isWrite: false)
-        call.query("state", state?.rawValue)
+        call.query("state", (state ?? search.state)?.rawValue)
         call.query("group", search.group)
         call.query("reason", search.reason)
         return client.items(call)
@@ -120,6 +128,15 @@ extension TandemConsumer {
         struct Response: Decodable { let count: Int }
         if ids.isEmpty { return 0 }
         let call = try write(.post, "/cancel", Body(ids: ids, reason: reason), isIdempotent: false)
+        return try await (client.result(of: call) as Response).count
+    }
+
+    /// Like `cancel(ids:reason:)`, for the jobs that match a search. Its state must be `leased` or `waiting`.
+    @discardableResult
+    public func cancel(matching search: Search) async throws(TandemError) -> Int {
+        struct Response: Decodable { let count: Int }
+        let body = ["state": search.state?.rawValue, "group": search.group, "reason": search.reason]
+        let call = try write(.post, "/cancel", body.compactMapValues { $0 }, isIdempotent: false)
         return try await (client.result(of: call) as Response).count
     }
 
@@ -142,7 +159,7 @@ extension TandemConsumer {
     }
 
     /// Like `redrive(ids:discard:)`, or with `moved` like `redriveMoved(ids:discard:)`, but only for the dead letters
-    /// that match a search.
+    /// that match a search. With the state `waiting`, it ends the backoff of jobs instead.
     ///
     /// ```swift
     /// try await orders.redrive(matching: .init(reason: "timeout"))
@@ -156,6 +173,7 @@ extension TandemConsumer {
     ) async throws(TandemError) -> Int {
         struct Body: Encodable {
             var ids: [UInt64]?
+            var state: String?
             var group: String?
             var reason: String?
             var discard: Bool
@@ -166,6 +184,7 @@ extension TandemConsumer {
         // Omit `moved` unless it is set, because version 0.2.0 does not know it.
         let body = Body(
             ids: ids,
+            state: search.state == .dead ? nil : search.state?.rawValue,
             group: search.group,
             reason: search.reason,
             discard: discard,

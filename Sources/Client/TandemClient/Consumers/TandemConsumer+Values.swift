@@ -223,10 +223,12 @@ extension TandemConsumer {
         /// Why an operator should check the consumer, such as `dead` or `dropped`, the most urgent reason first. Later
         /// versions may add reasons. Nodes up to version 0.3.0 return nil.
         public let attention: [String]?
+        /// True if other queues have replaced this one, which delivers only the jobs that it already had.
+        public let draining: Bool?
 
         private enum CodingKeys: CodingKey {
             case name, after, unread, unreadIsLowerBound, backlog, backlogAgeSeconds, leased, waiting, dead, gap
-            case totals, attention
+            case totals, attention, draining
         }
 
         /// Decodes the flat object of the HTTP API.
@@ -245,6 +247,7 @@ extension TandemConsumer {
             gap = try values.decode(Bool.self, forKey: .gap)
             totals = try values.decodeIfPresent(Totals.self, forKey: .totals)
             attention = try values.decodeIfPresent([String].self, forKey: .attention)
+            draining = try values.decodeIfPresent(Bool.self, forKey: .draining)
         }
 
         /// Encodes the flat object of the HTTP API.
@@ -263,6 +266,7 @@ extension TandemConsumer {
             try values.encode(gap, forKey: .gap)
             try values.encodeIfPresent(totals, forKey: .totals)
             try values.encodeIfPresent(attention, forKey: .attention)
+            try values.encodeIfPresent(draining, forKey: .draining)
         }
     }
 

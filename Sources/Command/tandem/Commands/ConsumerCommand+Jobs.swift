@@ -6,23 +6,28 @@ import TandemClient
 extension ConsumerCommand {
     struct SearchOptions: ParsableArguments {
         /// `TANDEM_GROUP` is meant for `tandem send`, and would silently hide dead letters.
-        static let commandLineOnly: [String] = ["group", "reason"]
+        static let commandLineOnly: [String] = ["state", "group", "reason"]
 
-        @Option("Only the dead letters of this group.", valueName: "name")
+        enum State: String, CaseIterable, OptionValue { case leased, waiting, dead }
+
+        @Option("Only the jobs in this state.")
+        var state: State?
+
+        @Option("Only the jobs of this group.", valueName: "name")
         var group: String?
 
         @Option(
-            "Only the dead letters whose reason contains this text. The latest 1,000 keep theirs.",
+            "Only the jobs whose reason contains this text. The latest 1,000 dead letters keep theirs.",
             valueName: "text"
         )
         var reason: String?
 
-        var search: TandemConsumer.Search { TandemConsumer.Search(group: group, reason: reason) }
+        var search: TandemConsumer.Search { TandemConsumer.Search(state: state.flatMap { .init(rawValue: $0.rawValue) }, group: group, reason: reason) }
 
-        func validate() throws {
+        func requireValues() throws {
             // An unset shell variable must not select every dead letter.
             guard group != "", reason != "" else {
-                throw ValidationError("--group and --reason can't be empty. Omit them to select all dead letters.")
+                throw ValidationError("--group and --reason can't be empty. Omit them to select all jobs.")
             }
         }
     }
@@ -93,20 +98,29 @@ extension ConsumerCommand {
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Turn jobs that run or wait for a retry into dead letters, and print their number.",
-            discussion: "A worker stops the job when it next extends the lease."
+            discussion: """
+                A worker stops the job when it next extends the lease. With ids, --reason does not select jobs, but \
+                says why, for the list of dead letters.
+                """
         )
 
         @OptionGroup var target: Target
 
-        @Argument(help: "The jobs to cancel.")
-        var ids: [UInt64]
+        @Argument(help: "The jobs to cancel. If omitted, all that match --state and the other options.")
+        var ids: [UInt64] = []
 
-        @Option("Why, for the list of dead letters.", valueName: "text")
-        var reason: String?
+        @OptionGroup var selection: SearchOptions
+
+        func validate() throws {
+            let isOneWay = ids.isEmpty ? selection.state != nil : selection.state == nil && selection.group == nil
+            guard isOneWay else { throw ValidationError("Give either the ids of jobs, or --state leased or waiting.") }
+            if ids.isEmpty { try selection.requireValues() }
+        }
 
         func run() async throws {
             try await target.withConsumer { consumer in
-                let count = try await consumer.cancel(ids: ids, reason: reason)
+                if ids.isEmpty { return try await StandardOutput.print("\(consumer.cancel(matching: selection.search))") }
+                let count = try await consumer.cancel(ids: ids, reason: selection.reason)
                 try StandardOutput.print("\(count)")
                 guard count < Swift.Set(ids).count else { return }
                 let advice = "Check with tandem queue job. To remove an unread job, use tandem delete."
@@ -118,29 +132,46 @@ extension ConsumerCommand {
         }
     }
 
+    struct Jobs: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Print the leased, waiting and dead jobs.")
+
+        @OptionGroup var list: JobList
+
+        func run() async throws { try await list.print(defaultState: nil) }
+    }
+
     struct Dead: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Print the dead letters and why they failed.")
 
-        @OptionGroup var target: Target
+        @OptionGroup var list: JobList
 
+        func run() async throws { try await list.print(defaultState: .dead) }
+    }
+
+    struct JobList: ParsableArguments {
+        @OptionGroup var target: Target
         @OptionGroup var selection: SearchOptions
 
         @Flag(help: "Print JSON, one object per line.")
         var json = false
 
-        func run() async throws {
+        func validate() throws { try selection.requireValues() }
+
+        func print(defaultState: TandemConsumer.OpenMessage.State?) async throws {
+            let search = selection.search
             try await target.withConsumer { consumer in
-                for try await dead in consumer.openMessages(.dead, matching: selection.search) {
-                    let reason = "attempt \(dead.attempt): \(PlainText.line(dead.reason ?? "no reason given"))"
-                    let line = json ? try JSONLine.text(of: dead) : "\(Receive.line(for: dead.message))  (\(reason))"
-                    try StandardOutput.print(line)
+                for try await job in consumer.openMessages(search.state ?? defaultState, matching: search) {
+                    let end = job.until.map { " until \($0)" } ?? ""
+                    let state = job.state == defaultState ? "" : "\(job.state.rawValue)\(end), "
+                    let note = "\(state)attempt \(job.attempt): \(PlainText.line(job.reason ?? "no reason given"))"
+                    try StandardOutput.print(json ? JSONLine.text(of: job) : "\(Receive.line(for: job.message))  (\(note))")
                 }
             }
         }
     }
 
     struct Redrive: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Retry dead letters, and print their number.")
+        static let configuration = CommandConfiguration(abstract: "Retry dead letters or waiting jobs, and print their number.")
 
         @OptionGroup var target: Target
 
@@ -157,6 +188,8 @@ extension ConsumerCommand {
 
         @OptionGroup var check: ChangeCheck
 
+        func validate() throws { try selection.requireValues() }
+
         func run() async throws {
             try await target.withConsumer(check: check) { consumer in
                 let count = try await consumer.redrive(
@@ -166,6 +199,9 @@ extension ConsumerCommand {
                     moved: moved
                 )
                 try StandardOutput.print("\(count)")
+                let mayMeanWaiting = count == 0 && ids.isEmpty && selection.state == nil && !discard && !moved
+                guard mayMeanWaiting, try await consumer.status().waiting > 0 else { return }
+                StandardError.write("No dead letter matches. For the jobs that wait for a retry, add --state waiting.")
             }
         }
     }

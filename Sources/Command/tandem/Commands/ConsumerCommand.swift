@@ -9,7 +9,7 @@ struct ConsumerCommand: AsyncParsableCommand {
         abstract: "Manage work queues, mailboxes and webhooks.",
         subcommands: [
             List.self, Create.self, Set.self, Show.self, Remove.self, Seek.self, Job.self, Dead.self, Redrive.self,
-            Running.self, Cancel.self,
+            Jobs.self, Running.self, Cancel.self,
         ],
         defaultSubcommand: List.self,
         aliases: ["queue"]
@@ -90,6 +90,7 @@ struct ConsumerCommand: AsyncParsableCommand {
         let state: Rows = [
             "after": status.after, "unread": status.unread, "backlog": backlog(of: status), "oldest": age(of: status),
             "leased": status.leased, "waiting": status.waiting, "dead": status.dead, "gap": status.gap,
+            "draining": status.draining,
             "attention": attention(of: status), "totals": totals(of: status),
             "last-success": settings.push?.lastSuccess.map(summary),
             "last-failure": settings.push?.lastFailure.map(summary),
@@ -135,7 +136,7 @@ extension ConsumerCommand {
             let names = [status.name, ConsumerCommand.recipients(of: settings)].map(PlainText.line)
             let counts = ["\(status.after)", "\(status.leased)", "\(status.waiting)", "\(status.dead)"]
             let backlog = [ConsumerCommand.backlog(of: status) ?? "-", ConsumerCommand.age(of: status) ?? "-"]
-            let mode = (settings.push == nil ? "pull" : "push") + (settings.paused ? ",paused" : "")
+            let mode = (settings.push == nil ? "pull" : "push") + (settings.paused ? ",paused" : "") + (status.draining == true ? ",draining" : "")
             let reports = [ConsumerCommand.attention(of: status) ?? "-", ConsumerCommand.totals(of: status) ?? "-"]
             return names + counts + backlog + [mode] + reports
         }

@@ -49,7 +49,7 @@ struct Export: AsyncParsableCommand {
     }
 
     static func document(of setup: ClusterSetup) -> SetupValue {
-        var document = SetupValue.empty
+        var document = SetupValue(.object([("version", SetupValue(.literal("2")))]))
         var variables: Set<String> = []
         /// Refers to a variable that no other secret uses.
         func reference(_ description: String) -> SetupValue {
@@ -60,8 +60,13 @@ struct Export: AsyncParsableCommand {
             return SetupValue(.object([("env", SetupValue(.text(variable)))]))
         }
         for kind in ResourceKind.allCases where setup.settings[kind] != nil {
-            let members: [SetupValue.Member] = setup.all(kind).map { name, all in
+            // In a file, a draining queue would get new jobs again.
+            let members: [SetupValue.Member] = setup.all(kind).filter { !$0.value.isDraining }.map { name, all in
                 var settings = kind.withoutDefaults(all, name: name)
+                settings["labels"]?[InterruptedRun.pauseLabel] = nil
+                if kind == .consumer {
+                    for (field, _) in SetupFile.queueDefaults(of: name, missingFrom: settings) { settings[field] = .null }
+                }
                 if kind == .hook { settings["secrets"] = SetupValue(.list([reference("hook \(name) secret")])) }
                 guard var push = settings["push"] else { return (name, settings) }
                 let stored = setup.pushCredentials(of: name) ?? (headers: [], secrets: 1)

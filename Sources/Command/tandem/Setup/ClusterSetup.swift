@@ -11,12 +11,10 @@ struct ClusterSetup {
 
     /// By name, which is empty for the policy.
     private(set) var settings: [ResourceKind: [ExactText: SetupValue]] = [:]
-    /// The queues' `after`, `paused` and `pushCredentials`, which a file does not have.
+    /// What the cluster reports of each queue, but a file does not have.
     private var queueStates: [ExactText: SetupValue] = [:]
-    /// The queues that an interrupted `tandem apply` has left paused.
-    private(set) var interrupted: Set<ExactText> = []
-    /// The stand-ins that it has left. They are not in `settings`.
-    private(set) var standIns: [StandIn] = []
+    /// See `InterruptedRun`. They are not in `settings`.
+    private(set) var standIns: [String] = []
     /// Why a kind is missing from `settings`.
     private(set) var refusals: [ResourceKind: TandemError] = [:]
     private(set) var isGateway = false
@@ -51,10 +49,10 @@ struct ClusterSetup {
         (settings[kind] ?? [:]).sorted { $0.key < $1.key }.map { ($0.key.text, $0.value) }
     }
 
-    func isPaused(_ queue: ExactText) -> Bool { queueStates[queue]?["paused"]?.literal == "true" }
-
-    func standIn(for queue: String) -> StandIn {
-        StandIn(for: queue, settings: self[.consumer, queue] ?? .empty, after: queueStates[ExactText(queue)]?["after"])
+    /// Whether the queue drains, and is not finished.
+    func isStillDraining(_ queue: String) -> Bool {
+        guard let state = queueStates[ExactText(queue)], state.isDraining else { return false }
+        return ["unread", "leased", "waiting", "dead"].contains { state[$0]?.literal != "0" }
     }
 
     /// Nil if the queue has no push, or the cluster does not tell.
@@ -65,16 +63,10 @@ struct ClusterSetup {
     }
 
     private mutating func readStates(of queues: [ExactText: SetupValue]) {
-        queueStates = queues.mapValues { $0.selecting(["after", "paused", "pushCredentials"]) }
-        for (name, queue) in queues {
-            if queue["labels"]?[ResourceKind.standInLabel] != nil {
-                standIns.append(StandIn(name: name.text))
-                settings[.consumer]?[name] = nil
-            }
-            guard var labels = queue["labels"], labels[SetupPlan.pauseLabel] != nil else { continue }
-            interrupted.insert(name)
-            labels[SetupPlan.pauseLabel] = nil
-            settings[.consumer]?[name]?["labels"] = labels.names.isEmpty ? nil : labels
+        queueStates = queues.mapValues { $0.selecting(["pushCredentials", "draining", "unread", "leased", "waiting", "dead"]) }
+        for (name, queue) in queues where queue["labels"]?[ResourceKind.standInLabel] != nil {
+            standIns.append(name.text)
+            settings[.consumer]?[name] = nil
         }
     }
 
@@ -105,4 +97,9 @@ struct ClusterSetup {
     private static func unexpectedResponse(to target: String) -> TandemError {
         TandemError(.invalidResponse, "GET \(target): unexpected response; check that the URL points to Tandem")
     }
+}
+
+extension SetupValue {
+    /// Whether this is the definition of a queue that drains.
+    var isDraining: Bool { self["draining"] != nil }
 }

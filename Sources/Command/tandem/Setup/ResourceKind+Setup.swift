@@ -3,9 +3,6 @@ import HTTPAPI
 import NodeAPI
 
 extension ResourceKind {
-    /// Fields of the API that describe a cluster's operation, not its set-up.
-    static let stateNames: [String] = ["after", "paused"]
-
     /// Its key in a set-up file.
     var section: String {
         switch self {
@@ -17,16 +14,6 @@ extension ResourceKind {
         }
     }
 
-    var path: String {
-        switch self {
-        case .consumer: "/consumers"
-        case .policy: "/retention"
-        case .rule: "/retention/rules"
-        case .hook: "/hooks"
-        case .recurring: "/recurring"
-        }
-    }
-
     /// What the output calls one of them.
     func title(_ name: String) -> String {
         self == .policy ? "retention policy" : "\(self == .consumer ? "queue" : "\(self)") \(PlainText.line(name))"
@@ -34,7 +21,7 @@ extension ResourceKind {
 
     /// The part of a response that belongs in a file.
     func settings(in response: SetupValue) -> SetupValue {
-        var settings = response.selecting(fieldNames.filter { !Self.stateNames.contains($0) })
+        var settings = response.selecting(definitionNames)
         settings["push"] = settings["push"]?.selecting(Self.pushFieldNames)
         return settings
     }

@@ -4,7 +4,7 @@ import HTTPTypes
 import NodeAPI
 import TandemCoding
 
-/// The difference between an entry of the file and the cluster, with the requests that remove it.
+/// The difference between an entry of the file and the cluster, with the request that removes it.
 struct SetupChange {
     let entry: SetupEntry
     /// Nil if the cluster lacks it.
@@ -13,8 +13,7 @@ struct SetupChange {
     /// Whether the file names other push headers than the cluster has.
     private let sendsHeaders: Bool
     private(set) var body = SetupValue.empty
-    /// A second request, after all other changes.
-    private(set) var finalPatch: SetupValue?
+    
 
     /// The fields that a `PATCH` merges instead of replacing them.
     private static let mergedNames: [String] = ["labels", "push"]
@@ -34,11 +33,7 @@ struct SetupChange {
         body = current.map { request(changing: $0) } ?? entry.settings
         if sendsSecrets { body = try entry.addingSecrets(to: body, areRequired: storedParty == nil) }
         if sendsHeaders { body["push"]?["headers"] = try entry.pushHeaders(reading: true) }
-        // Until the other queues and the rules exist, cleanup would remove messages that they are meant to keep.
-        if let time = entry.settings["removeHandled"], body["removeHandled"] != nil || changesFilter {
-            body["removeHandled"] = SetupValue(.text(ResourceKind.removeHandledMax))
-            finalPatch = SetupValue(.object([("removeHandled", time)]))
-        }
+        if current?["labels"]?[InterruptedRun.pauseLabel] != nil { body["paused"] = SetupValue(.literal("false")) }
     }
 
     /// Only `PATCH` keeps a pause, and can change a filter.
@@ -64,8 +59,7 @@ struct SetupChange {
         }
         for field in Self.mergedNames {
             guard let old = current[field], let new = request[field] else { continue }
-            // Labels are removed one by one, so that `SetupPlan.pauseLabel` stays.
-            request[field] = Self.replacing(old, with: new.isNull && field == "labels" ? .empty : new)
+            request[field] = Self.replacing(old, with: new)
         }
         return request
     }

@@ -2,11 +2,12 @@ import CommandSupport
 import Glibc
 import Messaging
 import NodeAPI
+import TandemClient
 import TandemCoding
 
 /// A set-up file that has passed the checks that need no cluster.
 struct SetupFile {
-    private static let bytesMax: Int = 64 << 20
+    static let bytesMax: Int = 64 << 20
 
     let entries: [SetupEntry]
 
@@ -47,7 +48,12 @@ struct SetupFile {
     }
 
     private static func sections(of text: String) throws -> [(ResourceKind, SetupValue)] {
-        let root = try parse(text)
+        var root = try parse(text)
+        let version = root["version"] ?? SetupValue(.literal("1"))
+        guard ["1", "2"].contains(version.literal) else {
+            throw SetupError(version.line, "The version must be 1 or 2, without quotes. A later one needs a newer tandem.")
+        }
+        root["version"] = nil
         let valid = "Its sections are \(ResourceKind.allCases.map(\.section).joined(separator: ", "))."
         // A failed export leaves an empty file, which must not prune everything.
         guard !root.names.isEmpty else { throw SetupError(max(root.line, 1), "The file has no set-up. \(valid)") }
@@ -55,8 +61,24 @@ struct SetupFile {
             guard let kind = ResourceKind.allCases.first(where: { $0.section == name }) else {
                 throw SetupError(section.line, "The file can't have \(name.excerpt). \(valid)")
             }
-            return (kind, section)
+            guard kind == .consumer, version.literal == "2", let queues = section.members else { return (kind, section) }
+            return (kind, SetupValue(.object(queues.map(addingQueueDefaults)), line: section.line))
         }
+    }
+
+    /// The fields that version 2 adds to a queue, as `tandem queue create` does.
+    static func queueDefaults(of name: String, missingFrom settings: SetupValue) -> [(field: String, value: String)] {
+        let hasRecipients = ["recipient", "recipients", "recipientPrefix"].contains { settings[$0] != nil }
+        let age = TandemConsumer.Settings.queueRemoveHandled.shortForm
+        return (hasRecipients ? [] : [("recipient", name)]) + (settings["removeHandled"] == nil ? [("removeHandled", age)] : [])
+    }
+
+    private static func addingQueueDefaults(to queue: SetupValue.Member) -> SetupValue.Member {
+        var settings = queue.value.isNull ? SetupValue(.object([]), line: queue.value.line) : queue.value
+        for (field, value) in queueDefaults(of: queue.name, missingFrom: settings) {
+            settings[field] = SetupValue(.text(value), line: settings.line)
+        }
+        return (queue.name, settings)
     }
 
     private static func members(of value: SetupValue) throws -> [SetupValue.Member] {

@@ -1,3 +1,4 @@
+import CommandSupport
 import HTTPTypes
 import Messaging
 import NodeAPI
@@ -12,40 +13,28 @@ struct SetupPlan {
         var body: SetupValue?
         /// Its place in the file, unless it is a removal.
         var source: SetupValue?
-        var isOfStandIn = false
+        /// The definition that the plan has read; nil if there was none.
+        var current: SetupValue?
 
         var pathName: String? { kind == .policy ? nil : name }
         var write: PlannedWrite { PlannedWrite(method, kind.path, name: pathName, body: body?.json ?? []) }
-        var createsQueue: Bool { kind == .consumer && method == .put }
-        var removesQueue: Bool { kind == .consumer && method == .delete && !isOfStandIn }
+        var removesQueue: Bool { kind == .consumer && method == .delete }
 
-        /// Whether the error only means that what the step removes or resumes is already gone.
-        func isObsolete(after error: TandemError) -> Bool { source == nil && error.problem?.status == 404 }
-
-        /// The same request, which also begins or ends a pause of `tandem apply`.
-        func setting(paused isPaused: Bool) -> Step {
-            var fields = body ?? .empty
-            var labels = fields["labels"] ?? .empty
-            labels[SetupPlan.pauseLabel] = isPaused ? SetupValue(.text("apply")) : SetupValue.null
-            fields["labels"] = labels
-            fields["paused"] = SetupValue(.literal("\(isPaused)"))
-            return Step(method: method, kind: kind, name: name, body: fields, source: source)
+        /// Says which entry of the file has caused an error.
+        func failure(_ error: TandemError, in file: String) -> CommandFailure {
+            var failure = CommandFailure(error, look: "--dry-run")
+            let place = source.map { "\(file):\($0.line(of: error.problem?.field)): " } ?? ""
+            failure.message = "\(place)\(kind.title(name)): \(failure.message)"
+            return failure
         }
     }
 
-    /// Marks a pause as that of `tandem apply`, so that the next run ends it if this one is interrupted.
-    static let pauseLabel: String = "tandem:paused-by"
-
     let changes: [SetupChange]
     let removals: [Step]
-    /// See `ClusterSetup.interrupted`.
-    let interrupted: Set<ExactText>
-    /// The existing queues between which jobs may move. They change one after the other, so a lease in between could
-    /// skip or repeat a job.
-    let handingOver: Set<ExactText>
-    /// Only a move between existing queues needs them, because new queues come first and removals last.
-    let standIns: [StandIn]
-    private let leftStandIns: [StandIn]
+    /// The queues to prune that have yet to finish their jobs.
+    let draining: [String]
+    /// A `GET` for each queue that already is as the file says.
+    let unchanged: [Step]
 
     init(_ file: SetupFile, cluster: ClusterSetup, prunes: Bool, updatesSecrets: Bool) throws {
         var errors = SetupErrors()
@@ -65,41 +54,21 @@ struct SetupPlan {
         }
         try errors.requireNone()
         self.changes = changes.sorted { Self.rank(of: $0) < Self.rank(of: $1) }
-        removals = prunes ? Self.removals(from: cluster, except: file.entries) : []
-        interrupted = cluster.interrupted
-        let takers = changes.filter(\.changesFilter)
-        let removed = removals.filter { $0.kind == .consumer }.map(\.name)
-        let refiltered: [String] = takers.filter { $0.current != nil }.map(\.entry.name)
-        let givers = refiltered + removed
-        standIns = refiltered.count > 1 ? refiltered.map { cluster.standIn(for: $0) } : []
-        leftStandIns = cluster.standIns
-        let hasPair = !takers.isEmpty && takers.count + removed.count > 1
-        handingOver = cluster.interrupted.union(hasPair ? givers.map { ExactText($0) } : [])
+        let extra = prunes ? Self.removals(from: cluster, except: file.entries) : []
+        func mustStay(_ step: Step) -> Bool { step.removesQueue && cluster.isStillDraining(step.name) }
+        removals = extra.filter { !mustStay($0) }
+        draining = extra.filter(mustStay).map(\.name)
+        let changed = Set(changes.filter { $0.entry.kind == .consumer }.map { ExactText($0.entry.name) })
+        unchanged = file.entries.filter { $0.kind == .consumer && !changed.contains(ExactText($0.name)) }.map {
+            Step(method: .get, kind: .consumer, name: $0.name, source: $0.source, current: $0.settings)
+        }
     }
 
     /// Whether the plan can lose or repeat messages in ways that the backlogs of the removed queues don't show.
     var needsCount: Bool {
-        let changesFilter = changes.contains { $0.current != nil && $0.changesFilter }
-        return changesFilter || !handingOver.isEmpty || removals.contains { $0.kind == .rule }
-    }
-
-    var resumesEarlierRun: Bool { !interrupted.isEmpty || !leftStandIns.isEmpty }
-
-    var previewedSteps: [Step] { steps.filter { ![.hook, .recurring].contains($0.kind) } }
-
-    static func steps(settingPaused isPaused: Bool, of queues: Set<ExactText>) -> [Step] {
-        queues.sorted().map { Step(method: .patch, kind: .consumer, name: $0.text).setting(paused: isPaused) }
-    }
-
-    /// The steps of a handover. New queues start paused, because the old ones hold the same jobs until the end.
-    func steps(resuming paused: Set<ExactText>) -> [Step] {
-        var all = steps
-        let afterQueueChanges = changes.count { $0.entry.kind == .consumer }
-        all.insert(contentsOf: (standIns + leftStandIns).flatMap(\.removal), at: afterQueueChanges)
-        let created = all.filter(\.createsQueue).map { ExactText($0.name) }
-        let removed = all.filter(\.removesQueue).map { ExactText($0.name) }
-        let resumptions = Self.steps(settingPaused: false, of: paused.union(created).subtracting(removed))
-        return all.map { $0.createsQueue ? $0.setting(paused: true) : $0 } + resumptions
+        let removesQueue = removals.contains(where: \.removesQueue)
+        let reroutes = changes.contains { $0.changesFilter && ($0.current != nil || removesQueue) }
+        return reroutes || removals.contains { $0.kind == .rule }
     }
 
     var count: Int { changes.count + removals.count }
@@ -107,11 +76,9 @@ struct SetupPlan {
     var lines: [String] { changes.flatMap(\.lines) + removals.map { "- \($0.kind.title($0.name))" } }
 
     var steps: [Step] {
-        func step(_ method: HTTPRequest.Method, _ entry: SetupEntry, _ body: SetupValue) -> Step {
-            Step(method: method, kind: entry.kind, name: entry.name, body: body, source: entry.source)
-        }
-        let last = changes.compactMap { change in change.finalPatch.map { step(.patch, change.entry, $0) } }
-        return changes.map { step($0.method, $0.entry, $0.body) } + removals + last
+        changes.map {
+            Step(method: $0.method, kind: $0.entry.kind, name: $0.entry.name, body: $0.body, source: $0.entry.source, current: $0.current)
+        } + removals
     }
 
     /// Queues exist before a limit can remove their messages, and before anything sends to them. A new queue comes
@@ -132,7 +99,7 @@ struct SetupPlan {
             let kept = Set(entries.filter { $0.kind == kind }.map { ExactText($0.name) })
             var extra = cluster.all(kind).filter { !kept.contains(ExactText($0.name)) }
             if kind == .rule { extra.sort { specificity(of: $0.value) < specificity(of: $1.value) } }
-            return extra.map { Step(method: .delete, kind: kind, name: $0.name) }
+            return extra.map { Step(method: .delete, kind: kind, name: $0.name, current: $0.value) }
         }
     }
 

@@ -6,7 +6,20 @@ import YAML
 
 extension SetupValue {
     /// Aliases can make a short file expand to any size.
-    private static let valuesMax: Int = 2_000_000
+    private struct Budget {
+        private static let valuesMax: Int = 2_000_000
+
+        private var values = 0
+        private var bytes = 0
+
+        mutating func spend(values count: Int, text: String?, line: Int) throws {
+            values += count
+            bytes += text?.utf8.count ?? 0
+            if values > Self.valuesMax { throw SetupError(line, "The file has more than \(Self.valuesMax) values. Split it.") }
+            guard bytes > SetupFile.bytesMax else { return }
+            throw SetupError(line, "With its aliases, the file is larger than \(SetupFile.bytesMax >> 20) MiB. Split it.")
+        }
+    }
 
     init(yaml text: String) throws {
         let root: YAMLNode?
@@ -15,13 +28,12 @@ extension SetupValue {
         } catch let error as YAMLError {
             throw SetupError(error)
         }
-        var budget = Self.valuesMax
+        var budget = Budget()
         self = try root.map { try SetupValue($0, line: $0.line, budget: &budget) } ?? .null
     }
 
-    private init(_ node: YAMLNode, line: Int, budget: inout Int) throws {
-        budget -= 1
-        guard budget >= 0 else { throw SetupError(line, "The file has more than \(Self.valuesMax) values. Split it.") }
+    private init(_ node: YAMLNode, line: Int, budget: inout Budget) throws {
+        try budget.spend(values: 1, text: node.scalar?.text, line: line)
         switch node.content {
         case .scalar(let scalar): self.init(try Self.content(of: scalar, line: line), line: line)
         case .sequence(let sequence):
@@ -48,12 +60,13 @@ extension SetupValue {
         return true
     }
 
-    private static func members(of mapping: [YAMLNode.Pair], budget: inout Int) throws -> [Member] {
+    private static func members(of mapping: [YAMLNode.Pair], budget: inout Budget) throws -> [Member] {
         var members: [Member] = []
         var inherited: [Member] = []
         for (key, node) in mapping {
             let line = key.line
             guard let name = key.scalar else { throw SetupError(line, "A name must be text. Put it in quotes.") }
+            try budget.spend(values: 0, text: name.text, line: line)
             let value = try SetupValue(node, line: line, budget: &budget)
             guard name.text == "<<", name.isPlain else {
                 members.append((name.text, value))

@@ -27,6 +27,7 @@ package struct AuditedAction: Sendable {
         if request.method == .delete {
             names += request.query.filter { Self.targetParameters.contains($0.name) }.map { "\($0.name)=\($0.value)" }
         }
+        if route.path == "/changes" { names = Self.targets(ofChanges: request.body) }
         // Other bodies may contain messages.
         if names.isEmpty, route.requirement.isAdministrative,
             case .object(let members)? = try? JSONScanner.document(request.body, membersMax: 16)
@@ -35,6 +36,15 @@ package struct AuditedAction: Sendable {
                 .compactMap(\.value.text)
         }
         self.init("\(route.method) \(route.path)", target: names.joined(separator: " "))
+    }
+
+    /// The methods and paths of the first listed writes. The handler reports a malformed body.
+    private static func targets(ofChanges body: [UInt8]) -> [String] {
+        let fields = try? JSONFields(body: body, names: ["changes"], example: "")
+        let changes = try? fields?.objects("changes", names: ["method", "path", "body", "expected"], limit: 100)
+        return (changes ?? []).filter { $0["method"]?.text != "GET" }.flatMap { change in
+            ["method", "path"].compactMap { change[$0]?.text }
+        }
     }
 }
 

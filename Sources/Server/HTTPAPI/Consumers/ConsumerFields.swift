@@ -10,7 +10,7 @@ package struct SettingsPatch: Sendable {
 
     package static let fieldNames = ConsumerSettings.table.map(\.name) + ["after"]
     /// The other fields of `GET /consumers/{name}`. They are ignored, so that a client can send the response back.
-    package static let readOnlyNames = ["name", "pushCredentials"] + stateNames
+    package static let readOnlyNames = ["name", "pushCredentials", "draining"] + stateNames
     fileprivate static let stateNames = [
         "unread", "unreadIsLowerBound", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap",
         "totals", "attention",

@@ -14,7 +14,7 @@ enum UnsupportedFeatures {
         "retention": ("/retention", natsTools), "backup": ("/backup", natsTools),
         "usage": ("/usage", "The audit log names the subjects that exceed a limit."),
         "revocations": ("/revocations", "Use short-lived tokens, or rotate the secret."),
-        "preview": ("/preview", nil),
+        "preview": ("/preview", nil), "changes": ("/changes", "Send the requests one by one."),
         "console": ("The web console", nil),
     ]
     /// The same for the last segment of `/consumers/NAME/ACTION`.

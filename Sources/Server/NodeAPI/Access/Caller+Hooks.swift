@@ -23,6 +23,24 @@ extension Caller {
         return owner
     }
 
+    func request(setting body: HookBody, in snapshot: ConsumerSnapshot, preconditionsOf call: RoutedRequest? = nil)
+        throws(Problem) -> ConsumerRequest
+    {
+        try requireDefinition(of: body.requested, in: snapshot)
+        return .hook(body.requested.name, provider: body.requested.provider) { current in
+            if current != nil { try Hook.requireRemoval(of: current, by: self) }
+            if let call { try Hook.checkPreconditions(of: call, on: current) }
+            return try body.hook(replacing: current, owner: hookOwner)
+        }
+    }
+
+    func request(removingHook name: ExactText) -> ConsumerRequest {
+        .hook(name) { current in
+            try Hook.requireRemoval(of: current, by: self)
+            return nil
+        }
+    }
+
     /// - Parameter snapshot: a recent state. Concurrent requests can exceed the share by their number.
     func requireDefinition(of hook: Hook, in snapshot: ConsumerSnapshot) throws(Problem) {
         guard let prefix else { return }

@@ -25,6 +25,10 @@ extension Caller {
         owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
     }
 
+    func request(removingRecurring name: ExactText) -> ConsumerRequest {
+        .recurring(RecurringRequest(name, .remove) { try Recurring.requireRemoval(of: $0, by: self) })
+    }
+
     func requireChange(of name: ExactText, from current: Recurring?) throws(Problem) {
         guard let current, !current.isRemovable(by: self) else { return }
         throw .scopeMissing(.send(nil), hint: " The name \(name.text) belongs to another sender; choose another name.")

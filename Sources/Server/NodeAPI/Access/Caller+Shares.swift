@@ -30,14 +30,14 @@ extension Caller {
             throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
         }
         guard old.map({ new.variableBytes > $0.variableBytes }) ?? true else { return }
-        try requireUnreservedSpace(in: snapshot)
         try requireShareOfDefinitions(in: snapshot)
         guard old == nil, consumers(sharingWith: name, in: snapshot).count >= limit else { return }
         let detail = "The token's scope receive-prefix already has \(limit) consumers. Remove one."
         throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
     }
 
-    private func requireShareOfDefinitions(in snapshot: ConsumerSnapshot) throws(Problem) {
+    func requireShareOfDefinitions(in snapshot: ConsumerSnapshot) throws(Problem) {
+        try requireUnreservedSpace(in: snapshot)
         let limit = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
         guard let prefix, snapshot.definitions(inside: prefix).bytes >= limit else { return }
         throw Problem(

@@ -11,11 +11,7 @@ import TandemHTTPTransport
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {
     func receive(_ read: MessageRead, of name: String, for call: RoutedRequest) throws(Problem) {
-        if let other = (MessageFilter.parameterNames + ["after", "since"]).first(where: { !call.query.all($0).isEmpty })
-        {
-            let detail = "The consumer sets the filter and the starting point. Remove \(other)."
-            throw Problem(.conflictingParameters, detail, .init(parameter: other))
-        }
+        try Self.refuse(MessageFilter.parameterNames + ["since"], in: call)
         let stream = read.format
         let resumed = read.resumed
         let wait = read.wait
@@ -23,13 +19,9 @@ extension ClientHandler {
         let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { pending in
             let step = ConsumerAttempt(node: node, pending: pending, caller: call.caller, copies: 1, wait: wait)
             let start: @Sendable (ConsumerSnapshot) throws -> Void = { snapshot in
-                let consumer = try call.caller.viewedConsumer(ExactText(name), in: snapshot)
-                try consumer.settings.filter.requireFitsInURL()
                 var read = read
                 read.exchange = exchange
-                (read.selection.filter, read.selection.isOfConsumer) = (consumer.settings.filter, true)
-                let position = max(consumer.after, replica.status.forgottenThrough)
-                read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
+                try select(from: ExactText(name), in: snapshot, for: call, &read)
                 serve(read)
             }
             if read.selection.consistency == .stale, replica.status.kind != .witness { return step.readStale(start) }
@@ -45,6 +37,28 @@ extension ClientHandler {
         }
         messages.park(exchange, longer: wait)
         pending.attempt(pending)
+    }
+
+    private static func refuse(_ parameters: [String], in call: RoutedRequest) throws(Problem) {
+        guard let other = parameters.first(where: { !call.query.all($0).isEmpty }) else { return }
+        let detail = "The consumer sets the filter and the starting point. Remove \(other)."
+        throw Problem(.conflictingParameters, detail, .init(parameter: other))
+    }
+
+    private func select(from name: ExactText, in snapshot: ConsumerSnapshot, for call: RoutedRequest, _ read: inout MessageRead) throws {
+        let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
+        // Only the `next` links of a consumer with a cutover have `after`.
+        if (try? found.get())?.periods.isEmpty != false { try Self.refuse(["after"], in: call) }
+        let consumer = try found.get()
+        try consumer.settings.filter.requireFitsInURL()
+        let position = max(consumer.after, replica.status.forgottenThrough, try call.afterNumber())
+        let earlier = consumer.filter.segments(after: read.resumed?.message ?? position)
+        guard earlier.allSatisfy({ call.caller.mayView($0.filter) }) else {
+            throw Problem(.scopeMissing, "The token must also cover the recipients that the consumer had before.")
+        }
+        read.selection.filter = consumer.filter
+        read.selection.consumer = name.text
+        read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
     }
 
     /// Asks the primary for the consumer first, because a stream that has started can't report a 404.

@@ -150,7 +150,7 @@ struct BacklogReader: Sendable {
     }
 
     func query(for consumer: Consumer, after: UInt64) -> MessageQuery {
-        let filter = consumer.settings.filter
+        let filter = consumer.filter
         var query = MessageQuery(filter, after: after, through: snapshot.log.applied, limit: Backlog.unreadMax)
         // A queue's job stays in its backlog until it is counted as dropped.
         query.excess = hidesExcess || !consumer.isWatched ? .hidden : .included

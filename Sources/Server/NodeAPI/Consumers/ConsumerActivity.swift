@@ -40,6 +40,16 @@ final class ConsumerActivity: Sendable {
         }
     }
 
+    /// Forgets what a committed transaction has removed, or created again.
+    func record(_ transaction: SetupTransaction, after earlier: ConsumerSnapshot, at now: Timestamp) {
+        changedAt.withLock { $0 = .now }
+        for case .request(let request) in transaction.steps {
+            if case .consumer(_, .remove, _) = request { record(request, .success(.done, copies: 1), holder: nil, at: now) }
+            guard case .hook(let name, let provider, _) = request else { continue }
+            if provider == nil || earlier.state.hooks[name] == nil { hooks.forget(name) }
+        }
+    }
+
     private func collectTimeouts() {
         // Read them under the lock, because an older list would lack the last recorded timeout, and be counted again.
         recorded.withLock { $0.record(replica.status.metrics.leaseTimeouts) }

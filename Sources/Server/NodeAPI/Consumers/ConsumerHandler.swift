@@ -109,16 +109,8 @@ struct ConsumerHandler: RouteHandler {
         let after = try call.afterNumber()
         let limit = try messages.pageLimit(call)
         let previewBytes = try call.query.previewBytes
-        let word = try call.query.one("state")
-        let states = OpenMessage.State.allCases
-        let state = states.first { $0.name == word }
-        if let word, state == nil { throw Query.invalid("state", word, "one of", states.map(\.name)) }
-        let search = OpenSearch(
-            name: name,
-            state: state,
-            selection: try FailureSelection(call.query),
-            returnsMessages: true
-        )
+        let selection = try FailureSelection(call.query)
+        let search = OpenSearch(name: name, state: selection.state, selection: selection, returnsMessages: true)
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
             _ = try call.caller.viewedConsumer(name, in: snapshot)

@@ -27,6 +27,7 @@ extension [UInt8] {
         if let push = consumer.settings.push { add(push, pushes, isAdmin: caller.has(.admin)) }
         add("after", consumer.after)
         add("gap", consumer.gap)
+        if consumer.isDraining { add("draining", true) }
         for (state, count) in consumer.counts.byState { add(state.name, count) }
     }
 

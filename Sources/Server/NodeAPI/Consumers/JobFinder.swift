@@ -73,7 +73,7 @@ struct JobFinder: Sendable {
         }
         // An open message stays after a change of the filter.
         let open = snapshot.openMessage(id, of: consumer.name)
-        guard open != nil || consumer.settings.filter.matches(message) else { throw missing(id) }
+        guard open != nil || isJob(message) else { throw missing(id) }
         guard open != nil || snapshot.isUnread(message, by: consumer) else {
             return try await finished(id, isLive ? message : nil)
         }
@@ -88,6 +88,11 @@ struct JobFinder: Sendable {
         return FoundJob(id: id, stage: .done(hasExpired ? .expired : .deleted))
     }
 
+    /// The scopes for a consumer's current filter don't reveal what it has handled under an earlier one.
+    private func isJob(_ message: Message) -> Bool {
+        consumer.filter.matches(message) && consumer.filter.period(of: message.id)?.filter.map(step.caller.mayView) != false
+    }
+
     private func findWithoutMessage(_ id: UInt64) async throws -> FoundJob {
         let schedule = try await step.reader.readSchedules { record in
             try snapshot.scheduled(number: id, record: record)
@@ -100,7 +105,9 @@ struct JobFinder: Sendable {
             guard !snapshot.isScheduled(id) else { throw Problem(ConsumerError.outdatedRead) }
             return try await finished(id, nil)
         }
-        guard consumer.settings.filter.matches(schedule.draft.envelope) else { throw missing(id) }
+        // The filter at the time when the schedule becomes a message decides.
+        let messageID = snapshot.messages(continuing: id).first ?? .max
+        guard consumer.filter.matches(schedule.draft.envelope, id: messageID) else { throw missing(id) }
         guard !snapshot.isScheduled(id) else { return FoundJob(id: id, stage: .scheduled(due: schedule.due)) }
         let isCancelled = id > snapshot.linksIncompleteThrough && snapshot.messages(continuing: id).isEmpty
         return FoundJob(id: id, stage: .done(isCancelled ? .deleted : .unknown))
@@ -149,7 +156,7 @@ struct JobFinder: Sendable {
                 if snapshot.linksIncompleteThrough == .max { return nil }
                 throw Problem(.overloaded, "The queue is too long to find this old job. Retry once it is shorter.")
             }
-            let page = try await step.reader.page(of: consumer.settings.filter, after: after, in: snapshot)
+            let page = try await step.reader.page(of: consumer.filter, after: after, in: snapshot)
             let found = page.messages.first { $0.scheduled == senderID && !snapshot.isHandled($0, by: consumer) }
             guard found == nil, page.more else { return found?.id }
             after = page.scannedThrough

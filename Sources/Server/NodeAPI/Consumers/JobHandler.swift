@@ -18,9 +18,12 @@ struct JobHandler: RouteHandler {
     }
 
     func cancel(_ call: RoutedRequest) throws(Problem) {
-        let fields = try messages.fields(of: call, ["ids", "reason"], example: #"{"ids":[7]}"#)
+        let fields = try messages.fields(of: call, ["ids", "state", "group", "reason"], example: #"{"ids":[7]}"#)
         let ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
-        guard let ids else { throw .invalidField("ids", "is missing; it must be an array of message ids") }
+        guard let ids else { return try cancel(FailureSelection(fields, states: [.leased, .waiting]), call) }
+        guard fields["state"] == nil, fields["group"] == nil else {
+            throw .invalidField("ids", "can't be combined with state or group; select jobs in one way")
+        }
         let name = try call.consumerName()
         let reason = try fields.string("reason")
         try node.serve(call) { step in
@@ -28,6 +31,16 @@ struct JobHandler: RouteHandler {
             let operation = ConsumerOperation.cancel(ids: current, reason: reason)
             let done = try await step.commit(.consumer(name, operation, visible: call.caller.visibleFilters))
             return .object { $0.add("count", done.result.count) }.stored(copies: done.copies)
+        }
+    }
+
+    private func cancel(_ selection: FailureSelection, _ call: RoutedRequest) throws(Problem) {
+        guard selection.state != nil else { throw .invalidField("ids", "is missing; give message ids, or a state") }
+        let name = try call.consumerName()
+        try node.serve(call) { step in
+            let consumer = try await call.caller.consumer(name, in: step.snapshotOnPrimary())
+            let (count, copies) = try await selection.perform(on: consumer, step) { .cancel(ids: $0) }
+            return .object { $0.add("count", count) }.stored(copies: copies)
         }
     }
 

@@ -3,8 +3,9 @@ import HTTPAPI
 import MessageQueries
 import Messaging
 
-/// Selects failed or open messages by their group, and by a text in their reason.
+/// Selects failed or open messages by their state, their group, and a text in their reason.
 struct FailureSelection: Sendable {
+    let state: OpenMessage.State?
     /// The empty name stands for the messages without a group.
     private let group: ExactText?
     /// In lower case.
@@ -13,18 +14,26 @@ struct FailureSelection: Sendable {
     private static let reasonRule = "a part of the reason; omit it to select any reason"
 
     init(_ query: Query) throws(Problem) {
+        let word = try query.one("state")
+        let states = OpenMessage.State.allCases
+        state = states.first { $0.name == word }
+        if let word, state == nil { throw Query.invalid("state", word, "one of", states.map(\.name)) }
         group = try query.one("group").map { ExactText($0) }
         reason = try query.one("reason")?.lowercased()
         if reason == "" { throw Query.invalid("reason", "", Self.reasonRule) }
     }
 
-    init(_ fields: JSONFields) throws(Problem) {
+    init(_ fields: JSONFields, states: [OpenMessage.State]) throws(Problem) {
+        state = try fields.value("state", states.map(\.name).joined(separator: " or ")) { value in
+            states.first { $0.name == value.text }
+        }
         group = try fields.string("group").map { ExactText($0) }
         reason = try fields.string("reason")?.lowercased()
         // An unset variable in a script must not discard every dead letter.
         if reason == "" { throw .invalidField("reason", "must be \(Self.reasonRule)") }
     }
 
+    /// Whether it selects all messages in its state.
     var selectsAll: Bool { group == nil && reason == nil }
     var needsReason: Bool { reason != nil }
 
@@ -85,5 +94,29 @@ struct OpenSearch: Sendable {
         }
         page.more = (candidates.last?.id ?? 0) > page.last
         return page
+    }
+}
+
+extension FailureSelection {
+    /// Performs an operation on the selected messages, by default dead ones, and returns the sum of its counts.
+    ///
+    /// It commits one page at a time, and continues after the request's deadline.
+    func perform(on consumer: Consumer, _ step: ConsumerAttempt, _ operation: ([UInt64]) -> ConsumerOperation)
+        async throws -> (count: Int, copies: Int)
+    {
+        try step.caller.require(operation([]), on: consumer.settings)
+        let search = OpenSearch(name: consumer.name, state: state ?? .dead, selection: self, returnsMessages: false)
+        var page = OpenSearch.Page(last: 0, more: true)
+        var total = (count: 0, copies: 0)
+        while page.more {
+            // Use the latest state, because a job may have been retried, and have failed for another reason.
+            let snapshot = try await step.staleSnapshot()
+            page = try await search.page(after: page.last, limit: ConsumerLimits.batchMax, in: snapshot, step)
+            guard !page.found.isEmpty else { continue }
+            let next = operation(page.found.map(\.open.id))
+            let done = try await step.commit(.consumer(consumer.name, next, visible: step.caller.visibleFilters))
+            total = (total.count + done.result.count, done.copies)
+        }
+        return total
     }
 }

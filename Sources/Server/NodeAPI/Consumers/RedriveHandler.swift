@@ -12,7 +12,7 @@ struct RedriveHandler: RouteHandler {
     func redrive(_ call: RoutedRequest) throws(Problem) {
         let body = try RedriveRequest(messages.fields(of: call, RedriveRequest.names, example: nil))
         let (ids, selection, discard, isMoved) = (body.ids, body.selection, body.discard, body.isMoved)
-        guard isMoved || !selection.selectsAll else {
+        guard isMoved || !selection.selectsAll || selection.state == .waiting else {
             return try node.perform(.redrive(ids: ids, discard: discard), for: call) { result in
                 .object { $0.add("count", result.count) }
             }
@@ -22,35 +22,21 @@ struct RedriveHandler: RouteHandler {
             let snapshot = try await step.snapshotOnPrimary()
             let consumer = try call.caller.consumer(name, in: snapshot)
             guard isMoved else { return try await redriveSelected(selection, of: consumer, discard: discard, step) }
-            let redrive = MovedRedrive(step: step, consumer: consumer, selection: selection, discard: discard)
-            let count = if let ids { try await redrive.run(ids: ids) } else { try await redrive.run(in: snapshot) }
+            let redrive = MovedRedrive(step: step, snapshot: snapshot, consumer: consumer, selection: selection, discard: discard)
+            let count = if let ids { try await redrive.run(ids: ids) } else { try await redrive.run() }
             return .object { $0.add("count", count) }
         }
     }
 
-    /// Like `MovedRedrive`, it commits one page at a time, and continues after the request's deadline.
     private func redriveSelected(
         _ selection: FailureSelection,
         of consumer: Consumer,
         discard: Bool,
         _ step: ConsumerAttempt
     ) async throws -> Response {
-        try step.caller.require(.redrive(ids: nil), on: consumer.settings)
-        let search = OpenSearch(name: consumer.name, state: .dead, selection: selection, returnsMessages: false)
-        var page = OpenSearch.Page(last: 0, more: true)
-        var count = 0
-        var copies = 0
-        while page.more {
-            // Use the latest state, because a dead letter may have been retried, and have failed for another reason.
-            let snapshot = try await step.staleSnapshot()
-            page = try await search.page(after: page.last, limit: ConsumerLimits.batchMax, in: snapshot, step)
-            guard !page.found.isEmpty else { continue }
-            let operation = ConsumerOperation.redrive(ids: page.found.map(\.open.id), discard: discard)
-            let done = try await step.commit(.consumer(consumer.name, operation, visible: step.caller.visibleFilters))
-            count += done.result.count
-            copies = done.copies
-        }
-        let unsearched = selection.needsReason ? try await step.staleSnapshot().deadWithoutReason(of: consumer.name) : 0
+        let (count, copies) = try await selection.perform(on: consumer, step) { .redrive(ids: $0, discard: discard) }
+        let searchesDead = selection.needsReason && selection.state != .waiting
+        let unsearched = searchesDead ? try await step.staleSnapshot().deadWithoutReason(of: consumer.name) : 0
         let response = Response.object { json in
             json.add("count", count)
             if unsearched > 0 { json.add("withoutReason", unsearched) }
@@ -64,6 +50,7 @@ struct RedriveHandler: RouteHandler {
 /// It continues after the request's deadline, because a retry starts at the first page and might never reach the last.
 private struct MovedRedrive: Sendable {
     let step: ConsumerAttempt
+    let snapshot: ConsumerSnapshot
     let consumer: Consumer
     let selection: FailureSelection
     let discard: Bool
@@ -80,10 +67,19 @@ private struct MovedRedrive: Sendable {
         return count
     }
 
-    func run(in snapshot: ConsumerSnapshot) async throws -> Int {
-        guard let recipient = consumer.settings.deadTo else {
+    /// Also searches the recipients that were the consumer's `deadTo` earlier.
+    func run() async throws -> Int {
+        var recipients = Set(snapshot.movedCounts[consumer.name, default: [:]].keys)
+        if let current = consumer.settings.deadTo { recipients.insert(current) }
+        guard !recipients.isEmpty else {
             throw Problem.invalidField("moved", "requires ids, because the consumer has no deadTo")
         }
+        var count = 0
+        for recipient in recipients.sorted() { count += try await run(in: recipient) }
+        return count
+    }
+
+    private func run(in recipient: ExactText) async throws -> Int {
         // Skip dead letters that the dead-letter queue's own consumer has acknowledged.
         let queue = snapshot[recipient].flatMap { $0.settings.recipient == recipient ? $0 : nil }
         var after: UInt64 = 0
@@ -95,7 +91,10 @@ private struct MovedRedrive: Sendable {
                 after: after,
                 in: snapshot
             )
-            let unresolved = page.messages.filter { copy in queue.map { !snapshot.isHandled(copy, by: $0) } ?? true }
+            let unresolved = page.messages.filter { copy in
+                guard let queue, queue.periods.isEmpty || queue.filter.matches(copy) else { return true }
+                return !snapshot.isHandled(copy, by: queue)
+            }
             count += try await redrive(unresolved, readAt: readAt)
             guard page.more else { return count }
             after = page.scannedThrough
@@ -105,7 +104,7 @@ private struct MovedRedrive: Sendable {
     private func redrive(_ messages: [Message], readAt: UInt64) async throws -> Int {
         let operation = ConsumerOperation.redriveMoved(
             messages.filter {
-                consumer.hasMoved($0) && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
+                consumer.mayRedrive($0, in: snapshot.state) && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
             },
             discard: discard,
             readAt: readAt

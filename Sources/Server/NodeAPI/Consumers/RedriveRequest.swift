@@ -6,7 +6,7 @@ import TandemCoding
 
 /// The body of `POST /consumers/{name}/redrive`.
 struct RedriveRequest: Sendable {
-    static let names: [String] = ["ids", "group", "reason", "discard", "moved"]
+    static let names: [String] = ["ids", "state", "group", "reason", "discard", "moved"]
 
     let ids: [UInt64]?
     let selection: FailureSelection
@@ -17,15 +17,18 @@ struct RedriveRequest: Sendable {
         ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
         discard = try fields.flag("discard")
         isMoved = try fields.flag("moved")
-        selection = try FailureSelection(fields)
-        guard ids == nil || selection.selectsAll else {
-            throw .invalidField("ids", "can't be combined with group or reason; use only one way to select messages")
+        selection = try FailureSelection(fields, states: [.dead, .waiting])
+        guard selection.state != .waiting || !(discard || isMoved) else {
+            throw .invalidField("state", "must be dead with discard or moved; cancel waiting jobs first")
+        }
+        guard ids == nil || (selection.selectsAll && selection.state == nil) else {
+            throw .invalidField("ids", "can't be combined with state, group or reason; select messages in one way")
         }
     }
 
     /// The ways in which the redrive may not do what its user expects.
     func notices(for consumer: Consumer, in snapshot: ConsumerSnapshot) -> [SetupPreview.Notice] {
-        guard !isMoved, consumer.counts.dead > 0 else { return [] }
+        guard !isMoved, selection.state != .waiting, consumer.counts.dead > 0 else { return [] }
         var notices: [SetupPreview.Notice] = []
         let unsearchable = snapshot.deadWithoutReason(of: consumer.name)
         if selection.needsReason, unsearchable > 0 {

@@ -17,12 +17,7 @@ struct HookHandler: RouteHandler {
             example: HookBody.example
         )
         let body = try HookBody(fields, name: name)
-        try call.caller.requireDefinition(of: body.requested, in: replica.recentConsumers)
-        let change = ConsumerRequest.hook(name, provider: body.requested.provider) { current in
-            if current != nil { try Hook.requireRemoval(of: current, by: call.caller) }
-            try Hook.checkPreconditions(of: call, on: current)
-            return try body.hook(replacing: current, owner: call.caller.hookOwner)
-        }
+        let change = try call.caller.request(setting: body, in: replica.recentConsumers, preconditionsOf: call)
         try node.begin(call, isRepeatable: true) { step in
             step.perform(change) { result, copies in
                 let (hook, isNew) = result.hook
@@ -36,10 +31,7 @@ struct HookHandler: RouteHandler {
         try call.caller.requireHookAccess()
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let name = try call.name(of: Hook.kind)
-        let change = ConsumerRequest.hook(name) { current in
-            try Hook.requireRemoval(of: current, by: call.caller)
-            return nil
-        }
+        let change = call.caller.request(removingHook: name)
         try node.begin(call) { step in
             step.perform(change) { _, copies in
                 node.activity.hooks.forget(name)

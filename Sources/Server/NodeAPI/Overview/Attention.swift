@@ -16,6 +16,8 @@ enum Attention: String, CaseIterable, Sendable {
     case dead
     /// Retention may have removed messages that `keep` should protect.
     case gap
+    /// An attempt has run for `hungTime`, and no `timeout` will end it.
+    case hung
     case growing
     /// Its oldest available message has waited for `stalledSeconds`.
     case stalled
@@ -25,6 +27,8 @@ enum Attention: String, CaseIterable, Sendable {
     /// The threshold of the alert TandemQueueStalled.
     static let stalledSeconds: UInt64 = 300
 
+    /// The threshold of the alert TandemJobHung.
+    static let hungTime = Duration.seconds(1800)
     /// How long a loss needs attention.
     static let lossTime = Duration.seconds(24 * 3600)
 
@@ -78,6 +82,7 @@ struct AttentionCheck {
             case .failing: !isPaused && isFailing(consumer)
             case .dead: consumer.counts.dead > 0
             case .gap: consumer.gap && consumer.settings.keep
+            case .hung: hasHungJob(consumer)
             case .growing: !isPaused && table.isGrowing(backlog)
             case .stalled: !isPaused && backlog.ageSeconds >= Attention.stalledSeconds
             case .paused: isPaused && !backlog.isEmpty
@@ -92,6 +97,11 @@ struct AttentionCheck {
         let open = snapshot.open(consumer.name, state: state, limit: Self.sampleSize)
         return open.compactMap(\.visibleReason).last
             ?? histories[consumer.name]?.failures(of: consumer).first?.reason
+    }
+
+    private func hasHungJob(_ consumer: Consumer) -> Bool {
+        guard consumer.settings.timeout == nil, let start = snapshot.earliestStart(in: consumer) else { return false }
+        return now.duration(since: start) >= Attention.hungTime
     }
 
     private func isFailing(_ consumer: Consumer) -> Bool {

@@ -155,13 +155,17 @@ extension MessageEffect {
         case .undelivered(let queue, let other): (report.consumer, report.other) = (queue.text, other?.text)
         case .repeated(let queue, let other): (report.consumer, report.other) = (queue.text, other.text)
         case .unprotected(let recipient): report.recipient = recipient.text
-        case .fannedOut(let queue), .passed(let queue): report.consumer = queue.text
+        case .fannedOut(let queue), .passed(let queue), .stranded(let queue), .collapsed(let queue): report.consumer = queue.text
         }
         return report
     }
 
     fileprivate func notice(count: Int, isLowerBound: Bool) -> SetupPreview.Notice {
-        let name = if case .passed = self { "already-passed" } else { "fan-out" }
+        let name = switch self {
+            case .passed: "already-passed"
+            case .collapsed: "collapse"
+            default: "fan-out"
+            }
         return SetupPreview.Notice(name, sentence(count: count, isLowerBound: isLowerBound))
     }
 
@@ -180,6 +184,11 @@ extension MessageEffect {
             return "Retention or a queue's cleanup could then delete \(some("message")) to \(recipient.text)."
         case .fannedOut(let queue):
             return "The queue \(queue.text) also gets \(some("stored message")) that another queue has already had."
+        case .stranded(let queue):
+            return "The queue \(queue.text) would not deliver \(some("unhandled job")) that no queue has now, "
+                + "because a move gives it only later jobs. Widen its filter in a separate change first."
+        case .collapsed(let queue):
+            return "With collapse, \(queue.text) drops \(some("unread job")), and runs only the latest of each group."
         case .passed(let queue):
             return "The queue \(queue.text) is already past \(some("stored message")) that its new filter matches. "
                 + "Only a seek or a new queue would get them."

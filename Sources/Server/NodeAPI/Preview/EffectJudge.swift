@@ -14,13 +14,17 @@ enum MessageEffect: Hashable {
     case fannedOut(to: ExactText)
     /// A queue's new filter matches a message that no queue has had, but the queue is already past it.
     case passed(by: ExactText)
+    /// The same, but only a cutover keeps the queue from getting the message.
+    case stranded(by: ExactText)
+    /// A queue begins to collapse a group that has another unread job.
+    case collapsed(by: ExactText)
 
     var kind: SetupPreview.Kind? {
         switch self {
-        case .undelivered: .undelivered
+        case .undelivered, .stranded: .undelivered
         case .repeated: .repeated
         case .unprotected: .unprotected
-        case .fannedOut, .passed: nil
+        case .fannedOut, .passed, .collapsed: nil
         }
     }
 }
@@ -61,6 +65,8 @@ struct EffectJudge {
     private var newer: (before: NewerMessages, after: NewerMessages)?
     /// The bytes that the policy has yet to remove. Nil except in the scan `excess`.
     private var excessBytes: Int?
+    /// For each queue that begins to collapse, the one job of each group that does not count as replaced.
+    private var survivors: [ExactText: [ExactText: UInt64]] = [:]
 
     init(_ difference: SetupDifference, for caller: Caller, now: Timestamp) {
         self.difference = difference
@@ -87,9 +93,9 @@ struct EffectJudge {
         findReceivers(of: ExactText(message.recipient))
         var effects = lost + repetitions(of: message, by: destinations)
         if destinations.isEmpty, !hadQueue(message) {
-            let late = receivers.after.filter { changes[$0.name]?.old != nil && $0.settings.filter.matches(message) }
-            effects += late.map { MessageEffect.passed(by: $0.name) }
+            effects += receivers.after.compactMap { missed(message, by: $0) }
         }
+        effects += collapses(of: message)
         if losesProtection(message, envelope, isAbandoned: !lost.isEmpty), isVisible(message) {
             effects.append(.unprotected(recipient: ExactText(message.recipient)))
         }
@@ -126,7 +132,30 @@ struct EffectJudge {
     }
 
     private func hadQueue(_ message: Message) -> Bool {
-        receivers.before.contains { $0.settings.filter.matches(message) }
+        receivers.before.contains { consumer in
+            let isStandIn = consumer.settings.labels[ResourceKind.standInLabel] != nil
+            return !isStandIn && (consumer.filter.matches(message) || consumer.settings.filter.matches(message))
+        }
+    }
+
+    /// The effect on a message that no queue has had or will get.
+    private func missed(_ message: Message, by consumer: Consumer) -> MessageEffect? {
+        guard let change = changes[consumer.name], consumer.settings.filter.matches(message) else { return nil }
+        let wasAhead = change.old.map { message.id > $0.lastCutover && difference.before.consumers.isUnread(message, by: $0) }
+        if change.isCutover, wasAhead != false { return .stranded(by: consumer.name) }
+        return change.old == nil ? nil : .passed(by: consumer.name)
+    }
+
+    private mutating func collapses(of message: Message) -> [MessageEffect] {
+        let group = message.lane.group
+        var effects: [MessageEffect] = []
+        for queue in receivers.after where group != "" && changes[queue.name]?.beginsCollapse == true {
+            guard queue.filter.matches(message), difference.after.consumers.isUnread(message, by: queue) else { continue }
+            let survivor = survivors[queue.name]?[group] ?? message.id
+            survivors[queue.name, default: [:]][group] = survivor
+            if survivor != message.id { effects.append(.collapsed(by: queue.name)) }
+        }
+        return effects
     }
 
     private func repetitions(of message: Message, by destinations: [ExactText]) -> [MessageEffect] {
@@ -146,7 +175,7 @@ struct EffectJudge {
     /// Whether the consumer has passed the job, is running it, or keeps it open in spite of the changes.
     private func runs(_ message: Message, in consumer: Consumer) -> Bool {
         let snapshot = difference.before.consumers
-        guard consumer.settings.filter.matches(message), !snapshot.isUnread(message, by: consumer) else { return false }
+        guard consumer.filter.matches(message), !snapshot.isUnread(message, by: consumer) else { return false }
         guard let open = snapshot.openMessage(message.id, of: consumer.name) else { return true }
         return open.state == .leased || changes[consumer.name]?.isReset != true
     }

@@ -1,35 +1,26 @@
 import HTTPAPI
 import HTTPServer
 import TandemAPI
-import TandemThreads
 
 /// `POST /preview`: counts what changes would do to messages. It works on a snapshot, outside the replica's turns.
 struct PreviewHandler: RouteHandler {
     let node: NodeContext
 
-    private static let changesMax: Int = 10_000
-    private static let example: String = #"{"changes":[{"method":"DELETE","path":"/consumers/jobs"}]}"#
-
     func preview(_ call: RoutedRequest) throws(Problem) {
         try node.serve(call, isRepeatable: true) { step in
-            let snapshot = try await step.snapshotOnPrimary()
-            let began = MonotonicInstant.now
-            let rehearsal = Rehearsal(from: Setup(snapshot, replica.status), step)
-            let difference = try rehearsal.run(changes(in: call))
-            let notices = rehearsal.notices + SetupNotices(difference: difference, caller: call.caller).all()
-            var count = EffectCount(difference, step, began: began)
+            let isAtomic = try body(of: call).flag("atomic")
+            let list = try await ChangeList.rehearse(isAtomic: isAtomic, step) { try body(of: call) }
+            let plan = isAtomic ? try await CutoverPlan(list, step) : nil
+            let difference = try plan?.difference() ?? list.difference
+            let risks = SetupNotices(difference: difference, caller: call.caller).all()
+            var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()
-            preview.notices = notices + preview.notices
+            preview.notices = (plan?.notices ?? list.notices) + risks + preview.notices
             return .json(preview)
         }
     }
 
-    private func changes(in call: RoutedRequest) throws(Problem) -> [JSONFields] {
-        let body = try messages.fields(of: call, ["changes"], example: Self.example)
-        let changes = try body.objects("changes", names: ["method", "path", "body"], limit: Self.changesMax + 1)
-        guard let changes, changes.count <= Self.changesMax else {
-            throw .invalidField("changes", "must list up to \(Self.changesMax) requests, as in \(Self.example)")
-        }
-        return changes
+    private func body(of call: RoutedRequest) throws(Problem) -> JSONFields {
+        try messages.fields(of: call, ["changes", "atomic"], example: ListedChange.example)
     }
 }

@@ -28,17 +28,30 @@ struct ScanPlan {
     init(_ difference: SetupDifference, logSize: RetentionPolicy) {
         self.difference = difference
         cleanedByRules = difference.after.rules.sorted.filter { $0.untilHandled }.map { $0.filter }
-        let moving = difference.queues.filter(\.changesJobs)
-        let destinations = Array(moving.filter { $0.new != nil }.prefix(Self.destinationsMax))
+        let moving = difference.queues.filter { $0.changesJobs && !$0.isCutover }
+        let destinations = Array(moving.filter { $0.new?.periods.isEmpty == true }.prefix(Self.destinationsMax))
         let lastPassed = moving.compactMap(\.old).map { difference.before.consumers.lanes(of: $0).frontier }.max()
         for queue in moving { addGains(of: queue, lastPassed: lastPassed ?? 0) }
         for queue in difference.queues {
             addLosses(of: queue, destinations: destinations)
             addCleanup(of: queue)
+            if queue.beginsCollapse, let new = queue.new { optionalScans.insert(.stored(new.filter, after: new.after, through: .max), at: 0) }
         }
+        addCutovers(difference.queues.filter(\.isCutover))
         scans += LimitPlan(difference, logSize: logSize).scans
         var seen: Set<Scan> = []
         scans = scans.filter { seen.insert($0).inserted }
+    }
+
+    /// A cutover leaves stored jobs where they are. It affects only the messages that have no queue on one side of it.
+    private mutating func addCutovers(_ queues: [QueueChange]) {
+        let (before, after) = (queues.compactMap { $0.old?.route }, queues.compactMap { $0.new?.route })
+        for queue in queues {
+            if let added = before.reduce(queue.new?.route, { $0?.subtracting($1) }) {
+                scans.append(.stored(added, after: queue.old?.after ?? 0, through: .max))
+            }
+            if let lost = after.reduce(queue.old?.route, { $0?.subtracting($1) }) { addScheduled(lost) }
+        }
     }
 
     private mutating func addGains(of queue: QueueChange, lastPassed: UInt64) {
@@ -63,12 +76,15 @@ struct ScanPlan {
     }
 
     private mutating func addLosses(of queue: QueueChange, destinations: [QueueChange]) {
-        guard let old = queue.old, queue.changesJobs || queue.losesKeep else { return }
-        if queue.isReset || queue.losesKeep { scans.append(.open(queue.name)) }
+        guard let old = queue.old, (queue.changesJobs && !queue.isCutover) || queue.losesKeep else { return }
+        if queue.isReset || queue.losesKeep { 
+            scans.append(.open(queue.name))
+            scans.append(.stored(old.filter, after: old.after, through: old.lastCutover))
+ }
         if queue.isReset, let new = queue.new {
             scans.append(.stored(old.settings.filter, after: old.after, through: new.after))
         }
-        guard var lost = old.settings.filter.subtracting(queue.losesKeep ? nil : queue.new?.settings.filter) else {
+        guard var lost = old.route?.subtracting(queue.losesKeep ? nil : queue.new?.settings.filter) else {
             return
         }
         for destination in destinations where destination.old?.settings.filter.intersection(lost) == nil {
@@ -81,6 +97,10 @@ struct ScanPlan {
             lost = rest
         }
         scans.append(.stored(lost, after: old.after, through: .max))
+        addScheduled(lost)
+    }
+
+    private mutating func addScheduled(_ lost: MessageFilter) {
         // Schedules are indexed only by single recipients.
         let single = lost.recipientNames.map { MessageFilter(recipient: $0.text) }
         scans += (single.isEmpty ? [lost] : single).map { .scheduled($0) }
@@ -90,6 +110,8 @@ struct ScanPlan {
     private mutating func addCleanup(of queue: QueueChange) {
         guard let new = queue.new?.settings, let age = new.removeHandled else { return }
         let recipients = new.filter.recipientsOnly
+        // After a cutover to other recipients, the cleanup covers only later messages.
+        if queue.isCutover, queue.old?.settings.filter.recipientsOnly != recipients { return }
         let continuesCleanup = queue.old?.settings.removeHandled != nil && queue.old?.created == queue.new?.created
         let covered = continuesCleanup ? queue.old?.settings.filter.recipientsOnly : nil
         guard new.filter != recipients, let added = recipients.subtracting(covered) else { return }

@@ -65,8 +65,10 @@ struct QueueChange: Sendable {
     let new: Consumer?
     /// Whether it loses its position and its open messages.
     let isReset: Bool
+    /// Whether its new filter applies only to later messages.
+    var isCutover = false
 
-    var changesJobs: Bool { isReset || old?.settings.filter != new?.settings.filter }
+    var changesJobs: Bool { isReset || old?.filter != new?.filter }
     /// Whether it holds, keeps or cleans up other messages than before.
     var changesClaim: Bool {
         changesJobs || old?.settings.keep != new?.settings.keep
@@ -76,7 +78,8 @@ struct QueueChange: Sendable {
     var endsCleanup: Bool {
         guard let old, old.settings.removeHandled != nil else { return false }
         guard let new, new.settings.removeHandled != nil, new.created == old.created else { return true }
-        return old.settings.filter.recipientsOnly.subtracting(new.settings.filter.recipientsOnly) != nil
+        return !isCutover && old.settings.filter.recipientsOnly.subtracting(new.settings.filter.recipientsOnly) != nil
     }
+    var beginsCollapse: Bool { old?.settings.collapse != true && new?.settings.collapse == true }
     var losesKeep: Bool { old?.settings.keep == true && new?.settings.keep == false }
 }

@@ -47,8 +47,21 @@ struct SetupNotices {
             }
         }
         for queue in difference.queues where queue.losesKeep { exposed[.keepOff, default: []].append(queue.name) }
-        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) }
+        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) } + movedDeadLetters
         return Array(notices.sorted { ($0.name, $0.detail) < ($1.name, $1.detail) }.prefix(Self.noticesMax)) + partial
+    }
+
+    /// The dead letters in `deadTo` whose queue ends, or gets another `deadTo`.
+    private var movedDeadLetters: [SetupPreview.Notice] {
+        let leaving = difference.queues.filter { $0.new?.route == nil || $0.old?.settings.deadTo != $0.new?.settings.deadTo }
+        let counts = leaving.isEmpty ? [:] : difference.before.consumers.movedCounts
+        return leaving.flatMap { queue in
+            (counts[queue.name] ?? [:]).filter { $0.key != queue.new?.settings.deadTo || queue.isCutover }.map { recipient, count in
+                let owner = queue.new?.route == nil ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
+                let detail = "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now). \(owner) redrive them."
+                return SetupPreview.Notice("moved-dead-letters", detail)
+            }
+        }
     }
 
     /// The changed consumers, followed by the others if the changes can concern them.
@@ -103,9 +116,13 @@ struct SetupNotices {
         return [inside(prefix)] + narrower.map { $0.isPrefix ? inside($0.recipient) : $0.recipient }
     }
 
-    private static func notice(of risk: Risk, for names: [ExactText]) -> SetupPreview.Notice {
+    static func text(of names: [ExactText]) -> String {
         let rest = names.count > namesMax ? " and \(names.count - namesMax) more" : ""
-        let queues = names.prefix(namesMax).map(\.text).joined(separator: ", ") + rest
+        return names.prefix(namesMax).map(\.text).joined(separator: ", ") + rest
+    }
+
+    private static func notice(of risk: Risk, for names: [ExactText]) -> SetupPreview.Notice {
+        let queues = text(of: names)
         func title(_ rule: ExactText?) -> String { rule.map { "The rule \($0.text)" } ?? "The retention policy" }
         func notice(_ name: String, _ sentences: String...) -> SetupPreview.Notice {
             SetupPreview.Notice(name, sentences.joined(separator: " "))

@@ -29,7 +29,7 @@ struct RecurringHandler: RouteHandler {
             let snapshot = try await step.snapshotOnPrimary()
             // A `Result` keeps a rejection from being reported as a failed read.
             let update = try await step.reader.readSchedules { _ in
-                Result { try RecurringUpdate(name, body, for: call, in: snapshot, node: node) }
+                Result { try RecurringUpdate(name, body, by: call.caller, preconditionsOf: call, in: snapshot, node: node) }
             }.get()
             switch update.effect {
             case .unchanged(let recurring): return .object { describe(recurring, in: update.zone, to: &$0) }
@@ -44,8 +44,8 @@ struct RecurringHandler: RouteHandler {
     func remove(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let name = try call.name(of: Recurring.kind)
-        let request = RecurringRequest(name, .remove) { try Recurring.requireRemoval(of: $0, by: call.caller) }
-        try node.begin(call) { $0.respond(to: .recurring(request)) { _ in .noContent } }
+        let request = call.caller.request(removingRecurring: name)
+        try node.begin(call) { $0.respond(to: request) { _ in .noContent } }
     }
 
     /// Stores an occurrence as an ordinary write, which leaves the recurring message as it is.

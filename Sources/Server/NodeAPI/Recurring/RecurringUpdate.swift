@@ -20,17 +20,17 @@ struct RecurringUpdate: Sendable {
     init(
         _ name: ExactText,
         _ body: RecurringBody,
-        for call: RoutedRequest,
+        by caller: Caller,
+        preconditionsOf call: RoutedRequest? = nil,
         in snapshot: ConsumerSnapshot,
         node: NodeContext
     ) throws {
-        let caller = call.caller
         let revocations = node.replica.revocations.list
         let decide: @Sendable (Recurring?) throws -> RecurringBody.Plan = { current in
             // The response has the message, so one that the caller may not see is reported like a missing one.
             if body.isPatch, current?.isControlled(by: caller) != true { throw Recurring.missing }
             try caller.requireChange(of: name, from: current)
-            try Recurring.checkPreconditions(of: call, on: current)
+            if let call { try Recurring.checkPreconditions(of: call, on: current) }
             return try body.plan(for: current, isRevoked: current?.isRevoked(by: revocations) == true, caller: caller)
         }
         let current = snapshot.state.recurring[name]

@@ -40,11 +40,13 @@ struct RecipientHolders {
 
     private mutating func holds(_ consumer: Consumer, _ recipient: ExactText) async throws -> Bool {
         if try await hasOpen(consumer, recipient) { return true }
-        guard consumer.settings.filter.includes(recipient: recipient.text) else { return false }
         var narrowed = consumer
-        narrowed.settings.filter.recipient = recipient
-        narrowed.settings.filter.recipients = []
-        narrowed.settings.filter.recipientPrefix = nil
+        let periods = consumer.periods + [.init(consumer.settings.filter, through: .max)]
+        narrowed.periods = periods.map { period in
+            var filter = period.filter?.intersection(MessageFilter(recipient: recipient.text))
+            filter?.match = period.filter?.match ?? [:]
+            return .init(filter, through: period.through)
+        }
         return try await reader.countUnread(of: narrowed) { query in
             var first = query
             first.limit = 1

@@ -1,6 +1,7 @@
 import MessageQueries
 package import Messaging
 import TandemCoding
+import TandemHTTPTransport
 
 /// The parsed query of `GET /messages`.
 package struct MessageSelection: Hashable, Sendable {
@@ -32,8 +33,8 @@ package struct MessageSelection: Hashable, Sendable {
     var reportsPositions: Bool
     /// Whether the page has one message on each line.
     var comesAsLines = false
-    /// Whether the read starts at a consumer's position. In that case the consumer reports any gap.
-    package var isOfConsumer = false
+    /// The consumer at whose position the read starts. It reports any gap.
+    package var consumer: String?
     /// Whether gaps go unreported, because the client began at the oldest message or at a time.
     var skipsGaps: Bool
     package var embedsJSON: Bool
@@ -131,7 +132,7 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// Whether this client misses deleted messages. False if it reads from the beginning or in descending order.
     var missesMessages: Bool {
-        guard !isOfConsumer, !skipsGaps, order != .descending, case .after(let id) = start else { return false }
+        guard consumer == nil, !skipsGaps, order != .descending, case .after(let id) = start else { return false }
         return id > 0
     }
 
@@ -196,7 +197,12 @@ package struct MessageSelection: Hashable, Sendable {
         var target: [UInt8] = []
         target.reserveCapacity(128)
         target.append("/messages?")
-        filter.appendQuery(to: &target)
+        // No parameters can express a filter that has periods.
+        if let consumer, !filter.periods.isEmpty {
+            target.append(contentsOf: "consumer=\(consumer.percentEncoded())&".utf8)
+        } else {
+            filter.appendQuery(to: &target)
+        }
         switch start {
         case .after(0) where order == .descending: break
         case .after(let id): target.appendParameter("after=", id)

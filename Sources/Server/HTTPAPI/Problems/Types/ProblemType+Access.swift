@@ -55,7 +55,7 @@ extension ProblemType {
             + "`--insecure` until all nodes have the secret."
     )
 
-    static let scopeMissing = ProblemType(
+    package static let scopeMissing = ProblemType(
         "scope-missing",
         .forbidden,
         "Insufficient scope",

@@ -67,8 +67,9 @@ extension ProblemType {
         .preconditionFailed,
         "A precondition failed",
         means: "The condition in `If-Match` or `If-None-Match` is false, so nothing was changed. Writable resources "
-            + "have no entity tags: only `*` can match.",
-        remedy: "Remove the header. To store a message at most once, use `Idempotency-Key`."
+            + "have no entity tags: only `*` can match. Or a definition differs from `expected` in a list of changes.",
+        remedy: "Remove the header, or read the definition again. "
+            + "To store a message at most once, use `Idempotency-Key`."
     )
 
     static let unknownHost = ProblemType(

@@ -117,7 +117,7 @@ package struct MessageWriter: AttemptPart {
         var after = min(consumer.after, firstOpen - 1)
         while true {
             try step.requireTimeLeft()
-            let page = try await step.reader.page(of: consumer.settings.filter, after: after, in: snapshot)
+            let page = try await step.reader.page(of: consumer.filter, after: after, in: snapshot)
             let unhandled = page.messages.filter { !snapshot.isHandled($0, by: consumer) }
             let bytes = unhandled.reduce(0) { $0 + $1.contentBytes + Authorizer.messageOverheadBytes }
             try node.authorizer?.take(bytes, of: .stored, from: caller)

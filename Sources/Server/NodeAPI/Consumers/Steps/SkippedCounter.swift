@@ -104,17 +104,21 @@ private struct SkippedCount {
     let newFilter: MessageFilter?
     var departures = Departures()
 
+    /// A new filter does not apply to the messages before a cutover.
+    private var unaffectedThrough: UInt64 { newFilter == nil ? 0 : consumer.lastCutover }
+
     mutating func run() async throws {
         let (frontier, cursors) = reader.snapshot.lanes(of: consumer)
         let filter = consumer.settings.filter
-        let isIndexed = filter.match.isEmpty && (newFilter?.match.isEmpty ?? true)
+        let isIndexed = consumer.filter.variants.allSatisfy(\.match.isEmpty) && (newFilter?.match.isEmpty ?? true)
         guard isIndexed, cursors.count <= Self.searchedLanesMax else {
-            return try await scan(after: min(frontier, cursors.first?.after ?? frontier))
+            return try await scan(after: max(unaffectedThrough, min(frontier, cursors.first?.after ?? frontier)))
         }
         let shared = newFilter.flatMap(filter.intersection)
         let lanes = cursors.map { reader.query(for: consumer, in: $0, through: frontier) }
         for var query in [reader.query(for: consumer, after: frontier)] + lanes {
             query.through = min(query.through, last)
+            query.after = max(query.after, unaffectedThrough)
             if query.after < query.through { try await search(query, except: shared) }
         }
     }

@@ -1,0 +1,78 @@
+import CommandSupport
+import HTTPAPI
+import HTTPTypes
+import Messaging
+import NodeAPI
+import TandemClient
+
+/// Applies a plan one request at a time, where `AtomicApply` can't.
+struct StepwiseApply {
+    let safety: SetupGuard
+
+    private var plan: SetupPlan { safety.plan }
+
+    func check() async throws {
+        let steps = plan.steps.filter { ![.hook, .recurring].contains($0.kind) }
+        guard !steps.isEmpty else { return }
+        if try plan.needsCutover() {
+            let limit = ResourceKind.changesMax
+            try safety.refuse("Moving jobs needs version 0.6.0 on every node, and at most \(limit) changes at a time.")
+        }
+        do {
+            let writes = steps.map(\.write)
+            let preview = try await SetupPreview.ifAvailable(of: writes, wait: safety.patience, using: safety.client)
+            if let preview { try await safety.review(preview) }
+        } catch let error as TandemError {
+            throw safety.failure(error, among: steps)
+        }
+        for step in plan.removals { try await safety.requireNoBacklog(for: step) }
+    }
+
+    func run() async throws {
+        for (index, step) in plan.separateSteps.enumerated() {
+            let failure: CommandFailure
+            do {
+                // Jobs may have arrived during the other changes.
+                try await safety.requireNoBacklog(for: step)
+                _ = try await safety.client.json(step.method, step.kind.path, name: step.pathName, body: step.body?.json ?? [])
+                continue
+            } catch let error as TandemError {
+                if step.method == .delete, error.problem?.status == 404 { continue }
+                failure = step.failure(error, in: safety.file)
+            } catch let refusal as CommandFailure {
+                failure = refusal
+            }
+            let advice = "Only some changes were applied. Remove the cause, and repeat the command."
+            throw index == 0 ? failure : CommandFailure(status: .uncertain, message: "\(failure.message)\n\(advice)")
+        }
+    }
+}
+
+extension SetupPlan {
+    /// Whether an existing queue gains messages from another one. It may already be past some of them, unlike a new
+    /// queue, which starts at the oldest.
+    func needsCutover() throws -> Bool {
+        func filter(_ settings: SetupValue?) throws -> MessageFilter? {
+            try settings.map { try ResourceKind.filter(of: $0.selecting(SettingsPatch.filterNames).json) }
+        }
+        if changes.contains(where: { $0.current?.isDraining == true }) { return true }
+        let changed: [Moves.Route] = try changes.filter { $0.changesFilter && $0.current != nil }.map {
+            try (ExactText($0.entry.name), filter($0.current), filter($0.entry.settings))
+        }
+        let removed: [Moves.Route] = try removals.filter(\.removesQueue).map { try (ExactText($0.name), filter($0.current), nil) }
+        return !Moves(changed + removed).destinations.isEmpty
+    }
+
+    /// The steps with each cleanup postponed to the end. Until the other queues and the rules exist, it would remove
+    /// messages that they are meant to keep.
+    var separateSteps: [Step] {
+        var all = steps
+        for (index, change) in changes.enumerated() where change.changesFilter || change.body["removeHandled"] != nil {
+            guard change.entry.settings["removeHandled"] != nil else { continue }
+            all[index].body?["removeHandled"] = SetupValue(.text(ResourceKind.removeHandledMax))
+            let body = change.entry.settings.selecting(["removeHandled"])
+            all.append(Step(method: .patch, kind: .consumer, name: change.entry.name, body: body, source: change.entry.source))
+        }
+        return all
+    }
+}

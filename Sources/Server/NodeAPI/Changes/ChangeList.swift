@@ -1,0 +1,97 @@
+import Consumers
+import Dispatch
+import HTTPAPI
+import Messaging
+import Node
+import Raft
+import Replica
+import TandemAPI
+import TandemThreads
+
+/// A list of changes that has passed its checks and its rehearsal.
+struct ChangeList: Sendable {
+    private struct Resource: Hashable {
+        let kind: ResourceKind
+        let name: ExactText
+    }
+
+    private static let previewedMax: Int = 10_000
+
+    let began = MonotonicInstant.now
+    /// What the requests would do one by one, without cutovers.
+    let difference: SetupDifference
+    let notices: [SetupPreview.Notice]
+    let requests: [ConsumerRequest]
+    let directives: [Directive]
+    /// The queues for which the list chooses a position. A cutover would override it.
+    let positioned: Set<ExactText>
+    private let resources: Set<Resource>
+    private let retentionIndex: UInt64
+
+    /// - Parameter body: parses the request on a thread that may block.
+    static func rehearse(isAtomic: Bool, _ step: ConsumerAttempt, body: @escaping @Sendable () throws -> JSONFields)
+        async throws -> ChangeList
+    {
+        let snapshot = try await step.snapshotOnPrimary()
+        return try await awaiting { done in
+            DispatchQueue.global().async { done(Result { try ChangeList(body(), isAtomic: isAtomic, snapshot, step) }) }
+        }.get()
+    }
+
+    private init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) throws {
+        let status = step.replica.status
+        if isAtomic, status.format?.allows(.atomicChanges) == false { throw Problem(.notKnownToAll(.atomicChanges)) }
+        let limit = isAtomic ? SetupTransaction.changesMax : Self.previewedMax
+        let changes = try ListedChange.all(in: body, limit: limit, isAtomic: isAtomic)
+        resources = isAtomic ? try Self.verify(changes, Expectation(snapshot: snapshot, status: status, caller: step.caller)) : []
+        let rehearsal = Rehearsal(from: Setup(snapshot, status), step)
+        difference = try rehearsal.run(changes.filter { $0.method != "GET" })
+        notices = rehearsal.notices
+        requests = rehearsal.requests
+        directives = rehearsal.directives
+        let puts = changes.filter { $0.kind == .consumer && $0.method == "PUT" && snapshot[$0.name] == nil }
+        positioned = Set(try puts.filter { try $0.fields.object("body")?.omittingNulls["after"] != nil }.map(\.name))
+        retentionIndex = status.appliedIndex
+    }
+
+    private static func verify(_ changes: [ListedChange], _ expectation: Expectation) throws -> Set<Resource> {
+        var resources: Set<Resource> = []
+        for change in changes {
+            try change.reportingPosition {
+                guard let kind = change.kind else { throw ListedChange.unknownPath }
+                guard resources.insert(Resource(kind: kind, name: change.name)).inserted else {
+                    throw Problem.invalidField("path", "is in the list twice; combine the two requests")
+                }
+                try expectation.caller.requireAccess(to: change)
+                try expectation.verify(change, of: kind)
+            }
+        }
+        return resources
+    }
+
+    /// A transaction that fails if any listed definition has changed since the rehearsal.
+    ///
+    /// - Parameter drained: these queues must also still be empty.
+    func transaction(of steps: [SetupTransaction.Step], drained: [Consumer]) -> SetupTransaction {
+        var transaction = SetupTransaction(steps)
+        transaction.directives = directives
+        if resources.contains(where: { [.rule, .policy].contains($0.kind) }) { transaction.retentionBasis = retentionIndex }
+        transaction.isCurrent = { latest in
+            resources.allSatisfy { isUnchanged($0, in: latest) }
+                && drained.allSatisfy { latest[$0.name]?.counts.total == 0 && latest[$0.name]?.after == $0.after }
+        }
+        return transaction
+    }
+
+    private func isUnchanged(_ resource: Resource, in latest: ConsumerSnapshot) -> Bool {
+        let (read, name) = (difference.before.consumers, resource.name)
+        switch resource.kind {
+        case .consumer:
+            let (old, new) = (read[name], latest[name])
+            return old?.created == new?.created && old?.settings == new?.settings && old?.periods == new?.periods
+        case .hook: return read.state.hooks[name] == latest.state.hooks[name]
+        case .recurring: return read.state.recurring[name]?.definition == latest.state.recurring[name]?.definition
+        case .rule, .policy: return true
+        }
+    }
+}

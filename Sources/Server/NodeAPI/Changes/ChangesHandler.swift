@@ -1,0 +1,34 @@
+import Consumers
+import HTTPAPI
+import HTTPServer
+import Messaging
+
+/// `POST /changes`: commits a list of changes as one batch of the log.
+struct ChangesHandler: RouteHandler {
+    let node: NodeContext
+
+    private static let attemptsMax: Int = 3
+
+    func commit(_ call: RoutedRequest) throws(Problem) {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        try node.begin(call, isRepeatable: true) { commit(call, $0, attempt: 1) }
+    }
+
+    private func commit(_ call: RoutedRequest, _ step: ConsumerAttempt, attempt: Int) {
+        step.respondAsync {
+            let list = try await ChangeList.rehearse(isAtomic: true, step) {
+                try messages.fields(of: call, ["changes"], example: ListedChange.example)
+            }
+            let plan = try await CutoverPlan(list, step)
+            let done = try await step.commit(.setup(plan.transaction)) { error in
+                guard error == .outdatedRead else { throw Problem(error) }
+                guard attempt < Self.attemptsMax else {
+                    throw Problem(.overloaded, "Other requests keep changing the same definitions. Retry.")
+                }
+                commit(call, step, attempt: attempt + 1)
+            }
+            node.activity.record(plan.transaction, after: list.difference.before.consumers, at: step.now)
+            return .object { $0.add("draining", plan.draining.map(\.text)) }.stored(copies: done.copies)
+        }
+    }
+}

@@ -1,0 +1,102 @@
+import Consumers
+import HTTPAPI
+import Messaging
+import TandemAPI
+
+/// Turns a list of changes into the steps of one transaction, in which every move is a cutover.
+struct CutoverPlan {
+    /// The queues that the list deletes, but that stay until they have delivered their jobs.
+    private(set) var draining: [ExactText] = []
+    private var drained: [Consumer] = []
+    private var cutOver: Set<ExactText> = []
+    private var steps: [SetupTransaction.Step] = []
+    private let list: ChangeList
+    private let moves: Moves
+    private let step: ConsumerAttempt
+
+    private var snapshot: ConsumerSnapshot { list.difference.before.consumers }
+    var transaction: SetupTransaction { list.transaction(of: steps, drained: drained) }
+
+    init(_ list: ChangeList, _ step: ConsumerAttempt) async throws {
+        self.list = list
+        self.step = step
+        let queues = list.difference.queues.filter { !list.positioned.contains($0.name) }
+        moves = Moves(queues.map { ($0.name, $0.old?.route, $0.new?.settings.filter) })
+        for request in list.requests {
+            guard case .consumer(let name, _, _) = request else {
+                steps.append(.request(request))
+                continue
+            }
+            if let settings = list.difference.after.consumers[name]?.settings {
+                try await set(name, to: settings, by: request)
+            } else if let old = snapshot[name] {
+                try await remove(old, by: request)
+            }
+        }
+    }
+
+    private mutating func set(_ name: ExactText, to settings: ConsumerSettings, by request: ConsumerRequest) async throws {
+        let old = snapshot[name]
+        if moves.sources.contains(name) || moves.destinations.contains(name) || old?.isDraining == true {
+            cutOver.insert(name)
+            steps.append(.cutOver(name, settings))
+        } else if let old, old.settings.filter != settings.filter {
+            let unread = await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings)
+            steps.append(.refilter(name, settings, unread: unread))
+        } else {
+            return steps.append(.request(request))
+        }
+        // The queue stores its earlier filter too.
+        if step.caller.isTenant { try step.caller.requireShareOfDefinitions(in: snapshot) }
+    }
+
+    private mutating func remove(_ old: Consumer, by request: ConsumerRequest) async throws {
+        if moves.sources.contains(old.name) {
+            cutOver.insert(old.name)
+            draining.append(old.name)
+            return steps.append(.drain(old.name))
+        }
+        if old.isDraining {
+            let reader = BacklogReader(replica: step.replica, snapshot: snapshot)
+            guard old.counts.total == 0, try await reader.countUnread(of: old).oldest == nil else {
+                return draining.append(old.name)
+            }
+            drained.append(old)
+        }
+        steps.append(.request(request))
+    }
+
+    // MARK: The preview
+
+    func difference() throws -> SetupDifference {
+        let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, at: step.now)
+        for next in steps { try dispatcher.rehearse(next) }
+        var after = list.difference.after
+        after.consumers = ConsumerSnapshot(dispatcher.state, log: snapshot.log)
+        let queues = list.difference.queues.map { queue in
+            let new = after.consumers[queue.name]
+            return QueueChange(name: queue.name, old: queue.old, new: new, isReset: new == nil, isCutover: cutOver.contains(queue.name))
+        }
+        return SetupDifference(before: list.difference.before, after: after, queues: queues)
+    }
+
+    var notices: [SetupPreview.Notice] {
+        guard !moves.sources.isEmpty else { return [] }
+        let sources = SetupNotices.text(of: moves.sources.sorted())
+        let workers =
+            "The jobs that are already stored stay in \(sources), so keep those workers running until they are done. "
+            + "Later jobs need the workers of \(SetupNotices.text(of: moves.destinations.sorted()))."
+        let hasOrder = list.difference.queues.contains { queue in
+            cutOver.contains(queue.name) && [queue.old, queue.new].contains { $0?.settings.ordered == true }
+        }
+        let overlap =
+            "An ordered group can overlap: its later jobs may start before \(sources) finishes the earlier ones. "
+            + "To prevent that, pause the receiving queue until then."
+        return [.init("cutover", workers)] + (hasOrder ? [.init("ordered-overlap", overlap)] : [])
+    }
+}
+
+extension Consumer {
+    /// The filter for new messages; nil if the consumer gets none.
+    var route: MessageFilter? { isDraining ? nil : settings.filter }
+}
