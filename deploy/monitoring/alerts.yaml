@@ -200,6 +200,18 @@ groups:
           description: Start or add workers. `tandem consumer list` shows the backlog.
           runbook_url: docs/operate/alerts.md#tandemqueuestalled
 
+      - alert: TandemJobHung
+        expr: |
+          max by (job, consumer) (
+            tandem_consumer_oldest_running_seconds and on (job, instance) tandem_ready == 1
+          ) > 1800
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A job of {{ $labels.consumer }} has been running for {{ $value | humanizeDuration }}"
+          description: Find it with `tandem queue running`. Cancel it, or give the queue a timeout.
+          runbook_url: docs/operate/alerts.md#tandemjobhung
+
       # Anyone can send a wrong signature, so rejections alone are no reason to alert.
       - alert: TandemHookRejecting
         expr: |

@@ -13,7 +13,7 @@ import { badge } from "./widgets.js"
  * @typedef {{expired: number, expiredDead: number, deleted: number, dropped: number, discarded: number,
  *   skipped: number, collapsed: number, moved?: number, movedLost?: number}} Departures
  * @typedef {Settings & {name: string, after: number, unread: number, backlog: number, backlogAgeSeconds: number,
- *   unreadIsLowerBound?: boolean, totals?: Departures, attention: string[],
+ *   unreadIsLowerBound?: boolean, totals?: Departures, attention: string[], draining?: boolean,
  *   leased: number, waiting: number, dead: number, gap: boolean}} Consumer
  * @typedef {{consumer: Consumer, attention: string[], reason?: string}} Backlog
  * @typedef {{id: number, attempt?: number, time: string, reason?: string}} Failure
@@ -68,8 +68,9 @@ export function filterText({ sender, recipient, recipientPrefix, recipients, mat
 }
 
 /** @param {Consumer} consumer */
-export const flags = ({ push, ordered, paused }) =>
-  [push && badge("accent", "Webhook"), ordered && badge("neutral", "Ordered"), paused && badge("warn", "Paused")]
+export const flags = ({ push, ordered, paused, draining }) =>
+  [push && badge("accent", "Webhook"), ordered && badge("neutral", "Ordered"), paused && badge("warn", "Paused"),
+    draining && badge("neutral", "Draining")]
 
 /**
  * Explains the reasons for attention that the API reports, most urgent first.
@@ -95,6 +96,8 @@ export function concerns({ consumer, attention }) {
       : ["bad", "Dead letters expired", "A dead letter expired in the last 24 hours.",
         "Redrive sooner, or send jobs with a longer expiry."],
     gap: ["bad", "Messages lost", "Retention may have removed unhandled messages.", "Raise the size limit."],
+    hung: ["warn", "Job hangs", "A job has been running for over 30 minutes.",
+      "Cancel it under Leased, or give the queue a timeout."],
     growing: ["warn", "Growing", wait, speedUp],
     stalled: ["warn", "Stalled", wait, speedUp],
     paused: ["warn", "Paused", wait, "Resume the queue to deliver them."],

@@ -110,7 +110,8 @@ async function loadList(list, failures) {
     !jobs.length && nothing,
     view.pager(next),
   ]
-  return { bulk: hasDead && mayChange(consumer) ? bulkCommands(list) : [], content }
+  const bulk = hasDead ? bulkCommands(list) : jobs.length && !isDead(state) ? openCommands(list) : []
+  return { bulk: mayChange(consumer) ? bulk : [], content }
 }
 
 /** @param {List} list @param {string} text @param {Failure[]} failures */
@@ -141,7 +142,7 @@ function conditionText({ search: { group, reason } }) {
   return [group && `in the group “${group}”`, reason && `whose reason contains “${reason}”`].filter(Boolean).join(" ")
 }
 
-/** @param {List} list @param {{ids?: number[], discard?: boolean}} options */
+/** @param {List} list @param {{ids?: number[], state?: State, discard?: boolean}} options */
 function redrive({ view, consumer, state, search }, options) {
   return view.refreshing(async () => {
     const path = `${consumerPath(consumer.name)}/redrive`
@@ -181,12 +182,35 @@ function bulkCommands(list) {
     button(`Redrive ${which}`, redriveAll)]
 }
 
+/** The commands for all leased or waiting jobs that match the search. @param {List} list */
+function openCommands(list) {
+  const { view, consumer, state, search } = list
+  const condition = conditionText(list)
+  const what = `all ${state} jobs ${condition}`.trim()
+  const which = condition ? "all matching" : "all"
+  const cancelAll = () => confirmAndPerform({
+    title: `Cancel ${what}?`,
+    detail: "They become dead letters, which you can redrive.",
+    verb: "Stop the jobs",
+    refusal: "Keep the jobs",
+    tone: "bad",
+  }, view.refreshing(async () => {
+    const result = await json(`${consumerPath(consumer.name)}/cancel`, { body: JSON.stringify({ state, ...search }) })
+    return `${plural(result.count, "job")} cancelled.`
+  }))
+  const retryAll = () => confirmAndPerform(
+    { title: `Retry ${what}?`, detail: "Their backoff ends now.", verb: "Retry" }, redrive(list, { state }))
+  return [state !== "unread" && button(`Cancel ${which}`, cancelAll, "small danger"),
+    state === "waiting" && button(`Retry ${which}`, retryAll)]
+}
+
 /** @param {List} list @param {number} id */
 function confirmCancel({ view, consumer }, id) {
   confirmAndPerform({
     title: `Cancel job #${id}?`,
     detail: "It becomes a dead letter, which you can redrive. Its worker stops it when it next extends the lease.",
     verb: "Stop the job",
+    refusal: "Keep the job",
     tone: "bad",
   }, view.refreshing(async () => {
     const result = await json(`${consumerPath(consumer.name)}/cancel`, { body: JSON.stringify({ ids: [id] }) })

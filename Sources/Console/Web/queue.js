@@ -188,7 +188,7 @@ function pushRow(tone, label, { time, status, durationMilliseconds, reason, resp
 /** The fields that the rest of the page covers. */
 const SHOWN_ELSEWHERE = new Set(["name", "recipient", "recipientPrefix", "recipients", "match", "sender", "ordered",
   "paused", "unread", "unreadIsLowerBound", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "keep",
-  "removeHandled", "totals", "attention"])
+  "removeHandled", "totals", "attention", "draining"])
 
 /**
  * A setting that has no caption here appears under its name in the API.

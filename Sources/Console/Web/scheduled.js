@@ -51,6 +51,7 @@ function scheduledRow(view, entry) {
     title: `Cancel scheduled message #${id}?`,
     detail: "It is never delivered. This can't be undone.",
     verb: "Don't deliver",
+    refusal: "Keep it",
     tone: "bad",
   }, view.refreshing(async () => {
     await request(`/scheduled/${id}`, { method: "DELETE" })

@@ -84,13 +84,13 @@ export async function perform(action) {
   toast(await action().then((result) => notice("good", result), failure))
 }
 
-/** @typedef {{title: string, detail: string, verb: string, tone?: Tone}} Question */
+/** @typedef {{title: string, detail: string, verb: string, refusal?: string, tone?: Tone}} Question */
 
 /** @param {Question} question @param {HTMLElement[]} warnings @returns {Promise<boolean>} */
-export function ask({ title, detail, verb, tone = "accent" }, warnings = []) {
+export function ask({ title, detail, verb, refusal = "Cancel", tone = "accent" }, warnings = []) {
   const dialog = h("dialog", { class: "card", "aria-label": title },
     h("form", { method: "dialog", class: "stack" }, h("h2", "", title), h("p", "muted", detail), ...warnings,
-      h("div", "row", h("button", "end", "Cancel"), h("button", { class: `solid ${tone}`, value: "yes" }, verb))))
+      h("div", "row", h("button", "end", refusal), h("button", { class: `solid ${tone}`, value: "yes" }, verb))))
   document.body.append(dialog)
   dialog.showModal()
   return new Promise((resolve) => {

@@ -244,3 +244,19 @@ def test_hung_job_that_blocks_its_group_is_found_and_cancelled_and_a_traceback_i
     page.screenshot(path=sandbox.directory / "traceback.png", full_page=True)
     confirm(page, "Discard")
     expect(jobs).to_contain_text(f"Job #{broken}Discarded")
+
+
+def test_waiting_jobs_are_retried_and_running_ones_cancelled_together(page, node):
+    call(node, "PUT", JOBS, recipient="jobs", backoff=["1h"], lease="1h")
+    send(node, 2)
+    call(node, "POST", f"{JOBS}/nack", leases=[delivery["lease"] for delivery in lease(node, JOBS)], reason="down")
+    page.goto(f"{node.url}/#consumers?name=jobs&state=waiting&reason=down")
+    confirm(page, "Retry all matching", "Retry")
+    expect(page.get_by_text("2 messages queued")).to_be_visible()
+    assert len(leased_ids(node)) == 2
+    page.goto(f"{node.url}/#consumers?name=jobs&state=leased")
+    expect(page.get_by_role("button", name="Retry now")).to_have_count(0)
+    confirm(page, "Cancel all", "Keep the jobs")
+    assert node.get(JOBS).json()["leased"] == 2
+    confirm(page, "Cancel all", "Stop the jobs")
+    expect(page.get_by_text("2 jobs cancelled")).to_be_visible()

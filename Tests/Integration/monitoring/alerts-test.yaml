@@ -242,6 +242,19 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
 
+  - name: TandemJobHung
+    interval: 1m
+    input_series:
+      - { series: 'tandem_ready{job="tandem",instance="a"}', values: 1x40 }
+      - { series: 'tandem_consumer_oldest_running_seconds{job="tandem",instance="a",consumer="a"}', values: 0+60x40 }
+      - { series: 'tandem_consumer_oldest_running_seconds{job="tandem",instance="a",consumer="b"}', values: 600x40 }
+    alert_rule_test: [{ alertname: TandemJobHung, eval_time: 30m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemJobHung",alertstate="firing"})
+        eval_time: 33m
+        exp_samples:
+          - { labels: '{job="tandem",consumer="a",severity="warning"}', value: 1 }
+
   - name: TandemHookRejecting
     interval: 1m
     input_series:
