@@ -2721,6 +2721,67 @@ paths:
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /changes:
+    post:
+      operationId: commitChanges
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Make several changes atomically.
+      description: |
+        Makes all changes or none. Each needs the scopes of its own request. If one is refused, the response is its
+        problem, with its `position` in the list. A retry after 504 is safe. Requires data format 7.
+
+        If a consumer gains messages that another one loses, the old one keeps those that are already stored, and the
+        new one gets the later ones. If the list deletes the old one, it drains instead. In a later list, `DELETE`
+        removes it if it has no unhandled messages, and `PUT` or `PATCH` gives it new messages again.
+
+        ```
+        curl -s http://127.0.0.1:12345/changes -d '{"changes":[{"method":"PUT","path":"/retention","body":{}}]}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/ChangesRequest' }
+            example: { changes: [{ method: PUT, path: /retention, body: {} }] }
+      responses:
+        '200':
+          description: All changes are committed.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [draining]
+                properties:
+                  draining:
+                    type: array
+                    items: { type: string }
+                    description: The consumers that drain instead of being deleted.
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchTarget' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '409': { $ref: '#/components/responses/ConsumerConflict' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
   /retention/usage:
     get:
       operationId: getRetentionUsage
@@ -4106,6 +4167,7 @@ components:
         name: { type: string, readOnly: true }
         unread: { type: integer, readOnly: true }
         pushCredentials: { type: object, readOnly: true }
+        draining: { type: boolean, readOnly: true }
         unreadIsLowerBound: { type: boolean, readOnly: true }
         backlog: { type: integer, readOnly: true }
         backlogAgeSeconds: { type: integer, readOnly: true }
@@ -4253,6 +4315,9 @@ components:
           format: int64
           minimum: 0
           description: 'Messages that were never leased, counted up to 100,000. Only in responses to `GET`.'
+        draining:
+          type: boolean
+          description: Present if `POST /changes` has replaced the consumer, so that it gets no new messages.
         pushCredentials:
           type: object
           description: What a push has besides its URL. Only `GET /consumers` returns it, to `admin`, from format 6 on.
@@ -4323,10 +4388,13 @@ components:
         - `expired`: a dead letter has expired in the last 24 hours.
         - `dead`: it has dead letters.
         - `gap`: it has `keep`, and retention may have removed unhandled messages.
+        - `hung`: an attempt has run for 30 minutes, and the consumer has no `timeout`.
         - `growing`: its backlog is 30 seconds old, and has grown by more than a tenth in about the last minute.
         - `stalled`: its backlog is 5 minutes old.
         - `paused`: it is paused and has a backlog. This replaces `failing`, `growing` and `stalled`.
-      items: { type: string, x-extensible-enum: [dropped, blocked, failing, expired, dead, gap, growing, stalled, paused] }
+      items:
+        type: string
+        x-extensible-enum: [dropped, blocked, failing, expired, dead, gap, hung, growing, stalled, paused]
     Rates:
       type: object
       description: The number of messages in each step of the last five minutes, oldest first.
@@ -4473,11 +4541,17 @@ components:
           description: Such as a traceback. It is cut to 8 KiB like `reason`, and dropped if it can't be stored.
     CancelRequest:
       type: object
+      description: Has either `ids` or `state`.
       additionalProperties: false
-      required: [ids]
       properties:
         ids: { type: array, minItems: 1, maxItems: 1000, items: { type: integer, format: int64, minimum: 0 } }
-        reason: { type: string, description: Follows `cancelled` in the reason of the dead letters. }
+        state: { type: string, enum: [leased, waiting], description: Cancels the jobs in this state. }
+        group: { type: string, description: 'With `state`, only the jobs of this group.' }
+        reason:
+          type: string
+          description: |
+            With `state`, only the jobs whose reason contains this text. With `ids`, it follows `cancelled` in the
+            reason of the dead letters.
     ReleaseRequest:
       type: object
       additionalProperties: false
@@ -4513,6 +4587,10 @@ components:
           maxItems: 1000
           items: { type: integer, format: int64, minimum: 0 }
           description: The default is all dead letters.
+        state:
+          type: string
+          enum: [dead, waiting]
+          description: With `waiting`, selects the jobs that wait for a retry instead of dead letters. Not with `ids`.
         group:
           type: string
           description: Only dead letters of this group, or with `""` those without one. Not with `ids`.
@@ -5258,18 +5336,38 @@ components:
           type: array
           maxItems: 10000
           description: Requests, in the order in which they would be made.
-          items:
+          items: &listedChange
             type: object
             required: [method, path]
             additionalProperties: false
             properties:
-              method: { type: string, enum: [PUT, PATCH, DELETE, POST] }
+              method:
+                type: string
+                enum: [PUT, PATCH, DELETE, POST, GET]
+                description: Only an atomic list can have `GET`, which just checks `expected`. It can't have `POST`.
               path:
                 type: string
                 description: |
-                  `/consumers/NAME`, `/consumers/NAME/seek`, `/consumers/NAME/redrive`, `/retention` or
-                  `/retention/rules/NAME`, with a percent-encoded name.
-              body: { type: object, additionalProperties: true, description: Required except for `DELETE`. }
+                  `/consumers/NAME`, `/consumers/NAME/seek`, `/consumers/NAME/redrive`, `/retention`,
+                  `/retention/rules/NAME`, `/hooks/NAME` or `/recurring/NAME`, with a percent-encoded name.
+              body: { type: object, additionalProperties: true, description: Required except for `DELETE` and `GET`. }
+              expected:
+                type: [object, 'null']
+                additionalProperties: true
+                description: |
+                  Only in an atomic list: the resource as a `GET` returned it, or null if it must not exist. If its
+                  settings differ, the response is 412. Counts, positions, pauses and secrets are not compared.
+        atomic: { type: boolean, description: Previews the list as `POST /changes` would commit it. }
+    ChangesRequest:
+      type: object
+      required: [changes]
+      additionalProperties: false
+      properties:
+        changes:
+          type: array
+          maxItems: 2000
+          description: At most one request for each path.
+          items: *listedChange
     Preview:
       type: object
       required: [undelivered, repeated, unprotected, isLowerBound, effects, notices]

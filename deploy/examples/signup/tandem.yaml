@@ -1,12 +1,9 @@
+version: 2
 queues:
   mail:
-    recipient: mail
-    removeHandled: 1d    # keep unhandled jobs, and remove handled ones after a day
     attempts: 3
     backoff: [1s]
-  reports:
-    recipient: reports
-    removeHandled: 1d
+  reports: {}
 recurring:
   nightly:
     cron: 30 2 * * *
