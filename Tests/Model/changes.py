@@ -4,6 +4,7 @@ These are promises to users, and not copies of the node's rules:
 
 - A change loses, repeats and exposes the jobs that the command has counted.
 - `tandem apply` does none of that without `--force`.
+- A move leaves every stored job in its queue, and a replaced queue stays until it has none.
 - A queue without open jobs accepts one.
 - A rule's limits hold for readers without compaction.
 """
@@ -12,6 +13,7 @@ import copy
 import json
 import re
 from collections.abc import Callable
+from itertools import permutations
 
 from driver import FAILED, FILTER_FIELDS, RECIPIENTS, Driver
 from jobs import JSON, PENDING, Consumer, Message, covers, require
@@ -27,7 +29,17 @@ LOWER_BOUND = r"(deliver|repeat|delete) at least|could not check"
 
 
 def is_movable(consumer: Consumer) -> bool:
-    return not covers(consumer.settings, FAILED) and "push" not in consumer.settings
+    return not covers(consumer.settings, FAILED) and "push" not in consumer.settings and not consumer.is_draining
+
+
+def filter_of(settings: JSON) -> JSON:
+    return {
+        key: sorted(value) if key == "recipients" else value for key, value in settings.items() if key in FILTER_FIELDS
+    }
+
+
+def with_filter(settings: JSON, fields: JSON) -> JSON:
+    return {key: value for key, value in settings.items() if key not in FILTER_FIELDS} | fields
 
 
 class Changes(Driver):
@@ -106,39 +118,73 @@ class Changes(Driver):
 
         self.verify(lambda: self.command("queue", "remove", name)[2], follow)
 
+    def change_filter(self) -> None:
+        for consumer in self.pick(lambda each: each.name != FAILED):
+            fields = self.draw_filter()
+            self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
+            for job in self.model.change_filter(consumer, with_filter(consumer.settings, fields)):
+                if self.job_state(consumer, job)["state"] != "unread":
+                    job.doubts |= {job.state} - PENDING
+                    job.state = "absent"
+            self.reconfigured()
+
+    def cut_over(self, routes: dict[str, JSON | None]) -> None:
+        """Applies a file in which these queues have new settings, or are missing."""
+        model = self.model
+        self.await_background()
+        # With this entry in between, a position is past the cutover exactly if it is past the last message.
+        self.call("PATCH", f"/consumers/{FAILED}", {"labels": {"step": str(len(self.script))}})
+
+        def edit(queues: JSON) -> None:
+            for name, settings in routes.items():
+                queues.pop(name, None)
+                if settings:
+                    queues[name] = {"removeHandled": None} | {k: v for k, v in settings.items() if k != "paused"}
+
+        def follow() -> None:
+            for name, settings in routes.items():
+                if name in model.consumers:
+                    model.cut_over(model.consumers[name], settings, self.last_id)
+                elif settings:
+                    model.consumers[name] = Consumer(name, settings | {"paused": False}, self.last_id)
+                    model.consumers[name].periods = [(self.last_id, {})]
+            listed = {each["name"]: each for each in self.call("GET", "/consumers")["consumers"]}
+            for each in list(model.consumers.values()):
+                if each.name in listed:
+                    require(("draining" in listed[each.name]) == each.is_draining, "drain", f"{listed[each.name]}")
+                else:
+                    require(each.is_draining and not each.bounds(PENDING)[0], "drain", f"{each.name} was removed")
+                    del model.consumers[each.name]
+
+        self.verify(lambda: self.apply(edit), follow)
+
+    def new_name(self) -> str:
+        return f"r{self.random.randrange(10**6)}"
+
     def move(self) -> None:
         """Two queues exchange their filters."""
-        candidates = list(filter(is_movable, self.model.consumers.values()))
-        if len(candidates) < 2:
-            return
-        pair = self.random.sample(candidates, 2)
-        filters = [{key: each.settings[key] for key in FILTER_FIELDS if key in each.settings} for each in pair]
-        moves = list(zip(pair, reversed(filters), strict=True))
-
-        def edit(queues: JSON) -> None:
-            for each, fields in moves:
-                queues[each.name] = {k: v for k, v in queues[each.name].items() if k not in FILTER_FIELDS} | fields
-
-        def follow() -> None:
-            self.follow_filters(moves)
-
-        self.verify(lambda: self.apply(edit), follow)
+        candidates = permutations(filter(is_movable, self.model.consumers.values()), 2)
+        if pairs := [(a, b) for a, b in candidates if filter_of(a.settings) != filter_of(b.settings)]:
+            pair = permutations(self.random.choice(pairs))
+            self.cut_over({a.name: with_filter(a.settings, filter_of(b.settings)) for a, b in pair})
 
     def rename(self) -> None:
-        name = f"r{self.random.randrange(10**6)}"
-        old = next(iter(self.pick(is_movable)), None)
-        if old is None:
-            return
+        """Sometimes rolls back to the old name, while the new queue has jobs too."""
+        for old in self.pick(is_movable):
+            name = self.new_name()
+            self.cut_over({old.name: None, name: old.settings})
+            if self.random.random() < 0.4:
+                self.send_to(old)
+                self.cut_over({name: None, old.name: old.settings})
 
-        def edit(queues: JSON) -> None:
-            queues[name] = queues.pop(old.name)
-
-        def follow() -> None:
-            del self.model.consumers[old.name]
-            self.model.consumers[name] = Consumer(name, old.settings | {"paused": False}, 0)
-            self.model.seek(self.model.consumers[name], 0)
-
-        self.verify(lambda: self.apply(edit), follow)
+    def split(self) -> None:
+        """Divides a queue by an attribute. Sometimes merges the parts again, while both have jobs."""
+        for old in self.pick(lambda each: is_movable(each) and "match" not in each.settings):
+            whole, name = old.settings, self.new_name()
+            self.cut_over({old.name: whole | {"match": {"kind": ["x"]}}, name: whole | {"match": {"kind": ["y", "z"]}}})
+            if self.random.random() < 0.5:
+                self.send_to(old)
+                self.cut_over({old.name: whole, name: None})
 
     def lower_rate(self) -> None:
         """The period is long, so that no doubt about the time excuses a lease."""

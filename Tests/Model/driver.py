@@ -171,28 +171,14 @@ class Driver(Workers):
                 change["paused"] = self.random.random() < 0.2
             self.call("PATCH", f"/consumers/{consumer.name}", change)
             consumer.settings = {key: value for key, value in (consumer.settings | change).items() if value is not None}
+            if age := change.get("removeHandled"):
+                self.model.change_former_cleanup(consumer, age)
             self.reconfigured()
-
-    def change_filter(self) -> None:
-        for consumer in self.pick(lambda each: each.name != FAILED):
-            fields = self.draw_filter()
-            self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
-            self.follow_filters([(consumer, fields)])
-            self.reconfigured()
-
-    def follow_filters(self, filters: list[tuple[Consumer, JSON]]) -> None:
-        opened = []
-        for consumer, fields in filters:
-            others = {key: value for key, value in consumer.settings.items() if key not in FILTER_FIELDS}
-            opened += [(consumer, job) for job in self.model.change_filter(consumer, others | fields)]
-        for consumer, job in opened:
-            if self.job_state(consumer, job)["state"] != "unread":
-                job.doubts |= {job.state} - PENDING
-                job.state = "absent"
 
     def seek(self) -> None:
         for consumer in self.pick():
             after = self.position()
+            consumer.rewind(self.call("GET", f"/consumers/{consumer.name}")["after"], after)
             self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after})
             self.model.seek(consumer, after)
             self.reconfigured()

@@ -6,6 +6,7 @@ happened, and raises `Violation` if that is not allowed.
 
 import math
 from dataclasses import dataclass, field
+from itertools import takewhile
 from typing import Any
 
 JSON = dict[str, Any]
@@ -99,6 +100,10 @@ class Consumer:
     has_workers: bool = False
     # The last message before the latest change of the filter.
     changed_after: int = 0
+    # The messages of its earlier filters, to which a new `removeHandled` also applies.
+    formerly_cleaned: set[Message] = field(default_factory=set)
+    # The last message before each cutover, and the settings until then. Empty settings match nothing.
+    periods: list[tuple[float, JSON]] = field(default_factory=list)
     # The group of each lease that counts towards the rates, and the earliest and the latest time of its grant.
     grants: list[tuple[str | None, float, float]] = field(default_factory=list)
 
@@ -106,10 +111,24 @@ class Consumer:
     def keeps(self) -> bool:
         return bool(self.settings.get("keep"))
 
+    @property
+    def is_draining(self) -> bool:
+        return bool(self.periods) and self.periods[-1][0] == math.inf
+
     def matches(self, message: Message) -> bool:
-        has_sender = self.settings.get("sender", message.sender) == message.sender
-        has_kind = "match" not in self.settings or message.kind in self.settings["match"]["kind"]
-        return covers(self.settings, message.recipient) and has_sender and has_kind
+        # A message that is not stored yet has the ID 0.
+        id = message.id or math.inf
+        selector = next((earlier for last, earlier in self.periods if id <= last), self.settings)
+        has_sender = selector.get("sender", message.sender) == message.sender
+        has_kind = "match" not in selector or message.kind in selector["match"]["kind"]
+        return covers(selector, message.recipient) and has_sender and has_kind
+
+    def rewind(self, position: int, target: int) -> None:
+        """A backward seek applies the current filter to the periods that the consumer has finished."""
+        passed = list(takewhile(lambda each: each[0] < (position if each[1] else math.inf), self.periods))
+        if passed and target <= passed[-1][0] and target < position:
+            pending = self.periods[len(passed) :]
+            self.periods = [(passed[-1][0], self.settings), *pending] if pending else []
 
     def having(self, *states: str) -> list[Job]:
         return [job for job in self.jobs.values() if job.state in states]

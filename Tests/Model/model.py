@@ -80,6 +80,7 @@ class Model:
         for message in self.stored():
             if "removeHandled" in settings and covers(consumer.settings, message.recipient):
                 message.former_ages.add(settings["removeHandled"])
+                consumer.formerly_cleaned.add(message)
         consumer.settings = settings
         consumer.changed_after = max(self.messages, default=0)
         for job in consumer.having("unread"):
@@ -87,6 +88,18 @@ class Model:
                 job.state = "skipped"
         taken = {job.message for job in consumer.having("acked", "moved", "discarded", *PENDING)}
         return [consumer.open_job(m, {"absent"}) for m in unmatched if consumer.matches(m) and m not in taken]
+
+    def cut_over(self, consumer: Consumer, settings: JSON | None, last: int) -> None:
+        """Changes the filter for the messages after `last`. Without settings, the consumer drains."""
+        ended: JSON = {} if consumer.is_draining else consumer.settings
+        consumer.periods = [*(each for each in consumer.periods if each[0] < math.inf), (last, ended)]
+        self.change_filter(consumer, settings or consumer.settings)
+        if settings is None:
+            consumer.periods.append((math.inf, {}))
+
+    def change_former_cleanup(self, consumer: Consumer, age: str) -> None:
+        for message in consumer.formerly_cleaned:
+            message.former_ages.add(age)
 
     # Retention
 
@@ -108,6 +121,8 @@ class Model:
         """The values of `removeHandled` that certainly or possibly apply to the message."""
         ages = set() if certain else set(message.former_ages)
         for each in self.consumers.values():
+            if each.is_draining:
+                continue
             start = max(each.start, each.changed_after) if certain else each.start
             if "removeHandled" in each.settings and covers(each.settings, message.recipient) and message.id > start:
                 ages.add(each.settings["removeHandled"])

@@ -19,7 +19,8 @@ final class SetupDirectoryTests: SecuredArchiveTestCase {
         try await start(archive.nodes)
         let applied = try tandem("apply", "-f", "setup.yaml", "--dry-run")
         XCTAssertTrue(applied.contains("No changes"), applied)
-        let exported = try tandem("export")
+        // Version 2 of the file spells out what version 1 omitted.
+        let exported = try tandem("export").replacing(#/ +(recipient|removeHandled): null\n/#, with: "")
         XCTAssertTrue(exported.contains(try archive.text(of: "export.yaml")), exported)
     }
 

@@ -36,7 +36,9 @@ extension TandemClient {
     /// Counts what these writes would do to messages, and changes nothing.
     ///
     /// - Parameter wait: how long the cluster may keep counting while it has found no effect.
-    package func preview(_ writes: [PlannedWrite], isAtomic: Bool = false, wait: Duration = .zero) async throws(TandemError) -> SetupPreview {
+    package func preview(_ writes: [PlannedWrite], isAtomic: Bool = false, wait: Duration = .zero)
+        async throws(TandemError) -> SetupPreview
+    {
         var call = Call(.post, "/preview", isWrite: false)
         call.body = Self.body(of: writes, adding: isAtomic ? #","atomic":true"# : "")
         call.query(wait: wait)

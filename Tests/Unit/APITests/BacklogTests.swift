@@ -1,5 +1,4 @@
 import APITestSupport
-import Consumers
 import HTTPServer
 import HTTPTypes
 import MessageQueries
@@ -9,6 +8,7 @@ import Raft
 import TestSelection
 import XCTest
 
+@testable import Consumers
 @testable import HTTPAPI
 @testable import NodeAPI
 @testable import Replica
@@ -80,6 +80,24 @@ final class BacklogTests: APITestCase {
         try await assertSamples([#"consumer_backlog_age_seconds{consumer="rare"} 600"#])
         let overview = try await ask(.get, "/backlogs?only=attention").text
         XCTAssertTrue(overview.contains(#""attention":["stalled"]"#), overview)
+    }
+
+    func testALongAttemptNeedsAttentionUnlessItHasATimeout() async throws {
+        let start = time(0)
+        let stamp = HybridTimestamp(millisecondsSinceEpoch: start.millisecondsSinceEpoch)
+        let job = OpenMessage(id: 1, state: .leased, attempt: 1, stamp: stamp, since: start, until: .latest)
+        for (seconds, timeout, isHung) in [
+            (1799, nil, false), (1800, nil, true), (1800, Duration.seconds(7200), false),
+        ] {
+            create("jobs") { $0.timeout = timeout }
+            let now = time(UInt64(seconds))
+            replica.update { state in
+                state.time = now
+                state.consumers.apply(.open("jobs", [job]))
+            }
+            let text = try await ask(.get, "/consumers").text
+            XCTAssertEqual(text.contains(#""attention":["hung"]"#), isHung, text)
+        }
     }
 
     func testBacklogAgeOfARetryStartsWhenItsBackoffEnds() async throws {

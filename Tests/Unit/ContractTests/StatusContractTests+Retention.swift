@@ -1,4 +1,5 @@
 import APITestSupport
+import Consumers
 import HTTPTypes
 import Messaging
 import Node
@@ -39,19 +40,24 @@ extension StatusContractTests {
         }
     }
 
-    var previewWays: [String: Way] {
-        func preview(_ changes: String...) -> Way {
+    func listWays(_ path: String) -> [String: Way] {
+        func preview(_ changes: String..., outcome: ConsumerOutcome = .success(.done, copies: 2)) -> Way {
             let body = #"{"changes":[\#(changes.joined(separator: ","))]}"#
             return { node in
                 node.replica.store("hello")
-                return try node.ask(.post, "/preview", ContractNode.json, Array(body.utf8))
+                node.replica.update { state in
+                    state.consumers.apply(.create("taken", ConsumerSettings()))
+                    state.consumers.outcomes = [outcome]
+                }
+                return try node.ask(.post, path, ContractNode.json, Array(body.utf8))
             }
         }
         let create = #"{"method":"PUT","path":"/consumers/a","body":{}}"#
-        var ways = directiveWays(.post, "/preview", #"{"changes":[]}"#)
+        var ways = directiveWays(.post, path, #"{"changes":[]}"#)
         ways["200"] = preview(create)
         ways["404"] = preview(#"{"method":"DELETE","path":"/consumers/a"}"#)
-        ways["409"] = preview(create, create.replacing("{}", with: #"{"recipient":"b"}"#))
+        ways["409"] = preview(#"{"method":"PUT","path":"/consumers/taken","body":{"recipient":"b"}}"#)
+        if path == "/changes" { ways["507"] = preview(create, outcome: .failure(.stateFull)) }
         ways["503"] = refusals(Self.anywhere)["503"]
         return ways
     }

@@ -94,7 +94,7 @@ final class StatusContractTests: XCTestCase {
             ]) { $1 }
         case "GET /backup": documentWays("/backup").merging(Self.backupWays) { $1 }
         case "POST /leader": leaderWays
-        case "POST /preview": previewWays
+        case "POST /preview", "POST /changes": listWays(operation.path)
         case "POST /promote": promotionWays
         case "POST /members":
             changeWays(.post, #"{"id":"b","kind":"learner"}"#).merging([

@@ -48,6 +48,8 @@ final class SetupTests: XCTestCase {
         let message = "    message:\n      sender: a\n      recipient: b\n      content: c\n"
         let cases: [(String, Int, String)] = [
             ("# nothing", 1, "has no set-up"),
+            ("version: 2", 1, "has no set-up"),
+            ("queues:\nversion: 3", 2, "must be 1 or 2"),
             ("queues:\nqueue:", 2, "can't have queue"),
             ("queues:\n- name: a", 1, "must map names"),
             ("queues:\n\ta: {}", 2, "Indent with spaces"),
@@ -111,7 +113,7 @@ final class SetupTests: XCTestCase {
             rules: {all: {recipientPrefix: "", maxAge: 1h}, audit: {recipient: j1}}
             queues: {a: {recipient: j1, removeHandled: 0s}, b: {recipient: j2, removeHandled: 1h}}
             """
-        let steps = try plan(from: old, to: new).steps.map { step in
+        let steps = try plan(from: old, to: new).separateSteps.map { step in
             "\(step.method.rawValue) \(step.kind.title(step.name))"
                 + (step.body?["removeHandled"]?.text.map { " \($0)" } ?? "")
         }
@@ -123,19 +125,30 @@ final class SetupTests: XCTestCase {
         XCTAssertEqual(steps, expected)
     }
 
-    func testJobsStayProtectedAndPausedUntilTheirHandoverIsComplete() throws {
-        let handover = try plan(
-            from: "queues: {a: {recipients: [a, x]}, b: {recipient: b}, old: {recipient: y}}",
-            to: "queues: {a: {recipient: a}, b: {recipients: [b, x]}, new: {recipient: y}}"
-        )
-        let steps: [String] = handover.steps(resuming: handover.handingOver).map { step in
-            let paused: String = step.body?["paused"]?.literal ?? "-"
-            return "\(step.method.rawValue) \(step.isOfStandIn ? "stand-in" : step.name) \(paused)"
-        }
-        let expected = [
-            "PUT new true", "PATCH a -", "PATCH b -", "PATCH stand-in -", "DELETE stand-in -", "PATCH stand-in -",
-            "DELETE stand-in -", "DELETE old -", "PATCH a false", "PATCH b false", "PATCH new false",
+    func testOnlyAMoveToAnExistingQueueNeedsACutover() throws {
+        let old = "queues: {a: {recipients: [a, x]}, b: {recipient: b}}"
+        let cases = [
+            "a: {recipient: a}, b: {recipients: [b, x]}": true, "b: {recipients: [a, b, x]}": true,
+            "a: {recipient: a}, b: {recipients: [b, y]}": false, "c: {recipientPrefix: x}": false,
         ]
-        XCTAssertEqual(steps, expected)
+        for (queues, expected) in cases {
+            XCTAssertEqual(try plan(from: old, to: "queues: {\(queues)}").needsCutover(), expected, queues)
+        }
+    }
+
+    func testVersionTwoHasTheDefaultsOfQueueCreateAndExportKeepsOtherQueues() throws {
+        let safe = "queues: {mail: {recipient: mail, removeHandled: 1d, attempts: 3}}"
+        XCTAssertEqual(try plan(from: safe, to: "version: 2\nqueues: {mail: {attempts: 3}}").lines, [])
+        let plain = "queues: {all: {attempts: 3}, kept: {recipientPrefix: k, keep: true}}"
+        XCTAssertNil(try cluster(plain)[.consumer, "all"]?["recipient"])
+        XCTAssertEqual(try plan(from: plain, to: Export.document(of: cluster(plain)).yaml()).lines, [])
+    }
+
+    func testAliasesOfALongStringAreRefused() throws {
+        for alias in ["*a, ", "{*a : 1}, "] {
+            let text =
+                "queues: [&a '\(String(repeating: "x", count: 100_000))', \(String(repeating: alias, count: 3000))]"
+            XCTAssertTrue(try errors { try plan(to: text) }.joined().contains("With its aliases"))
+        }
     }
 }

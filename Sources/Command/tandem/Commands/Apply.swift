@@ -20,8 +20,6 @@ struct Apply: AsyncParsableCommand {
     /// Options that are never read from the environment.
     static let commandLineOnly: [String] = ["file", "dry-run", "prune", "force", "update-secrets"]
 
-    
-
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     @Option(name: .shortAndLong, help: "The set-up, or - for standard input.")
@@ -49,7 +47,9 @@ struct Apply: AsyncParsableCommand {
                     // An earlier attempt or another command may have made the same changes.
                     let latest = try await ClusterSetup(reading: client)
                     let rest = try SetupPlan(setup, cluster: latest, prunes: prune, updatesSecrets: updateSecrets)
-                    guard rest.steps.allSatisfy({ $0.removesQueue && $0.current?.isDraining == true }) else { throw outdated.failure }
+                    guard rest.steps.allSatisfy({ $0.removesQueue && $0.current?.isDraining == true }) else {
+                        throw outdated.failure
+                    }
                     try StandardOutput.print("The cluster has the file's set-up.")
                 }
             }

@@ -22,7 +22,9 @@ extension ConsumerCommand {
         )
         var reason: String?
 
-        var search: TandemConsumer.Search { TandemConsumer.Search(state: state.flatMap { .init(rawValue: $0.rawValue) }, group: group, reason: reason) }
+        var search: TandemConsumer.Search {
+            TandemConsumer.Search(state: state.flatMap { .init(rawValue: $0.rawValue) }, group: group, reason: reason)
+        }
 
         func requireValues() throws {
             // An unset shell variable must not select every dead letter.
@@ -119,7 +121,9 @@ extension ConsumerCommand {
 
         func run() async throws {
             try await target.withConsumer { consumer in
-                if ids.isEmpty { return try await StandardOutput.print("\(consumer.cancel(matching: selection.search))") }
+                if ids.isEmpty {
+                    return try await StandardOutput.print("\(consumer.cancel(matching: selection.search))")
+                }
                 let count = try await consumer.cancel(ids: ids, reason: selection.reason)
                 try StandardOutput.print("\(count)")
                 guard count < Swift.Set(ids).count else { return }
@@ -164,14 +168,18 @@ extension ConsumerCommand {
                     let end = job.until.map { " until \($0)" } ?? ""
                     let state = job.state == defaultState ? "" : "\(job.state.rawValue)\(end), "
                     let note = "\(state)attempt \(job.attempt): \(PlainText.line(job.reason ?? "no reason given"))"
-                    try StandardOutput.print(json ? JSONLine.text(of: job) : "\(Receive.line(for: job.message))  (\(note))")
+                    try StandardOutput.print(
+                        json ? JSONLine.text(of: job) : "\(Receive.line(for: job.message))  (\(note))"
+                    )
                 }
             }
         }
     }
 
     struct Redrive: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Retry dead letters or waiting jobs, and print their number.")
+        static let configuration = CommandConfiguration(
+            abstract: "Retry dead letters or waiting jobs, and print their number."
+        )
 
         @OptionGroup var target: Target
 

@@ -136,7 +136,9 @@ extension ConsumerCommand {
             let names = [status.name, ConsumerCommand.recipients(of: settings)].map(PlainText.line)
             let counts = ["\(status.after)", "\(status.leased)", "\(status.waiting)", "\(status.dead)"]
             let backlog = [ConsumerCommand.backlog(of: status) ?? "-", ConsumerCommand.age(of: status) ?? "-"]
-            let mode = (settings.push == nil ? "pull" : "push") + (settings.paused ? ",paused" : "") + (status.draining == true ? ",draining" : "")
+            let mode =
+                (settings.push == nil ? "pull" : "push") + (settings.paused ? ",paused" : "")
+                + (status.draining == true ? ",draining" : "")
             let reports = [ConsumerCommand.attention(of: status) ?? "-", ConsumerCommand.totals(of: status) ?? "-"]
             return names + counts + backlog + [mode] + reports
         }

@@ -65,7 +65,9 @@ struct Export: AsyncParsableCommand {
                 var settings = kind.withoutDefaults(all, name: name)
                 settings["labels"]?[InterruptedRun.pauseLabel] = nil
                 if kind == .consumer {
-                    for (field, _) in SetupFile.queueDefaults(of: name, missingFrom: settings) { settings[field] = .null }
+                    for (field, _) in SetupFile.queueDefaults(of: name, missingFrom: settings) {
+                        settings[field] = .null
+                    }
                 }
                 if kind == .hook { settings["secrets"] = SetupValue(.list([reference("hook \(name) secret")])) }
                 guard var push = settings["push"] else { return (name, settings) }

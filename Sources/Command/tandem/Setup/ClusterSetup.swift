@@ -63,7 +63,9 @@ struct ClusterSetup {
     }
 
     private mutating func readStates(of queues: [ExactText: SetupValue]) {
-        queueStates = queues.mapValues { $0.selecting(["pushCredentials", "draining", "unread", "leased", "waiting", "dead"]) }
+        queueStates = queues.mapValues {
+            $0.selecting(["pushCredentials", "draining", "unread", "leased", "waiting", "dead"])
+        }
         for (name, queue) in queues where queue["labels"]?[ResourceKind.standInLabel] != nil {
             standIns.append(name.text)
             settings[.consumer]?[name] = nil

@@ -13,10 +13,12 @@ enum InterruptedRun {
     static func clear(_ standIns: [String], of file: SetupFile, using client: TandemClient) async throws {
         let path = ResourceKind.consumer.path
         for name in standIns {
-            guard file.entries.contains(where: { $0.kind == .consumer && name.hasPrefix("\($0.name).stand-in-") }) else { continue }
+            guard file.entries.contains(where: { $0.kind == .consumer && name.hasPrefix("\($0.name).stand-in-") })
+            else { continue }
             let preview = try await client.preview([PlannedWrite(.delete, path, name: name, body: [])])
             guard !preview.isLowerBound, preview.effects.allSatisfy({ $0.consumer == nil || $0.other != nil }) else {
-                let cause = "\(PlainText.line(name)) is left from an interrupted run, and may hold jobs that have not run."
+                let cause =
+                    "\(PlainText.line(name)) is left from an interrupted run, and may hold jobs that have not run."
                 StandardError.write("Warning: \(cause) Check them, and remove it with tandem queue remove.")
                 continue
             }

@@ -13,7 +13,6 @@ struct SetupChange {
     /// Whether the file names other push headers than the cluster has.
     private let sendsHeaders: Bool
     private(set) var body = SetupValue.empty
-    
 
     /// The fields that a `PATCH` merges instead of replacing them.
     private static let mergedNames: [String] = ["labels", "push"]

@@ -51,7 +51,10 @@ struct SetupFile {
         var root = try parse(text)
         let version = root["version"] ?? SetupValue(.literal("1"))
         guard ["1", "2"].contains(version.literal) else {
-            throw SetupError(version.line, "The version must be 1 or 2, without quotes. A later one needs a newer tandem.")
+            throw SetupError(
+                version.line,
+                "The version must be 1 or 2, without quotes. A later one needs a newer tandem."
+            )
         }
         root["version"] = nil
         let valid = "Its sections are \(ResourceKind.allCases.map(\.section).joined(separator: ", "))."
@@ -61,7 +64,9 @@ struct SetupFile {
             guard let kind = ResourceKind.allCases.first(where: { $0.section == name }) else {
                 throw SetupError(section.line, "The file can't have \(name.excerpt). \(valid)")
             }
-            guard kind == .consumer, version.literal == "2", let queues = section.members else { return (kind, section) }
+            guard kind == .consumer, version.literal == "2", let queues = section.members else {
+                return (kind, section)
+            }
             return (kind, SetupValue(.object(queues.map(addingQueueDefaults)), line: section.line))
         }
     }
@@ -70,7 +75,8 @@ struct SetupFile {
     static func queueDefaults(of name: String, missingFrom settings: SetupValue) -> [(field: String, value: String)] {
         let hasRecipients = ["recipient", "recipients", "recipientPrefix"].contains { settings[$0] != nil }
         let age = TandemConsumer.Settings.queueRemoveHandled.shortForm
-        return (hasRecipients ? [] : [("recipient", name)]) + (settings["removeHandled"] == nil ? [("removeHandled", age)] : [])
+        return (hasRecipients ? [] : [("recipient", name)])
+            + (settings["removeHandled"] == nil ? [("removeHandled", age)] : [])
     }
 
     private static func addingQueueDefaults(to queue: SetupValue.Member) -> SetupValue.Member {

@@ -29,7 +29,10 @@ struct SetupGuard {
     func refuse(_ remedy: String) throws {
         guard !isForced else { return }
         let summary = "the file could lose or repeat messages, so nothing was changed."
-        throw CommandFailure(status: .refused, message: "\(summary)\n\(remedy)\nTo accept the consequences instead, add --force.")
+        throw CommandFailure(
+            status: .refused,
+            message: "\(summary)\n\(remedy)\nTo accept the consequences instead, add --force."
+        )
     }
 
     func requireNoBacklog(for step: SetupPlan.Step) async throws {

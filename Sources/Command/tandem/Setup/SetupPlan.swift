@@ -77,7 +77,14 @@ struct SetupPlan {
 
     var steps: [Step] {
         changes.map {
-            Step(method: $0.method, kind: $0.entry.kind, name: $0.entry.name, body: $0.body, source: $0.entry.source, current: $0.current)
+            Step(
+                method: $0.method,
+                kind: $0.entry.kind,
+                name: $0.entry.name,
+                body: $0.body,
+                source: $0.entry.source,
+                current: $0.current
+            )
         } + removals
     }
 

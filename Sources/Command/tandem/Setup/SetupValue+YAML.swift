@@ -15,9 +15,14 @@ extension SetupValue {
         mutating func spend(values count: Int, text: String?, line: Int) throws {
             values += count
             bytes += text?.utf8.count ?? 0
-            if values > Self.valuesMax { throw SetupError(line, "The file has more than \(Self.valuesMax) values. Split it.") }
+            if values > Self.valuesMax {
+                throw SetupError(line, "The file has more than \(Self.valuesMax) values. Split it.")
+            }
             guard bytes > SetupFile.bytesMax else { return }
-            throw SetupError(line, "With its aliases, the file is larger than \(SetupFile.bytesMax >> 20) MiB. Split it.")
+            throw SetupError(
+                line,
+                "With its aliases, the file is larger than \(SetupFile.bytesMax >> 20) MiB. Split it."
+            )
         }
     }
 

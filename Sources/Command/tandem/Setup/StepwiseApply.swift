@@ -34,7 +34,12 @@ struct StepwiseApply {
             do {
                 // Jobs may have arrived during the other changes.
                 try await safety.requireNoBacklog(for: step)
-                _ = try await safety.client.json(step.method, step.kind.path, name: step.pathName, body: step.body?.json ?? [])
+                _ = try await safety.client.json(
+                    step.method,
+                    step.kind.path,
+                    name: step.pathName,
+                    body: step.body?.json ?? []
+                )
                 continue
             } catch let error as TandemError {
                 if step.method == .delete, error.problem?.status == 404 { continue }
@@ -59,7 +64,9 @@ extension SetupPlan {
         let changed: [Moves.Route] = try changes.filter { $0.changesFilter && $0.current != nil }.map {
             try (ExactText($0.entry.name), filter($0.current), filter($0.entry.settings))
         }
-        let removed: [Moves.Route] = try removals.filter(\.removesQueue).map { try (ExactText($0.name), filter($0.current), nil) }
+        let removed: [Moves.Route] = try removals.filter(\.removesQueue).map {
+            try (ExactText($0.name), filter($0.current), nil)
+        }
         return !Moves(changed + removed).destinations.isEmpty
     }
 
@@ -71,7 +78,9 @@ extension SetupPlan {
             guard change.entry.settings["removeHandled"] != nil else { continue }
             all[index].body?["removeHandled"] = SetupValue(.text(ResourceKind.removeHandledMax))
             let body = change.entry.settings.selecting(["removeHandled"])
-            all.append(Step(method: .patch, kind: .consumer, name: change.entry.name, body: body, source: change.entry.source))
+            all.append(
+                Step(method: .patch, kind: .consumer, name: change.entry.name, body: body, source: change.entry.source)
+            )
         }
         return all
     }

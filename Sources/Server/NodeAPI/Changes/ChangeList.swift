@@ -43,7 +43,9 @@ struct ChangeList: Sendable {
         if isAtomic, status.format?.allows(.atomicChanges) == false { throw Problem(.notKnownToAll(.atomicChanges)) }
         let limit = isAtomic ? SetupTransaction.changesMax : Self.previewedMax
         let changes = try ListedChange.all(in: body, limit: limit, isAtomic: isAtomic)
-        resources = isAtomic ? try Self.verify(changes, Expectation(snapshot: snapshot, status: status, caller: step.caller)) : []
+        resources =
+            isAtomic
+            ? try Self.verify(changes, Expectation(snapshot: snapshot, status: status, caller: step.caller)) : []
         let rehearsal = Rehearsal(from: Setup(snapshot, status), step)
         difference = try rehearsal.run(changes.filter { $0.method != "GET" })
         notices = rehearsal.notices
@@ -75,7 +77,9 @@ struct ChangeList: Sendable {
     func transaction(of steps: [SetupTransaction.Step], drained: [Consumer]) -> SetupTransaction {
         var transaction = SetupTransaction(steps)
         transaction.directives = directives
-        if resources.contains(where: { [.rule, .policy].contains($0.kind) }) { transaction.retentionBasis = retentionIndex }
+        if resources.contains(where: { [.rule, .policy].contains($0.kind) }) {
+            transaction.retentionBasis = retentionIndex
+        }
         transaction.isCurrent = { latest in
             resources.allSatisfy { isUnchanged($0, in: latest) }
                 && drained.allSatisfy { latest[$0.name]?.counts.total == 0 && latest[$0.name]?.after == $0.after }

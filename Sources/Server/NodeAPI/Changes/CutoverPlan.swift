@@ -35,7 +35,9 @@ struct CutoverPlan {
         }
     }
 
-    private mutating func set(_ name: ExactText, to settings: ConsumerSettings, by request: ConsumerRequest) async throws {
+    private mutating func set(_ name: ExactText, to settings: ConsumerSettings, by request: ConsumerRequest)
+        async throws
+    {
         let old = snapshot[name]
         if moves.sources.contains(name) || moves.destinations.contains(name) || old?.isDraining == true {
             cutOver.insert(name)
@@ -75,7 +77,13 @@ struct CutoverPlan {
         after.consumers = ConsumerSnapshot(dispatcher.state, log: snapshot.log)
         let queues = list.difference.queues.map { queue in
             let new = after.consumers[queue.name]
-            return QueueChange(name: queue.name, old: queue.old, new: new, isReset: new == nil, isCutover: cutOver.contains(queue.name))
+            return QueueChange(
+                name: queue.name,
+                old: queue.old,
+                new: new,
+                isReset: new == nil,
+                isCutover: cutOver.contains(queue.name)
+            )
         }
         return SetupDifference(before: list.difference.before, after: after, queues: queues)
     }

@@ -39,7 +39,8 @@ struct Expectation {
             }
             if isSame { return }
         }
-        let detail = "The definition has changed since it was read, so this request changed nothing. Check it and retry."
+        let detail =
+            "The definition has changed since it was read, so this request changed nothing. Check it and retry."
         throw Problem(.preconditionFailed, detail, .init(field: "expected"))
     }
 
@@ -53,14 +54,17 @@ struct Expectation {
     {
         guard current != given else { return true }
         switch (current, given) {
-        case (.other(.object(let own)), .other(.object(let other))), (.other(.array(let own)), .other(.array(let other))):
+        case (.other(.object(let own)), .other(.object(let other))),
+            (.other(.array(let own)), .other(.array(let other))):
             // The bound keeps a large body from being parsed into many times its size.
             guard other.count <= 8 * own.count + (16 << 10) else { return false }
             return try isEqual(document(Array(own)), document(Array(other)), ignoring: ignored)
         case (.array(let own, _), .array(let other, _)): return try own.elementsEqual(other) { try isEqual($0, $1) }
         case (.object(let own), .object(let other)):
             let lists = [own, other].map { $0.filter { !ignored.contains($0.name) }.sorted { $0.name < $1.name } }
-            return try lists[0].elementsEqual(lists[1]) { try $0.name == $1.name && isEqual(.other($0.value), .other($1.value)) }
+            return try lists[0].elementsEqual(lists[1]) {
+                try $0.name == $1.name && isEqual(.other($0.value), .other($1.value))
+            }
         default: return false
         }
     }

@@ -45,7 +45,12 @@ extension ClientHandler {
         throw Problem(.conflictingParameters, detail, .init(parameter: other))
     }
 
-    private func select(from name: ExactText, in snapshot: ConsumerSnapshot, for call: RoutedRequest, _ read: inout MessageRead) throws {
+    private func select(
+        from name: ExactText,
+        in snapshot: ConsumerSnapshot,
+        for call: RoutedRequest,
+        _ read: inout MessageRead
+    ) throws {
         let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
         // Only the `next` links of a consumer with a cutover have `after`.
         if (try? found.get())?.periods.isEmpty != false { try Self.refuse(["after"], in: call) }

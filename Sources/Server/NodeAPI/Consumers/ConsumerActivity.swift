@@ -44,7 +44,9 @@ final class ConsumerActivity: Sendable {
     func record(_ transaction: SetupTransaction, after earlier: ConsumerSnapshot, at now: Timestamp) {
         changedAt.withLock { $0 = .now }
         for case .request(let request) in transaction.steps {
-            if case .consumer(_, .remove, _) = request { record(request, .success(.done, copies: 1), holder: nil, at: now) }
+            if case .consumer(_, .remove, _) = request {
+                record(request, .success(.done, copies: 1), holder: nil, at: now)
+            }
             guard case .hook(let name, let provider, _) = request else { continue }
             if provider == nil || earlier.state.hooks[name] == nil { hooks.forget(name) }
         }

@@ -22,7 +22,13 @@ struct RedriveHandler: RouteHandler {
             let snapshot = try await step.snapshotOnPrimary()
             let consumer = try call.caller.consumer(name, in: snapshot)
             guard isMoved else { return try await redriveSelected(selection, of: consumer, discard: discard, step) }
-            let redrive = MovedRedrive(step: step, snapshot: snapshot, consumer: consumer, selection: selection, discard: discard)
+            let redrive = MovedRedrive(
+                step: step,
+                snapshot: snapshot,
+                consumer: consumer,
+                selection: selection,
+                discard: discard
+            )
             let count = if let ids { try await redrive.run(ids: ids) } else { try await redrive.run() }
             return .object { $0.add("count", count) }
         }
@@ -104,7 +110,8 @@ private struct MovedRedrive: Sendable {
     private func redrive(_ messages: [Message], readAt: UInt64) async throws -> Int {
         let operation = ConsumerOperation.redriveMoved(
             messages.filter {
-                consumer.mayRedrive($0, in: snapshot.state) && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
+                consumer.mayRedrive($0, in: snapshot.state)
+                    && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
             },
             discard: discard,
             readAt: readAt

@@ -155,13 +155,15 @@ extension MessageEffect {
         case .undelivered(let queue, let other): (report.consumer, report.other) = (queue.text, other?.text)
         case .repeated(let queue, let other): (report.consumer, report.other) = (queue.text, other.text)
         case .unprotected(let recipient): report.recipient = recipient.text
-        case .fannedOut(let queue), .passed(let queue), .stranded(let queue), .collapsed(let queue): report.consumer = queue.text
+        case .fannedOut(let queue), .passed(let queue), .stranded(let queue), .collapsed(let queue):
+            report.consumer = queue.text
         }
         return report
     }
 
     fileprivate func notice(count: Int, isLowerBound: Bool) -> SetupPreview.Notice {
-        let name = switch self {
+        let name =
+            switch self {
             case .passed: "already-passed"
             case .collapsed: "collapse"
             default: "fan-out"

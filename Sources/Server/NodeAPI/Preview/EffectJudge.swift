@@ -141,7 +141,9 @@ struct EffectJudge {
     /// The effect on a message that no queue has had or will get.
     private func missed(_ message: Message, by consumer: Consumer) -> MessageEffect? {
         guard let change = changes[consumer.name], consumer.settings.filter.matches(message) else { return nil }
-        let wasAhead = change.old.map { message.id > $0.lastCutover && difference.before.consumers.isUnread(message, by: $0) }
+        let wasAhead = change.old.map {
+            message.id > $0.lastCutover && difference.before.consumers.isUnread(message, by: $0)
+        }
         if change.isCutover, wasAhead != false { return .stranded(by: consumer.name) }
         return change.old == nil ? nil : .passed(by: consumer.name)
     }
@@ -150,7 +152,9 @@ struct EffectJudge {
         let group = message.lane.group
         var effects: [MessageEffect] = []
         for queue in receivers.after where group != "" && changes[queue.name]?.beginsCollapse == true {
-            guard queue.filter.matches(message), difference.after.consumers.isUnread(message, by: queue) else { continue }
+            guard queue.filter.matches(message), difference.after.consumers.isUnread(message, by: queue) else {
+                continue
+            }
             let survivor = survivors[queue.name]?[group] ?? message.id
             survivors[queue.name, default: [:]][group] = survivor
             if survivor != message.id { effects.append(.collapsed(by: queue.name)) }

@@ -78,7 +78,9 @@ final class Rehearsal {
 
     private func setRule(_ change: ListedChange) throws {
         let fields = try change.body(RulePatch.fieldNames, ignoring: RulePatch.readOnlyNames)
-        let rule = try RulePatch(name: change.name, fields).applied(to: change.isPatch ? existingRule(change.name) : nil)
+        let rule = try RulePatch(name: change.name, fields).applied(
+            to: change.isPatch ? existingRule(change.name) : nil
+        )
         if let refusal = after.rules.refusal(of: rule) { throw Problem(refusal, of: rule) }
         after.rules.set(rule)
         directives.append(.setRule(rule))
@@ -86,7 +88,11 @@ final class Rehearsal {
 
     private func setRecurring(_ change: ListedChange) throws {
         let fields = try change.body(RecurringBody.names, ignoring: RecurringBody.readOnlyNames)
-        let body = try RecurringBody(fields, isPatch: change.isPatch, contentBytesMax: step.node.configuration.contentBytesMax)
+        let body = try RecurringBody(
+            fields,
+            isPatch: change.isPatch,
+            contentBytesMax: step.node.configuration.contentBytesMax
+        )
         if let draft = body.draft, let denial = caller.denial(of: draft) { throw denial }
         let update = try RecurringUpdate(change.name, body, by: caller, in: snapshot, node: step.node)
         if case .request(let request) = update.effect { try decide(.recurring(request)) }

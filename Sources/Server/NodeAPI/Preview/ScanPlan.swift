@@ -35,7 +35,9 @@ struct ScanPlan {
         for queue in difference.queues {
             addLosses(of: queue, destinations: destinations)
             addCleanup(of: queue)
-            if queue.beginsCollapse, let new = queue.new { optionalScans.insert(.stored(new.filter, after: new.after, through: .max), at: 0) }
+            if queue.beginsCollapse, let new = queue.new {
+                optionalScans.insert(.stored(new.filter, after: new.after, through: .max), at: 0)
+            }
         }
         addCutovers(difference.queues.filter(\.isCutover))
         scans += LimitPlan(difference, logSize: logSize).scans
@@ -77,10 +79,10 @@ struct ScanPlan {
 
     private mutating func addLosses(of queue: QueueChange, destinations: [QueueChange]) {
         guard let old = queue.old, (queue.changesJobs && !queue.isCutover) || queue.losesKeep else { return }
-        if queue.isReset || queue.losesKeep { 
+        if queue.isReset || queue.losesKeep {
             scans.append(.open(queue.name))
             scans.append(.stored(old.filter, after: old.after, through: old.lastCutover))
- }
+        }
         if queue.isReset, let new = queue.new {
             scans.append(.stored(old.settings.filter, after: old.after, through: new.after))
         }

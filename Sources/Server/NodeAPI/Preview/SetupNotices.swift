@@ -53,12 +53,19 @@ struct SetupNotices {
 
     /// The dead letters in `deadTo` whose queue ends, or gets another `deadTo`.
     private var movedDeadLetters: [SetupPreview.Notice] {
-        let leaving = difference.queues.filter { $0.new?.route == nil || $0.old?.settings.deadTo != $0.new?.settings.deadTo }
+        let leaving = difference.queues.filter {
+            $0.new?.route == nil || $0.old?.settings.deadTo != $0.new?.settings.deadTo
+        }
         let counts = leaving.isEmpty ? [:] : difference.before.consumers.movedCounts
         return leaving.flatMap { queue in
-            (counts[queue.name] ?? [:]).filter { $0.key != queue.new?.settings.deadTo || queue.isCutover }.map { recipient, count in
-                let owner = queue.new?.route == nil ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
-                let detail = "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now). \(owner) redrive them."
+            (counts[queue.name] ?? [:]).filter { $0.key != queue.new?.settings.deadTo || queue.isCutover }.map {
+                recipient,
+                count in
+                let owner =
+                    queue.new?.route == nil
+                    ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
+                let detail =
+                    "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now). \(owner) redrive them."
                 return SetupPreview.Notice("moved-dead-letters", detail)
             }
         }

@@ -29,7 +29,9 @@ struct RecurringHandler: RouteHandler {
             let snapshot = try await step.snapshotOnPrimary()
             // A `Result` keeps a rejection from being reported as a failed read.
             let update = try await step.reader.readSchedules { _ in
-                Result { try RecurringUpdate(name, body, by: call.caller, preconditionsOf: call, in: snapshot, node: node) }
+                Result {
+                    try RecurringUpdate(name, body, by: call.caller, preconditionsOf: call, in: snapshot, node: node)
+                }
             }.get()
             switch update.effect {
             case .unchanged(let recurring): return .object { describe(recurring, in: update.zone, to: &$0) }

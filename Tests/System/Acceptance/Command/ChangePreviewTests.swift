@@ -14,7 +14,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             grep -oE '(deliver|repeat|delete|also gets) [0-9]+' errors || true
         }
         apply() { echo "$1" | try apply -f - "${@:2}"; }
-        follow_advice() { sed -n 's/.*Run: //p' errors | sh -e >log; }
+
 
         """#
 
@@ -24,69 +24,42 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         XCTAssertEqual(output.split(separator: "\n").map(String.init), lines, line: line)
     }
 
-    func testTheAdviceMovesARecipientAndEachJobRunsOnce() async throws {
+    func testARenameRepeatsNothingAndFanOutIsOnlyANotice() async throws {
         try await expect(
             #"""
-            before='queues: {a: {recipients: [a, x], keep: true}, b: {recipient: b, keep: true}}'
-            after='queues: {a: {recipient: a, keep: true}, b: {recipients: [b, x], keep: true}}'
-            apply "$before"
-            send 5 x; send 1 b; work b
-            apply "$after"
-            work a
-            apply "$after"
-            tandem send --from a --to x late >log; work b
-            apply "$before"
-            follow_advice
-            apply "$before"
-            tandem send --from a --to x last >log; work a; work b; runs
-            tandem queue list --json | grep -c '"paused":false'
-            """#,
-            prints: "status 1",
-            "deliver 5",
-            "status 1",
-            "repeat 1",
-            "8 runs of 8 jobs",
-            "2"
-        )
-    }
-
-    func testTheAdviceRenamesAQueueAndFanOutIsOnlyANotice() async throws {
-        try await expect(
-            #"""
-            apply 'queues: {first: {recipient: x, removeHandled: 1d}}'
-            send 7 x
-            apply 'queues: {old: {recipient: x, removeHandled: 1d}}' --prune
-            work old
+            apply 'queues: {old: {recipient: x, removeHandled: 1d}}'
+            send 7 x; work old
             renamed='queues: {new: {recipient: x, removeHandled: 1d}}'
             apply "$renamed" --dry-run
             apply "$renamed" --prune
-            follow_advice
             tandem send --from a --to x late >log
-            apply "$renamed" --prune
             work new; runs
+            tandem queue list --json | wc -l
             """#,
             prints: "also gets 7",
-            "status 1",
-            "repeat 7",
-            "8 runs of 8 jobs"
+            "8 runs of 8 jobs",
+            "1"
         )
     }
 
-    func testApplyEndsThePauseOfAnInterruptedRun() async throws {
+    func testAListOfChangesHasTheScopesAndSharesOfItsRequests() async throws {
         try await expect(
             #"""
-            for name in old new; do
-                tandem queue create $name --to x --paused true --label tandem:paused-by=apply
-            done >log
-            send 2 x
-            apply 'queues: {new: {recipient: x, removeHandled: 1d}}' --prune
-            work new; runs
-            tandem queue list --json | grep -c paused-by || true
+            token=$(tandem token new app --prefix shop/ --scope send receive)
+            commit() {
+                echo "{\"changes\":[$1]}" | curl -sSk --noproxy '*' --oauth2-bearer $token -o body -w '%{http_code} ' \
+                    https://$TANDEM_URL/changes -d @-
+            }
+            put() { echo "{\"method\":\"PUT\",\"path\":\"$1\",\"body\":{$2}}"; }
+            own() { put /consumers/shop%2F$1 '"recipient":"shop/a","keep":true'; }
+            for path in /consumers/other /retention /hooks/other /recurring/other; do commit $(own a),$(put $path); done
+            commit $(put /hooks/shop%2Fh '"provider":"github","recipient":"other","secrets":["s"]')
+            commit $(put /recurring/shop%2Fr '"every":"1h","message":{"sender":"a","recipient":"b","content":""}')
+            commit $(for number in $(seq 101); do own $number; done | paste -sd,)
+            commit $(own b)
+            tandem queue list --json | wc -l
             """#,
-            prints: "deliver 2",
-            "delete 2",
-            "2 runs of 2 jobs",
-            "0"
+            prints: "403 403 403 403 403 403 429 200 1"
         )
     }
 
@@ -98,10 +71,10 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             wider='queues: {a: {recipients: [a, x], keep: true}}'
             apply "$wider" --dry-run; grep -o 'already past 3' errors
             apply 'rules: {x: {recipient: x, untilHandled: true}}'
-            apply "$wider"
+            apply "$wider" --dry-run
+            try queue set a --to a --to x
             """#,
             prints: "already past 3",
-            "status 1",
             "delete 3"
         )
     }

@@ -97,7 +97,8 @@ final class SetupCommandTests: SecuredClusterTestCase {
             "setup.yaml:13: hook github: The variable HOOK_GITHUB_SECRET is not set", "-:8: queue push",
             "is not allowed", "1", "1 unhandled job of old", "- queue old", "Applied 8 changes.", "jobs of push",
             "Applied 6 changes.",
-            "queues: {}", "retention:", "  maxBytes: 1073741824", "rules: {}", "hooks: {}", "recurring: {}",
+            "version: 2", "queues: {}", "retention:", "  maxBytes: 1073741824", "rules: {}", "hooks: {}",
+            "recurring: {}",
         ]
         XCTAssertEqual(try lines(script), expected)
     }
@@ -161,7 +162,8 @@ final class SetupCommandTests: SecuredClusterTestCase {
             """#
         let expected = [
             "queue b: The token can use only names that start with shop/.", "lacks the scope admin", "+ queue shop/a",
-            "Applied 1 change.", "queues:", "  shop/a:", "    recipient: shop/a", "    removeHandled: 1d", "hooks: {}",
+            "Applied 1 change.", "version: 2", "queues:", "  shop/a:", "    recipient: shop/a", "    removeHandled: 1d",
+            "hooks: {}",
             "recurring: {}", "retention, rules", "  other:",
         ]
         XCTAssertEqual(try lines(script), expected)

@@ -168,7 +168,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
             // So does SchedulingAccessTests.
             if path.hasPrefix("/recurring") || operation.name == "DELETE /scheduled" { return }
             // And so does ChangePreviewTests.
-            if path == "/preview" { return }
+            if ["/preview", "/changes"].contains(path) { return }
         }
         for (target, headers) in forms {
             let reply = try await request(api, method, target, headers)

@@ -1,0 +1,165 @@
+"""`tandem apply`, `POST /changes` and the commands for many jobs."""
+
+import json
+from typing import Any
+
+import pytest
+from harness import TANDEM, Node, Sandbox, wait_until
+
+JSON = dict[str, Any]
+BEFORE: JSON = {"fast": {"recipients": ["fast", "sms"]}, "slow": {}}
+AFTER: JSON = {"fast": {}, "slow": {"recipients": ["slow", "sms"]}}
+
+
+def apply(node: Node, queues: JSON, *options: str, status: int = 0) -> str:
+    file = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": queues}))
+    result, errors = node.sandbox.attempt(TANDEM, "apply", "-f", file, *options, f"--url={node.url}")
+    assert result == status, errors
+    return errors
+
+
+def queue(node: Node, *arguments: str) -> str:
+    return node.sandbox.run(TANDEM, "queue", *arguments, f"--url={node.url}")
+
+
+def names(node: Node) -> list[str]:
+    return [each["name"] for each in node.pages("/consumers", "consumers")]
+
+
+def send(node: Node, recipient: str, count: int = 2, **fields: str) -> list[int]:
+    batch = [{"sender": "shop", "recipient": recipient, "content": "job"} | fields] * count
+    return [each["id"] for each in node.call("POST", "/messages", batch).json()]
+
+
+def work(node: Node, name: str, ending: str = "ack", **fields: object) -> list[int]:
+    ids = []
+    while deliveries := node.call("POST", f"/consumers/{name}/lease", {"max": 100}).json()["deliveries"]:
+        node.call("POST", f"/consumers/{name}/{ending}", {"leases": [each["lease"] for each in deliveries]} | fields)
+        ids += [each["message"]["id"] for each in deliveries]
+    return sorted(ids)
+
+
+def outcome(node: Node, name: str, id: int) -> str | None:
+    return node.request("GET", f"/consumers/{name}/messages/{id}").json().get("outcome")
+
+
+def test_a_move_keeps_stored_jobs_in_their_queue_with_true_outcomes(node: Node) -> None:
+    apply(node, BEFORE)
+    old = send(node, "sms") + send(node, "sms", group="g")
+    assert (done := send(node, "slow")) == work(node, "slow")
+    assert "stay in fast" in apply(node, AFTER)
+    new, own = send(node, "sms", group="g"), send(node, "fast")
+    node.restart()
+    assert node.get("/consumers/fast").json()["unread"] == 6
+    assert [each["id"] for each in node.pages("/messages?consumer=fast&limit=3", "messages")] == old + own
+    assert (work(node, "slow"), work(node, "fast")) == (new, old + own)
+    waiting = send(node, "more")
+    apply(node, {"slow": {"recipients": ["slow", "sms", "more"]}})
+    assert [outcome(node, "slow", ids[0]) for ids in (done, old, new)] == ["acked", None, "acked"]
+    assert [outcome(node, "fast", ids[0]) for ids in (old, new)] == ["acked", None]
+    assert node.get("/consumers/fast").json()["totals"]["skipped"] == 0
+    assert work(node, "slow") == waiting
+    queue(node, "seek", "slow", "0")
+    assert work(node, "slow") == old + done + new + waiting
+
+
+@pytest.mark.parametrize("cleanup", [None, "0s"])
+def test_a_replaced_queue_drains_and_retention_spares_its_jobs(sandbox: Sandbox, cleanup: str | None) -> None:
+    def has_removed(id: int) -> bool:
+        node.send("." * 60000)
+        return not node.request("GET", f"/messages/{id}").ok
+
+    [node] = sandbox.cluster(1, tuning=["--segment-size=64KiB"])
+    settings = {"recipient": "x", "keep": True, "removeHandled": cleanup, "ordered": True}
+    apply(node, {"old": settings})
+    old = send(node, "x")
+    assert "can overlap" in apply(node, {"new": settings}, "--prune")
+    node.call("PUT", "/consumers/old", settings)
+    new, marker = send(node, "x"), send(node, "bob")
+    node.call("PUT", "/retention", {"maxAge": "1s"})
+    wait_until("retention", lambda: has_removed(marker[0]))
+    assert "old is draining" in apply(node, {"new": settings}, "--prune")
+    removal = {"changes": [{"method": "DELETE", "path": "/consumers/old"}]}
+    assert node.call("POST", "/changes", removal).json() == {"draining": ["old"]}
+    assert "pull,draining" in queue(node, "list")
+    assert (work(node, "old"), work(node, "new")) == (old, new)
+    apply(node, {"new": settings}, "--prune")
+    assert names(node) == ["new"]
+    wait_until("the cleanup", lambda: has_removed(old[0]))
+
+
+def test_a_move_does_not_strand_the_jobs_of_a_further_recipient(node: Node) -> None:
+    apply(node, BEFORE)
+    send(node, "more")
+    errors = apply(node, {"fast": {}, "slow": {"recipients": ["slow", "sms", "more"]}}, status=1)
+    assert "would not deliver 2" in errors
+
+
+def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
+    message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
+    bodies: JSON = {
+        "/consumers/a": {"recipients": ["a", "é"], "labels": {"b": "1", "a": "2"}},
+        "/retention/rules/a": {"recipient": "a", "maxAge": "1d"},
+        "/hooks/a": {"provider": "github", "recipient": "a", "secrets": ["s"]},
+        "/recurring/a": {"every": "1h", "message": message},
+    }
+
+    def commit(*changes: JSON) -> tuple[int, int | None]:
+        response = node.request("POST", "/changes", json={"changes": changes})
+        return response.status_code, response.json().get("position")
+
+    puts = [{"method": "PUT", "path": path, "body": body, "expected": None} for path, body in bodies.items()]
+    assert commit(*puts, {"method": "PUT", "path": "/consumers/b", "body": {"lease": 5}}) == (422, 5)
+    assert commit(*puts, puts[0]) == (422, 5)
+    assert commit(*puts, {"method": "GET", "path": "/consumers/b", "expected": {}}) == (412, 5)
+    assert commit(*puts * 501) == (422, None)
+    assert [commit(*puts), commit(*puts)] == [(200, None), (412, 1)]
+    node.restart()
+    removals = [{"method": "DELETE", "path": path, "expected": node.get(path).json()} for path in bodies]
+    node.call("PATCH", "/recurring/a", {"every": "2h"})
+    assert commit(*removals) == (412, 4)
+    assert commit(*removals[:3]) == (200, None)
+    assert [node.request("GET", path).ok for path in bodies] == [False, False, False, True]
+
+
+@pytest.mark.parametrize(("name", "dead_to"), [("new", "failed"), ("old", "elsewhere")])
+def test_moved_dead_letters_can_be_redriven_after_a_change(node: Node, name: str, dead_to: str) -> None:
+    apply(node, {"old": {"recipient": "x", "deadTo": "failed"}})
+    send(node, "x", 5)
+    work(node, "old", "nack", dead=True)
+    node.wait_for(5, "failed")
+    assert "stay in failed (5 now)" in apply(node, {name: {"recipient": "x", "deadTo": dead_to}}, "--prune")
+    assert queue(node, "redrive", name, "--moved") == "5"
+    assert len(work(node, name)) == 5
+
+
+def test_collapse_announces_the_jobs_that_it_drops(node: Node) -> None:
+    apply(node, {"x": {}})
+    send(node, "x", 50, group="g")
+    send(node, "x")
+    assert "drops 49 unread jobs" in apply(node, {"x": {"collapse": True}})
+
+
+def test_one_selector_lists_retries_and_cancels(node: Node) -> None:
+    apply(node, {"x": {"backoff": ["1h"]}})
+    for reason, count in ("other", 3), ("down", 100):
+        ids = send(node, "x", count)
+        work(node, "x", "nack", reason=reason)
+    selector = ["x", "--state", "waiting", "--reason"]
+    assert queue(node, "jobs", *selector, "down").count("waiting until") == 100
+    assert queue(node, "cancel", *selector, "other") == "3"
+    assert queue(node, "redrive", *selector, "down") == "100"
+    assert work(node, "x") == ids
+    for action, body in ("cancel", {}), ("cancel", {"state": "dead"}), ("redrive", {"state": "leased"}):
+        assert node.request("POST", f"/consumers/x/{action}", json=body).status_code == 422
+
+
+def test_only_its_own_file_clears_an_interrupted_run_of_the_previous_release(node: Node) -> None:
+    for name in BEFORE:
+        queue(node, "create", name, "--paused=true", "--label=tandem:paused-by=apply")
+    queue(node, "create", "fast.stand-in-1", "--to=sms", "--paused=true", "--label=tandem:stand-in=apply")
+    jobs = send(node, "sms", 10)
+    apply(node, {"other": {}})
+    assert "fast.stand-in-1" in names(node) and node.get("/consumers/slow").json()["paused"]
+    apply(node, AFTER)
+    assert names(node) == ["fast", "other", "slow"] and work(node, "slow") == jobs

@@ -1,0 +1,55 @@
+import Messaging
+import XCTest
+
+@testable import Consumers
+
+final class CutoverTests: XCTestCase {
+    private let dispatcher = ConsumerDispatcher(testing: ConsumerState(), lastInheritedStamp: .zero)
+
+    private func queue(_ recipient: ExactText) -> ConsumerSettings {
+        var settings = ConsumerSettings(recipient: recipient)
+        settings.keep = true
+        settings.removeHandled = .zero
+        return settings
+    }
+
+    @discardableResult
+    private func commit(_ steps: SetupTransaction.Step..., after index: UInt64, isCurrent: Bool = true) -> Bool {
+        var transaction = SetupTransaction(steps)
+        transaction.isCurrent = { _ in isCurrent }
+        dispatcher.features = .all
+        dispatcher.begin(log: LogExtent(), lastIndex: index)
+        let isAccepted = dispatcher.decide(.setup(transaction), for: index)
+        XCTAssertEqual(dispatcher.takeBatch()?.payloads.count, isAccepted ? 1 : 0)
+        return isAccepted
+    }
+
+    func testEachMessageHasOneQueueThroughARenameAndItsRollback() throws {
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        commit(.drain("a"), .cutOver("b", queue("x")), after: 10)
+        commit(.drain("b"), .cutOver("a", queue("x")), after: 20)
+        commit(.drain("a"), after: 30)
+        let restored = try ConsumerState(decoding: dispatcher.state.encoded[...])
+        XCTAssertEqual(restored, dispatcher.state)
+        XCTAssertLessThanOrEqual(restored.encoded.count, restored.encodedSize)
+        let (keeping, job) = (KeepingConsumers(restored), Envelope(sender: "s", recipient: "x"))
+        XCTAssertEqual([10, 11, 20, 21, 31].map { keeping.awaiting($0, job) }, [["a"], ["b"], ["b"], ["a"], []])
+        XCTAssertEqual([30, 31].map { keeping.removalAge(of: $0, job, stamp: .zero) }, [.zero, nil])
+    }
+
+    func testAnInvalidOrOutdatedTransactionChangesNothing() {
+        XCTAssertFalse(commit(.cutOver("a", queue("x")), .drain("missing"), after: 1))
+        XCTAssertFalse(commit(.cutOver("a", queue("x")), after: 1, isCurrent: false))
+        XCTAssertTrue(dispatcher.state.isEmpty)
+    }
+
+    func testAPeriodIsForgottenOnlyOnceItsJobsAreHandled() {
+        for index in 1...UInt64(ConsumerLimits.periodsMax) {
+            XCTAssertTrue(commit(.cutOver("a", queue(ExactText("x\(index)"))), after: index))
+        }
+        XCTAssertFalse(commit(.cutOver("a", queue("y")), after: 200))
+        commit(.request(.consumer("a", .ackThrough(1))), after: 200)
+        XCTAssertTrue(commit(.cutOver("a", queue("y")), after: 201))
+        XCTAssertEqual(dispatcher.state["a"]?.periods.count, ConsumerLimits.periodsMax)
+    }
+}
