@@ -47,6 +47,10 @@ class Traffic:
             response = self.request("POST", "/messages", json=batch, headers={"Idempotency-Key": str(len(self.sent))})
             self.sent += [each["id"] for each in response.json()]
 
+    def await_jobs(self, count: int) -> None:
+        least = len(self.sent) + count
+        wait_until("more jobs", lambda: len(self.sent) >= least)
+
     def work(self, name: str) -> None:
         path = f"/consumers/{name}"
         # The pause leaves every queue a backlog.
@@ -98,7 +102,7 @@ def test_each_job_runs_once(sandbox: Sandbox, report: Callable[[str], None]) -> 
         stack.callback(traffic.is_sent.set)
         sender, workers = pool.submit(traffic.send), pool.map(traffic.work, NAMES)
         for number, kind in zip(range(int(os.environ.get("SOAK_CHANGES", "6"))), kinds, strict=False):
-            wait_until("more jobs", lambda least=len(traffic.sent) + 60: len(traffic.sent) >= least)
+            traffic.await_jobs(60)
             layouts.append(layouts[-2] if kind == "rollback" else changed(layouts[-1], kind, random))
             rivals = [start(layouts[-1]), start(changed(layouts[-2], "rename", random))]
             # The fault hits the commands at a random step.

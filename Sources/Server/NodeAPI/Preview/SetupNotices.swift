@@ -65,8 +65,8 @@ struct SetupNotices {
                     queue.new?.route == nil
                     ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
                 let detail =
-                    "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now). \(owner) redrive them."
-                return SetupPreview.Notice("moved-dead-letters", detail)
+                    "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now)."
+                return SetupPreview.Notice("moved-dead-letters", "\(detail) \(owner) redrive them.")
             }
         }
     }
