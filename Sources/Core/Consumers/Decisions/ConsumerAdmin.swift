@@ -45,7 +45,6 @@ final class ConsumerAdmin: DispatcherPart {
         let passed = max(context.state.lastPassed(by: consumer), consumer.lastCutover)
         let hasNewRecipients = filter.recipientsOnly != consumer.settings.filter.recipientsOnly
         endFilter(of: consumer, through: passed, cleanup: hasNewRecipients ? consumer.cleanup : nil)
-
         return hasNewRecipients ? max(passed, consumer.start ?? 0) : consumer.start
     }
 
@@ -171,7 +170,7 @@ final class ConsumerAdmin: DispatcherPart {
         let name = consumer.name
         try requireAssigned(through, "through")
         // Skip past removed messages to clear the gap, unless the client tracks its exact position with `from`.
-        let removed = context.log.contents.forgottenThrough(matching: consumer.settings.filter)
+        let removed = context.log.contents.forgottenThrough(matching: consumer.filter)
         let id = from == nil && context.log.hasRetentionPolicy ? max(through, removed) : through
         guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
         if through > consumer.after {

@@ -125,7 +125,7 @@ final class LanePositions: DispatcherPart {
     }
 
     func isPassedByRetention(_ consumer: Consumer) -> Bool {
-        context.unreadAfter(consumer) < context.log.lastRemoved(for: consumer.settings)
+        context.unreadAfter(consumer) < context.log.lastRemoved(for: consumer)
     }
 
     // MARK: Erasing the names of groups

@@ -153,7 +153,7 @@ struct Leases {
     private func wasRemovedByRetention(_ id: UInt64, from consumer: Consumer) -> Bool {
         // A carry closes its messages when it is proposed, but the log reports them as removed only once it is applied.
         if [.dropped, .beyondLimit].contains(context.state.history.exits.lists[consumer.name]?[id]) { return true }
-        let lastRemoved = context.log.contents.lastRemoved(matching: consumer.settings.filter)
+        let lastRemoved = context.log.contents.lastRemoved(matching: consumer.filter)
         guard id <= min(context.frontier(of: consumer), max(context.log.emptyThrough, lastRemoved)) else {
             return false
         }

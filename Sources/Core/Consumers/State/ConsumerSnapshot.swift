@@ -24,10 +24,10 @@ package struct LogExtent: Sendable {
     var emptyThrough: UInt64 { contents.emptyThrough }
 
     /// The last message that the consumer may have missed. A carry reports the losses of `keep` consumers by name.
-    func lastRemoved(for settings: ConsumerSettings) -> UInt64 {
+    func lastRemoved(for consumer: Consumer) -> UInt64 {
         guard hasRetentionPolicy else { return 0 }
-        if settings.keep, contents.isCompacted { return contents.compaction.prefixGap }
-        return contents.lastRemoved(matching: settings.filter)
+        if consumer.settings.keep, contents.isCompacted { return contents.compaction.prefixGap }
+        return contents.lastRemoved(matching: consumer.filter)
     }
 }
 
@@ -65,7 +65,7 @@ package struct ConsumerSnapshot: Sendable {
     package func isLimited(_ consumer: Consumer) -> Bool {
         let rules = log.contents.compaction.rules
         guard rules.hasLimits else { return false }
-        return rules.rules(overlapping: consumer.settings.filter).contains {
+        return consumer.filter.variants.flatMap(rules.rules(overlapping:)).contains {
             $0.hasLimits && (!consumer.settings.keep || $0.whenFull == .drop)
         }
     }
@@ -101,7 +101,7 @@ package struct ConsumerSnapshot: Sendable {
         var consumer = state.withCounts(stored)
         // A lease can drop jobs at a rule's limit before the first compaction.
         let hasLostJobs = stored.gap && (log.hasRetentionPolicy || departures(of: stored.name).dropped > 0)
-        let isPassed = log.hasRetentionPolicy && state.unreadAfter(stored) < log.lastRemoved(for: stored.settings)
+        let isPassed = log.hasRetentionPolicy && state.unreadAfter(stored) < log.lastRemoved(for: stored)
         consumer.gap = hasLostJobs || isPassed
         return consumer
     }

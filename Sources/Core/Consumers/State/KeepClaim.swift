@@ -96,8 +96,9 @@ package struct KeepingConsumers: Sendable {
     /// - Parameter byName: whether to ignore the consumers of a prefix and of all recipients.
     package func include(_ recipient: ExactText, byName: Bool) -> Bool {
         var isFound = false
+        func namesRecipient(_ filter: MessageFilter) -> Bool { filter.recipientNames.contains(recipient) }
         func consider(_ name: ExactText) {
-            isFound = isFound || !byName || state.table[name]?.settings.filter.recipientNames.isEmpty == false
+            isFound = isFound || !byName || state.table[name]?.filter.variants.contains(where: namesRecipient) == true
         }
         let envelope = Envelope(sender: "", recipient: recipient.text)
         state.receivers.keeping.forEach(matching: envelope, consider)

@@ -65,11 +65,11 @@ extension ConsumerState {
     package func totals(of casualties: [Casualty], at time: Timestamp) -> Carry.Totals? {
         var totals = Carry.Totals(time: time)
         var filters: [ExactText: MessageFilter] = [:]
-        for name in Set(casualties.map(\.consumer)) { filters[name] = table[name]?.settings.filter }
+        for name in Set(casualties.map(\.consumer)) { filters[name] = table[name]?.filter }
         for lost in casualties {
             let name = lost.consumer
             // A consumer without `keep` may have changed its filter since the scan.
-            let isReceived = filters[name]?.matches(lost.envelope) == true || open[name]?[lost.id] != nil
+            let isReceived = filters[name]?.matches(lost.envelope, id: lost.id) == true || open[name]?[lost.id] != nil
             guard isReceived, isUnhandled(lost.id, in: lost.envelope.lane, by: name) else { continue }
             guard lost.hasExpired else {
                 totals.dropped[name, default: 0] += 1

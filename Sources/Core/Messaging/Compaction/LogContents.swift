@@ -64,7 +64,11 @@ package struct LogContents: Sendable {
 
     /// `lastRemoved` for all recipients of a filter.
     package func lastRemoved(matching filter: MessageFilter) -> UInt64 {
-        isCompacted ? compaction.lastRemoved(matching: filter) : lastAtFloor
+        if filter.periods.isEmpty { return isCompacted ? compaction.lastRemoved(matching: filter) : lastAtFloor }
+        return filter.segments().reduce(0) { earlier, segment in
+            let last = lastRemoved(matching: segment.filter)
+            return last > segment.after ? min(last, segment.through) : earlier
+        }
     }
 
     /// `forgottenThrough` for all recipients of a filter.

@@ -56,7 +56,8 @@ struct RecipientHolders {
 
     private mutating func hasOpen(_ consumer: Consumer, _ recipient: ExactText) async throws -> Bool {
         guard consumer.counts.total > 0 else { return false }
-        guard consumer.settings.recipient != recipient || changed.contains(consumer.name) else { return true }
+        let hadOtherFilter = changed.contains(consumer.name) || !consumer.periods.isEmpty
+        guard consumer.settings.recipient != recipient || hadOtherFilter else { return true }
         if sampled[consumer.name] == nil {
             let ids = reader.snapshot.open(consumer.name, limit: Self.sampleSize).map(\.id)
             let messages = try await step.reader.messages(ids, bytesMax: CandidateRead.bytesMax)
