@@ -1,8 +1,10 @@
 """The space of partitions and servers, with the manual's configuration and steps."""
 
+import base64
 import json
 import re
 import shlex
+import sys
 
 import pytest
 from harness import ROOT, Sandbox, kill, recipe, wait_until
@@ -110,6 +112,38 @@ def test_a_replaced_server_no_longer_counts(sandbox: Sandbox) -> None:
     assert counted_copies() == 3
     wait_until("a send", lambda: send(gateway, "other") == 201)
     assert len(gateway.contents("jobs")) == 29
+
+
+@pytest.mark.parametrize("limits", ["", "max_file: 40MB"], ids=["server", "account"])
+def test_results_that_do_not_fit_let_other_queues_drain(sandbox: Sandbox, limits: str) -> None:
+    servers, gateway = deploy(sandbox, 3, 1, limits)
+    client = Tandem(gateway.url)
+    large, small, other = client.queue("large"), client.queue("small"), Queue([gateway], "other")
+    large.create()
+    small.create()
+    other.create(lease="1h")
+    large_jobs = [large.enqueue(number, result=True) for number in range(400)]
+    small_jobs = [small.enqueue(number, result=True) for number in range(20)]
+    other.send("x" * 30_000, "second")
+    oldest, second = (other.lease(wait="20s")[0] for _ in range(2))
+    fill(gateway, "ballast")
+    script = f"""import logging, tandem_client
+logging.basicConfig(filename="refusals", level=logging.WARNING)
+tandem_client.Tandem("{gateway.url}").queue("large").work(lambda job: [job.attempt, "y" * 20_000])"""
+    refusals = sandbox.write("refusals", "")
+    sandbox.start(sys.executable, "-c", script)
+    wait_until("a refused result", lambda: "Can't report jobs" in refusals.read_text())
+    assert "want a result are waiting" in str(gateway.status()["problems"])
+
+    client.send("other", f"other.results.{second['message']['id']}", {"value": 1}, expires="1d")
+    other.post("nack", leases=[oldest["lease"]], dead=True)
+    small.work(lambda job: job.content, until_empty=True)
+    assert [job.result() for job in small_jobs] == list(range(20))
+
+    # The waiting worker needs only space. It has lost no result and no attempt.
+    ballast = base64.urlsafe_b64encode(b"ballast").decode().rstrip("=")
+    servers.request("$JS.API.STREAM.PURGE.TANDEM_0", {"filter": f"tandem.0.{ballast}"})
+    assert all(job.result(timeout=90) == [1, "y" * 20_000] for job in large_jobs)
 
 
 def test_jobs_that_wait_for_space_are_reported_and_resume(sandbox: Sandbox) -> None:

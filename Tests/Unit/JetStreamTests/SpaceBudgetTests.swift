@@ -27,6 +27,16 @@ final class SpaceBudgetTests: XCTestCase {
         XCTAssertEqual(budget.shortage(adding: 45_001, to: second, for: .oldestOutcome), .server("a"))
     }
 
+    func testLargeResultsLeaveSpaceForOtherOutcomes() {
+        var budget = budget(["abc"], account: .init(limit: 3000, bytes: 2910, replicas: 3))
+        XCTAssertNil(budget.shortage(adding: 30, to: first, for: .oldestLargeResult))
+        XCTAssertEqual(budget.shortage(adding: 31, to: first, for: .oldestLargeResult), .account)
+        budget.use(11, in: first)
+        XCTAssertEqual(budget.shortage(adding: 1, to: first, for: .oldestLargeResult), .account)
+        XCTAssertNil(budget.shortage(adding: 9, to: first, for: .smallResult))
+        XCTAssertNil(budget.shortage(adding: 19, to: first, for: .oldestOutcome))
+    }
+
     func testAccountCountsEveryReplica() {
         var budget = budget(["abc", "def"], account: .init(limit: 3000, bytes: 300, replicas: 3))
         budget.use(700, in: first)

@@ -3,7 +3,30 @@ import HTTPAPI
 import Messaging
 
 extension JetStreamLog {
-    /// Admits the result or the dead letter of a job to the reserve.
+    /// By how much a result may exceed its job and still count as small. It covers the longer envelope.
+    private static let resultAllowanceBytes: Int = 256
+
+    /// Admits a result to the reserve.
+    ///
+    /// Removing a job frees the space of a small result. Large ones accumulate until they expire, so they must leave
+    /// the end of the reserve to other queues.
+    func requireSpace(for publication: Publication, of result: JobResult) async throws(Problem) {
+        do throws(Problem) {
+            try space.admit(publication, as: .outcome)
+        } catch {
+            guard let queue = try await QueueDirectory(log: self).current(result.queue) else { throw error }
+            let partition = queue.mailbox.partition
+            let job = try await streams[partition.number].message(partition.sequence(through: result.job))
+            let isSmall = publication.messages[0].data.count <= (job?.data.count ?? 0) + Self.resultAllowanceBytes
+            if try await oldestOpenJob(in: queue) == result.job {
+                return try space.admit(publication, as: isSmall ? .oldestOutcome : .oldestLargeResult)
+            }
+            guard isSmall else { throw error }
+            try space.admit(publication, as: .smallResult)
+        }
+    }
+
+    /// Admits the dead letter of a job to the reserve.
     func requireSpace(for outcome: Publication, ofJob id: UInt64, in name: ExactText) async throws(Problem) {
         do throws(Problem) {
             try space.admit(outcome, as: .outcome)
@@ -32,6 +55,10 @@ extension JetStreamLog {
 
     private func oldestOpenJob(in name: ExactText) async throws(Problem) -> UInt64? {
         guard let queue = try await QueueDirectory(log: self).current(name) else { return nil }
+        return try await oldestOpenJob(in: queue)
+    }
+
+    private func oldestOpenJob(in queue: Queue) async throws(Problem) -> UInt64? {
         let partition = queue.mailbox.partition
         let stream = streams[partition.number]
         let oldest = try await stream.message(queue.info.handledThrough + 1, orNextOf: queue.mailbox.subject)

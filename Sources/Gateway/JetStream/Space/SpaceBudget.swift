@@ -14,7 +14,11 @@ struct SpaceBudget {
         case retry = 96
         /// A result or a dead letter.
         case outcome = 97
-        /// The outcome of a queue's oldest open job, which holds back the removal of all later ones.
+        /// A result that is larger than its job, which is its queue's oldest open one.
+        case oldestLargeResult = 98
+        /// A worker may combine its acks, so refusing this result could also hold back the ack of the oldest job.
+        case smallResult = 99
+        /// Any other outcome of a queue's oldest open job, which holds back the removal of all later ones.
         case oldestOutcome = 100
     }
 
@@ -46,6 +50,8 @@ struct SpaceBudget {
         func fits(_ added: Int, _ purpose: Purpose) -> Bool {
             // Workers may exceed a partition's size, so that a full one stops only its own senders.
             if case .partition = scope, purpose.rawValue > Purpose.newMessage.rawValue { return true }
+            // One result may cross this mark, because its job can hold back the removal of many others.
+            if purpose == .oldestLargeResult, added > 0 { return fits(0, purpose) && fits(added, .oldestOutcome) }
             return bytes + added * copies <= limit / 100 * purpose.rawValue
         }
     }

@@ -17,6 +17,9 @@ final class StorageSpace: Sendable {
 
     /// An early removal ends the shortage that caused it, so its report must last longer.
     private static let earlyRemovalReportTime: Duration = .seconds(3600)
+    private static let outcomeRefusal: String =
+        "NATS has no space for the job's result or dead letter. Retry until stored results expire or handled jobs are "
+        + "removed, or add space. /status names the limit."
 
     private let account: AccountUsage
     private let partitions: [Partition]
@@ -43,7 +46,8 @@ final class StorageSpace: Sendable {
             }
             return shortage
         }
-        if let shortage { throw Problem(.diskFull, Self.explanation(of: shortage)) }
+        guard let shortage else { return }
+        throw Problem(.diskFull, purpose == .newMessage ? Self.explanation(of: shortage) : Self.outcomeRefusal)
     }
 
     /// It considers all servers, because a job's result can belong to any partition.

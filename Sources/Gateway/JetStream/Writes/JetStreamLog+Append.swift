@@ -38,7 +38,7 @@ extension JetStreamLog {
         guard needsPreparation else { return publish(publication, for: write) }
         Task {
             do throws(Problem) {
-                if let result { try await requireSpace(for: publication, ofJob: result.job, in: result.queue) }
+                if let result { try await requireSpace(for: publication, of: result) }
                 try await prepare(publication)
                 publish(publication, for: write)
             } catch {
