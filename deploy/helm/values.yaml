@@ -21,6 +21,7 @@ bootstrap: true
 readReplicas: 0
 
 # With gateway.nats, the release has stateless gateways for an existing NATS instead of a cluster: see docs/operate/gateway.md.
+# Also set env.TANDEM_SERVER_SIZE to the max_file_store of the smallest NATS server, such as 100GiB.
 gateway:
   # For example, [nats://nats.messaging.svc:4222].
   nats: []

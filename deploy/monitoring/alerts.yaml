@@ -331,6 +331,15 @@ groups:
           description: Add space to NATS, or shorten removeHandled.
           runbook_url: docs/operate/alerts.md#tandempartitionfilling
 
+      - alert: TandemServerSizeMissing
+        expr: count by (job, instance) (tandem_partition_bytes unless tandem_partition_max_bytes)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway {{ $labels.instance }} can fill a NATS server"
+          description: Set --server-size to the max_file_store of the smallest NATS server.
+          runbook_url: docs/operate/alerts.md#tandemserversizemissing
+
       - alert: TandemPartitionDeletesJobs
         expr: max by (job, stream) (tandem_partition_deletes_jobs) == 1
         for: 5m

@@ -13,7 +13,7 @@ struct GatewayCommand: AsyncParsableCommand {
         abstract: "Serve Tandem's HTTP API from partitioned NATS JetStream streams.",
         discussion: """
             A gateway keeps no data, so run as many as you need, with the same --partitions:
-              tandem-gateway --nats nats://127.0.0.1:4222 --partitions 16
+              tandem-gateway --nats nats://127.0.0.1:4222 --partitions 16 --server-size 100GiB
 
             Every option has an environment variable, such as TANDEM_NATS for --nats. The command line takes \
             precedence. In a variable, separate repeated values with commas.

@@ -65,6 +65,14 @@ def test_a_busy_queue_stops_only_the_senders_of_its_partition(sandbox: Sandbox) 
     assert all(partition["available"] for partition in gateway.status()["partitions"])
 
 
+def test_an_account_limit_does_not_replace_the_size_of_the_servers(sandbox: Sandbox) -> None:
+    servers = Nats(sandbox, 3, documented_accounts("max_file: 1GB"), store_bytes=STORE_BYTES)
+    gateway = servers.ready_gateway()
+    assert "--server-size" in str(gateway.status()["warnings"])
+    metrics = gateway.get("/metrics").text
+    assert "\ntandem_partition_bytes{" in metrics and "\ntandem_partition_max_bytes{" not in metrics
+
+
 def test_new_servers_enlarge_the_partitions(sandbox: Sandbox) -> None:
     servers, gateway = deploy(sandbox, 3, 2)
     queue = Queue([gateway], "jobs")

@@ -226,7 +226,7 @@ def test_gateways_use_an_existing_nats(sandbox):
     values = [*release.values[:2], f"--set=gateway.nats={{{urls}}},gateway.partitions=4,env.TANDEM_HOLD=20s"]
     release.api.add_machine("first")
     sandbox.run("helm", "lint", "--strict", CHART, *values)
-    sandbox.run("helm", release.api.option, "install", "tandem", CHART, *values)
+    assert "TANDEM_SERVER_SIZE" in sandbox.run("helm", release.api.option, "install", "tandem", CHART, *values)
 
     def are_ready():
         return [pod.is_ready for pod in pods.values()] == [True, True]

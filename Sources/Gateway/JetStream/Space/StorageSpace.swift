@@ -12,7 +12,7 @@ final class StorageSpace: Sendable {
         /// The size of the latest new message, if it was refused.
         var refusedBytes: [Partition: Int] = [:]
         var earlyRemovals: [Partition: MonotonicInstant] = [:]
-        var setupWarning: String?
+        var setupWarnings: [String] = []
     }
 
     /// An early removal ends the shortage that caused it, so its report must last longer.
@@ -93,12 +93,11 @@ final class StorageSpace: Sendable {
             info.map { SpaceBudget.Placement(bytes: Int(clamping: $0.state.bytes), servers: $0.servers) }
         }
         let budget = SpaceBudget(placements: placements, serverBytes: serverBytes, account: usage)
-        let isSpread = Set(known.flatMap(\.servers)).count > replicas
-        let warning = setupWarning(hasAccountLimit: usage != nil, isSpread: isSpread)
+        let warnings = setupWarnings(hasAccountLimit: usage != nil)
         state.withLock { state in
             state.budget = budget
             for (partition, bytes) in state.admittedBytes { state.budget.use(bytes, in: partition) }
-            state.setupWarning = warning
+            state.setupWarnings = warnings
         }
     }
 
@@ -114,20 +113,23 @@ final class StorageSpace: Sendable {
     }
 
     var warnings: [String] {
-        let setup = state.withLock { $0.setupWarning }.map { [$0] } ?? []
+        let setup = state.withLock { $0.setupWarnings }
         let filling = partitions.filter(isFilling).map(\.stream).joined(separator: ", ")
         guard !filling.isEmpty else { return setup }
         return setup + ["Handled jobs are removed early in \(filling). Add space, or shorten removeHandled."]
     }
 
-    private func setupWarning(hasAccountLimit: Bool, isSpread: Bool) -> String? {
-        guard account.isKnown else {
-            return "NATS has not reported the account's storage, so none of it is reserved for accepted jobs. "
-                + "Check that its user may publish to \(AccountUsage.operation)."
-        }
-        guard serverBytes == nil, isSpread || !hasAccountLimit else { return nil }
-        let cause = hasAccountLimit ? "A server may fill up before the account" : "The account has no storage limit"
-        return "\(cause), and a full NATS server stops its partitions. Set --server-size to its max_file_store."
+    private func setupWarnings(hasAccountLimit: Bool) -> [String] {
+        let unknownAccount =
+            "NATS has not reported the account's storage, so none of it is reserved for accepted jobs. "
+            + "Check that its user may publish to \(AccountUsage.operation)."
+        let warnings = account.isKnown ? [] : [unknownAccount]
+        guard serverBytes == nil else { return warnings }
+        // NATS accepts an account limit that exceeds its servers, and tells only the system account their sizes.
+        let isUnlimited = account.isKnown && !hasAccountLimit
+        let cause = isUnlimited ? "The account has no storage limit" : "A server may fill up before the account"
+        let remedy = "Set --server-size to its max_file_store."
+        return warnings + ["\(cause), and a full NATS server stops its partitions. \(remedy)"]
     }
 
     private static func explanation(of shortage: SpaceBudget.Scope) -> String {
