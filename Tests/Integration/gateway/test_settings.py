@@ -53,6 +53,7 @@ def test_limits_that_delete_jobs_are_refused_or_reported(sandbox: Sandbox, caplo
     with pytest.raises(Rejected, match="max_age"):
         client.queue("jobs").create(keep=True)
     assert client.queue("python").create() and "python can lose unhandled jobs" in caplog.text
+    assert client.queue("unset").create(keep=None) and "unset can lose unhandled jobs" in caplog.text
     script = f"""import {{ Tandem }} from "{ROOT}/Sources/Client/JavaScript/src/index.js";
         const client = new Tandem("{gateway.url}");
         await client.queue("script").create();

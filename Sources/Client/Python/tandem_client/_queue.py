@@ -63,11 +63,12 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         """removeHandled implies keep, which stays unless the gateway's stream has limits."""
         settings["remove_handled"] = None
         kept = settings.copy()
-        kept.setdefault("keep", True)
+        if kept.get("keep") is None:
+            kept["keep"] = True
         try:
             return await self.create(**kept)
         except TandemError as error:
-            if error.type != "not-on-this-engine" or "keep" in settings:
+            if error.type != "not-on-this-engine" or settings.get("keep"):
                 raise
             is_new = await self.create(**settings)
             log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
