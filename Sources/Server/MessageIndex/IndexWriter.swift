@@ -1,7 +1,7 @@
 import Messaging
 import Raft
 
-/// The connection that writes to an index file. It caches the ids of names.
+/// The connection that writes to an index file. It caches the ids of names that recur.
 final class IndexWriter {
     private let database: SQLiteConnection
     private var parties: [ExactText: Int64] = [:]
@@ -74,16 +74,17 @@ final class IndexWriter {
 
     private func party(_ name: ExactText) throws -> Int64 {
         if let known = parties[name] { return known }
-        if parties.count >= Self.partiesMax { parties.removeAll(keepingCapacity: true) }
         var found: Int64?
         try database.run(database.prepared("SELECT id FROM party WHERE name = ?"), [.text(name.text)]) { row in
             found = row.number(0)
             return false
         }
-        if found == nil {
+        guard let id = found else {
+            // Many names are used only once, such as those of inboxes and results. They would fill the cache.
             try database.run(database.prepared("INSERT INTO party (name) VALUES (?)"), [.text(name.text)])
+            return database.lastInsertedID
         }
-        let id = found ?? database.lastInsertedID
+        if parties.count >= Self.partiesMax { parties.removeAll(keepingCapacity: true) }
         parties[name] = id
         return id
     }
