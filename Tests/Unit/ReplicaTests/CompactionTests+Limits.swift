@@ -100,6 +100,30 @@ extension CompactionTests {
         }
     }
 
+    func testLedgerWaitsForThePeriodicCheckOnlyIfManyRecipientsRecur() throws {
+        try skipUnlessExhaustive()
+        try start(format: .latest, segmentBytes: 64 << 20)
+        func sendToAll(bytes: Int) throws {
+            let content = String(repeating: "x", count: bytes)
+            for batch in 0..<6 {
+                let drafts = (0..<1000).map { Draft(sender: "a", recipient: "u\(batch).\($0)", content: content) }
+                let payloads = Command.unstampedPayloads(of: drafts)
+                replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+                try settle()
+            }
+        }
+        try sendToAll(bytes: 1000)
+        XCTAssertFalse(try ledger.tallies.isEmpty, "new recipients are counted early")
+        try run(for: 2)
+        try sendToAll(bytes: 1)
+        try run(for: 2)
+        let basis = try ledger.basis
+        try sendToAll(bytes: 1800)
+        XCTAssertEqual(try ledger.basis, basis)
+        try run(for: 1, step: 1)
+        XCTAssertEqual(try ledger.tallies.map(\.value.stored.messages), Array(repeating: 3, count: 6000))
+    }
+
     func testQueueLimitRequiresTheSeventhFormat() throws {
         try start(format: .sixth)
         try createQueue("jobs")

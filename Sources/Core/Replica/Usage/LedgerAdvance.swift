@@ -15,6 +15,8 @@ struct LedgerAdvance {
     private(set) var ledger: UsageLedger
     /// The first message without a rule that `keep` consumers have stopped protecting.
     private(set) var firstReleased: UInt64?
+    /// About how many of the changed tallies existed before.
+    private(set) var revisitedTallies = 0
 
     private let log: SegmentedLog
     private let tuning: CleaningTuning
@@ -72,6 +74,7 @@ struct LedgerAdvance {
         try repostTouched(in: new, revised: revision.ids)
         self.ledger.state = new
         self.ledger.apply(changes)
+        revisitedTallies = changes.count - max(0, self.ledger.tallies.count - ledger.tallies.count)
         self.ledger.reset(revision.staleRecipients)
         // A tally that this advance has begun may lack messages that are in a pool.
         if revision.hasStalePools { self.ledger.resetAll { recipient, _ in ledger.tallies[recipient] != nil } }

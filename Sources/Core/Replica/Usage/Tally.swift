@@ -109,6 +109,9 @@ enum Pool {
 
     static func isKey(_ key: ExactText) -> Bool { key.text.utf8.first ?? 0 <= 1 }
 
+    /// Whether this is a pool for other recipients than results. These keys sort first.
+    static func isOrdinaryKey(_ key: ExactText?) -> Bool { key?.text.utf8.first == 0 }
+
     static func ruleName(in key: ExactText) -> ExactText { ExactText(String(key.text.unicodeScalars.dropFirst())) }
 
     /// Whether the name has the form `QUEUE.results.ID`, which the client packages use for a single message.

@@ -28,25 +28,33 @@ struct UsageLedger: Sendable {
         fileprivate var slots: [ExactText: Int] = [:]
         fileprivate var deadlines: [Deadline: Amount] = [:]
         fileprivate var bytes = 0
-        /// How many of the tallies the ledger does not have yet.
+        /// An upper bound for the tallies that the ledger does not have yet.
         fileprivate var newCount = 0
         fileprivate let talliesMax: Int
         /// A cache of the slots whose postings are plain, by a hash of the recipient; -1 for none. With it, most
-        /// messages of a batch need no decoding. See `PostingRules.isPlain`.
-        fileprivate var plainSlots = [Int32](repeating: -1, count: 1 << 14)
+        /// messages of a batch need no decoding. See `PostingRules.isPlain`. Empty until it has a slot.
+        private var plainSlots: [Int32] = []
+        private static let bucketBits = 16
 
         init(talliesMax: Int) { self.talliesMax = talliesMax }
+
+        var count: Int { tallies.count }
 
         /// Makes the ledger's version grow, even without a posting.
         mutating func markChanged() { bytes += 1 }
 
-        fileprivate static func bucket(of name: some Sequence<UInt8>) -> Int {
-            Int(name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 } >> 50)
+        private static func bucket(of name: some Sequence<UInt8>) -> Int {
+            Int(name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 } >> (64 - bucketBits))
+        }
+
+        fileprivate mutating func markPlain(_ slot: Int, of recipient: ExactText) {
+            if plainSlots.isEmpty { plainSlots = Array(repeating: -1, count: 1 << Self.bucketBits) }
+            plainSlots[Self.bucket(of: recipient.text.utf8)] = Int32(slot)
         }
 
         /// Counts a message that is not deleted, if an earlier one of its recipient was plain. Returns whether it did.
         mutating func addIfPlain(_ payload: [UInt8]) throws -> Bool {
-            guard let range = try Command.recipientRange(ofLasting: payload) else { return false }
+            guard !plainSlots.isEmpty, let range = try Command.recipientRange(ofLasting: payload) else { return false }
             let name = payload[range]
             let slot = Int(plainSlots[Self.bucket(of: name)])
             guard slot >= 0 else { return false }
@@ -136,7 +144,7 @@ struct UsageLedger: Sendable {
         let slot = slot(for: posting.recipient, rules, &changes)
         add(posting, of: id, sign: sign, to: &changes, in: slot)
         guard rules.isPlain(posting), windowKeys(of: posting.recipient).isEmpty else { return }
-        changes.plainSlots[Changes.bucket(of: posting.recipient.text.utf8)] = Int32(slot)
+        changes.markPlain(slot, of: posting.recipient)
     }
 
     /// Adds a posting to the subtotals that include it, or cancels it.
@@ -160,8 +168,11 @@ struct UsageLedger: Sendable {
 
     private func slot(for recipient: ExactText, _ rules: PostingRules, _ changes: inout Changes) -> Int {
         if let slot = changes.slots[recipient] { return slot }
-        guard tallies[recipient] == nil else { return changes.slot(for: recipient) }
-        if let pool = rules.pool(of: recipient) {
+        // Far below the bound, the recipient gets a tally in any case. That saves the search for it.
+        let isCrowded = tallies.count + changes.newCount >= changes.talliesMax / 2
+        let mayBePooled = isCrowded || Pool.isOrdinaryKey(tallies.first?.key) || Pool.isResult(recipient)
+        if mayBePooled, tallies[recipient] != nil { return changes.slot(for: recipient) }
+        if mayBePooled, let pool = rules.pool(of: recipient) {
             // A pool that is not empty may have earlier messages of this recipient.
             if let slot = changes.slots[pool] { return slot }
             let most = changes.talliesMax / (Pool.isResult(recipient) ? Self.resultsDivisor : 1)

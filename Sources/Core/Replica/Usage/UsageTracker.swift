@@ -14,8 +14,11 @@ final class UsageTracker: ReplicaComponent {
     private var snapshot: UsageUpdate.Snapshot?
     private var isUpdating = false
     private var isDue = true
-    /// The entries that were applied since an update was last due, so that the next one need not read them.
+    /// The entries that were applied since an update was last due, so that the next one need not read them. `bytes`
+    /// includes those that did not fit.
     private var applied: (runs: [[Entry]], bytes: Int) = ([], 0)
+    /// See `LedgerAdvance.revisitedTallies`.
+    private var revisitedTallies = 0
     /// Whether the last update could not read the log. Nothing waits for the ledger then.
     private(set) var hasFailed = false
     /// Whether the next update, and the one in flight, were requested with `refresh`.
@@ -34,8 +37,11 @@ final class UsageTracker: ReplicaComponent {
     /// See `LedgerAdvance.firstReleased`. The cleaner clears it.
     var firstReleased: UInt64?
 
-    /// An update is due after this many applied bytes. About twice as many are kept in memory.
-    private static let bytesPerUpdate = 4 << 20
+    private static let bufferedBytesMax = 8 << 20
+    /// Bounds the memory that one update needs for its changes.
+    private static let bytesPerUpdateMax = 16 << 20
+    /// The entries that make it worth visiting a tally again before the periodic check.
+    private static let bytesPerTally = 2 << 10
     /// Bounds the work of `overdue` in one turn.
     private static let overdueMax = 2000
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
@@ -102,8 +108,7 @@ final class UsageTracker: ReplicaComponent {
 
     /// Buffers consecutive entries that were just applied.
     func offer(_ entries: [Entry]) {
-        guard !entries.isEmpty, applied.bytes < 2 * Self.bytesPerUpdate else { return }
-        applied.runs.append(entries)
+        if !entries.isEmpty, applied.bytes < Self.bufferedBytesMax { applied.runs.append(entries) }
         for position in entries.indices { applied.bytes += entries[position].payload.count + Entry.overhead }
     }
 
@@ -116,10 +121,15 @@ final class UsageTracker: ReplicaComponent {
         check(applier)
     }
 
+    /// An early update avoids reading the log, but costs more than that if many recipients recur.
+    private var bytesPerUpdate: Int {
+        min(max(revisitedTallies * Self.bytesPerTally, Self.bufferedBytesMax / 2), Self.bytesPerUpdateMax)
+    }
+
     /// Begins an update if one is due.
     func check(_ applier: LogApplier) {
         guard !isUpdating else { return }
-        let isFarBehind = applied.bytes >= Self.bytesPerUpdate
+        let isFarBehind = applied.bytes >= bytesPerUpdate
         if isDue || isRequested.next || isFarBehind { begin(applier.state) }
     }
 
@@ -171,6 +181,7 @@ final class UsageTracker: ReplicaComponent {
         let wasIdle = snapshot?.ledger.recount.isIdle ?? true
         let ledger = result.snapshot.ledger
         snapshot = result.snapshot
+        revisitedTallies = result.revisitedTallies
         if isRequested.current { refreshedAt = now }
         if wasIdle, !ledger.recount.isIdle { recountBegan = now }
         if let id = result.firstReleased { firstReleased = min(firstReleased ?? .max, id) }

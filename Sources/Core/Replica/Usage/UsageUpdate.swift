@@ -37,6 +37,8 @@ package struct UsageUpdate: Sendable {
         var isAhead = false
         /// See `WindowUpdate.isMoving`.
         var hasMovingWindow = false
+        /// See `LedgerAdvance.revisitedTallies`.
+        var revisitedTallies = 0
     }
 
     /// Nil for the first step, which loads the saved ledger.
@@ -85,7 +87,8 @@ package struct UsageUpdate: Sendable {
             firstReleased: recountedBytes == nil ? advance?.firstReleased : 1,
             recountedBytes: recountedBytes,
             savedBytes: savedBytes,
-            hasMovingWindow: hasMovingWindow
+            hasMovingWindow: hasMovingWindow,
+            revisitedTallies: advance?.revisitedTallies ?? 0
         )
     }
 
