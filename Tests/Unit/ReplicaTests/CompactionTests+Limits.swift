@@ -124,6 +124,34 @@ extension CompactionTests {
         XCTAssertEqual(try ledger.tallies.map(\.value.stored.messages), Array(repeating: 3, count: 6000))
     }
 
+    func testUsageOmitsAgedMessagesWhileTheClockIsNotTrusted() throws {
+        replica = try TestReplica(["a"], format: .latest, isNewCluster: false)
+        replica.shell.isClockSynchronized = false
+        replica.core.campaign()
+        try run(for: 1)
+        try addBallast()
+        try setRule("codes") { $0.limits.maxAge = 20_000 }
+        try setRule("room") { $0.limits = RetentionPolicy(maxAge: 20_000, maxMessages: 3) }
+        func assertCounts(_ counts: [Int], line: UInt = #line) throws {
+            let usage = try XCTUnwrap(replica.core.cleaning.usage)
+            for (name, count) in zip(["codes", "room"], counts) {
+                XCTAssertEqual(try visible(name).count, count, line: line)
+                XCTAssertEqual(usage.recipients.first { $0.name.text == name }?.amount.messages ?? 0, count, line: line)
+            }
+        }
+        for count in [4, 1] {
+            for name in ["codes", "room"] { try send(count, to: name) }
+            try run(for: 8)
+        }
+        try assertCounts([5, 3])
+        try run(for: 8)
+        try assertCounts([1, 1])
+        try run(for: 8)
+        try assertCounts([0, 0])
+        XCTAssertNil(replica.core.clock.retentionTime)
+        XCTAssertEqual(try ledger.finishedCount, 0, "no removal relies on this clock")
+    }
+
     func testQueueLimitRequiresTheSeventhFormat() throws {
         try start(format: .sixth)
         try createQueue("jobs")

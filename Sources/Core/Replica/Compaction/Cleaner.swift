@@ -204,7 +204,7 @@ final class Cleaner: ReplicaComponent {
         let measurements = term.measurements
         let hasTime = clock.retentionTime != nil
         var due: Set<CleanerTask.Step> = []
-        if measurements.isSurveyDue(broker) { due.insert(.survey) }
+        if measurements.isSurveyDue(broker, clock) { due.insert(.survey) }
         if measurements.isScanDue(broker, on: disk) { due.insert(.scan) }
         let isBusy = measurements.appended > term.reviewedGrowth
         if measurements.isSampleDue(broker, isBusy: isBusy, hasTime: hasTime, on: disk) { due.insert(.sample) }

@@ -105,7 +105,7 @@ package struct CleaningRun: Sendable {
         judge.policyThrough = min(policyCursor, heldAfter)
 
         // 1. Measure, and choose a target if there is enough garbage.
-        result.survey = ledger.map { Survey(of: $0, at: judge.reportTime) }
+        result.survey = ledger.map { Survey(of: $0, at: judge.reportTime, isTimeTrusted: judge.now != nil) }
         result.isScanComplete =
             try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.readBytes) ?? false
         judge.isOverBudget = log.uncutBytes(of: broker) > (broker.retention?.maxBytes ?? .max)

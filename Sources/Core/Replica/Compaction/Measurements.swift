@@ -95,14 +95,18 @@ final class Measurements: ReplicaComponent {
 
     // MARK: Surveys
 
-    func isSurveyDue(_ broker: Broker) -> Bool {
+    func isSurveyDue(_ broker: Broker, _ clock: ClockMonitor) -> Bool {
         guard let ledger = usage.ledger, !ledger.recount.isRebuilding else { return false }
         guard let last = lastSurvey, let survey, survey.settings == RetentionSettings(ledger.state.broker) else {
             return true
         }
         // An erasure also depends on records and directives, which change no tally.
         let isWatching = broker.compaction.options.eraseWithin != nil && survey.basis != ledger.basis
-        guard version != last.version || isWatching else { return false }
+        // Without a trusted clock, the ledger does not change when messages age.
+        let time = clock.time.millisecondsSinceEpoch
+        let hasAged = clock.retentionTime == nil && time >= survey.validity.upperBound
+        let isClockSetBack = time < survey.validity.lowerBound
+        guard version != last.version || isWatching || hasAged || isClockSetBack else { return false }
         let pause = tuning.pause(afterScanOf: 100 * ledger.tallies.count, under: broker.compaction.options)
         let hasPaused = now.since(last.at) >= max(pause, tuning.sampleInterval / 10)
         return hasPaused || appended - last.appended >= urgentGrowth(broker)

@@ -22,10 +22,12 @@ struct Survey: Sendable {
     let hasRemovedText: Bool
     /// The latest erasure that the ledger has seen; nil if it had not finished.
     let finishedErasure: UInt64?
+    /// The times, in milliseconds since 1970, at which the same messages have aged as in the report.
+    private(set) var validity = 0..<UInt64.max
     /// The report is full of recipients that have at least this size.
     private var smallestListedBytes = Int.min
 
-    init(of ledger: UsageLedger, at time: Timestamp) {
+    init(of ledger: UsageLedger, at time: Timestamp, isTimeTrusted: Bool) {
         let broker = ledger.state.broker
         settings = RetentionSettings(broker)
         usage = StorageUsage(measuredAt: time)
@@ -34,12 +36,18 @@ struct Survey: Sendable {
         version = ledger.version
         hasRemovedText = ledger.lastErasableRecord > broker.floor
 
+        // Readers apply age by any clock, and so does the report. The limits and the erasure need a trusted one.
+        var aged = !isTimeTrusted && ledger.hasDeadline(by: time) ? ledger : nil
+        aged?.advance(to: time)
+        validity = (aged?.time ?? 0)..<((aged ?? ledger).deadlines.first?.key.time ?? .max)
+
         var unruled = Tally()
         var protected: [(key: ExactText, tally: Tally)] = []
         for (key, tally) in ledger.tallies where !Subtotal.isKey(key) {
             let rule = ledger.rule(of: key)
             hasRemovedMessages = hasRemovedMessages || tally.hasGarbage(under: rule)
-            report(key, rule.map { ledger.withinLimits(tally, of: key, under: $0) } ?? tally, under: rule)
+            let live = aged?.tallies[key] ?? tally
+            report(key, rule.map { ledger.withinLimits(live, of: key, under: $0, aged: aged) } ?? live, under: rule)
             if let rule {
                 check(key, tally, under: rule)
             } else if broker.hasPolicyLimits, Pool.isKey(key) || !ledger.state.consumers.hasCleanup(for: key) {

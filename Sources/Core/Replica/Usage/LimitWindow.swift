@@ -66,13 +66,19 @@ extension UsageLedger {
     }
 
     /// A recipient's tally without the messages that its size limit hides.
-    func withinLimits(_ tally: Tally, of recipient: ExactText, under rule: RetentionRule) -> Tally {
+    ///
+    /// - Parameter aged: this ledger at a later time, if the tally is from there.
+    func withinLimits(_ tally: Tally, of recipient: ExactText, under rule: RetentionRule, aged: Self?) -> Tally {
         var visible = tally
         for kind in Subtotal.windows where windows.cutoff(kind, of: recipient, under: rule) > 0 {
-            let newer = windows[kind.key(recipient)]?.newer ?? tally
+            let key = kind.key(recipient)
+            let newer = windows[key]?.newer ?? tally
+            let remaining = aged.map { $0.tallies[key] ?? Tally() } ?? newer
             for category in RetentionCategory.allCases where kind == .window || category.yieldsSpace {
                 let terms = RemovalTerms(sent: .latest, rule: rule, category: category)
-                if terms.fate(at: nil, isDisplaced: true) != .kept { visible[category] = newer[category] }
+                guard terms.fate(at: nil, isDisplaced: true) != .kept else { continue }
+                let hasShrunk = remaining[category].messages < newer[category].messages && windows[key]?.after != nil
+                visible[category] = hasShrunk ? remaining[category] : newer[category]
             }
         }
         return visible
