@@ -152,6 +152,38 @@ extension CompactionTests {
         XCTAssertEqual(try ledger.finishedCount, 0, "no removal relies on this clock")
     }
 
+    func testHiddenJobsTakeNoSpaceInAQueue() throws {
+        func assertSpace(_ count: Int, line: UInt = #line) throws {
+            try run(for: 4, step: 1)
+            XCTAssertNil(try UsageLedger(decoding: ledger.encoded).differenceFromScan(of: replica.directory.log))
+            for _ in 0..<count { try assertAccepts("shop.a", line: line) }
+            try assertRefuses("shop.a", .queue(6), line: line)
+        }
+        for searches in [false, true] {
+            try start(format: .latest)
+            hasSearch = searches
+            try addBallast()
+            try createQueue("slow") { $0.recipientPrefix = "shop." }
+            try createQueue("shop") { $0.recipientPrefix = "shop." }
+            try setRule("shop.a") { ($0.limits.maxMessages, $0.whenFull) = (2, .drop) }
+            try send(to: "shop.b")
+            try send(4, to: "shop.a")
+            try run(for: 6)
+            try update("shop") { $0.maxMessages = 6 }
+            try assertSpace(3)
+            try assertSpace(3)
+            try run(for: 6)
+            try handle(10, of: "shop")
+            try assertSpace(6)
+            try run(for: 6)
+            try setRule("shop.a") { ($0.limits.maxMessages, $0.whenFull) = (5, .drop) }
+            try assertSpace(1)
+            try change(.removeRule("shop.a"))
+            try assertRefuses("shop.b", .queue(7))
+            XCTAssertTrue(try ledger.droppedThrough.isEmpty)
+        }
+    }
+
     func testQueueLimitRequiresTheSeventhFormat() throws {
         try start(format: .sixth)
         try createQueue("jobs")
@@ -161,7 +193,7 @@ extension CompactionTests {
     /// The cleaner counts from the log, and readers from the windows. An erasure shows what the cleaner keeps.
     func testReadersSeeWhatCompactionWouldKeepAfterRandomChanges() throws {
         try skipUnlessExhaustive()
-        for seed in 1...UInt64(4) {
+        for seed in 1...UInt64(6) {
             var random = SplitMix64(seed: seed)
             try start(format: .latest) { $0.talliesMax = [0, 100][Int(seed % 2)] }
             hasSearch = seed > 2
@@ -169,7 +201,11 @@ extension CompactionTests {
             for step in 0..<50 {
                 try changeAtRandom(&random)
                 if step % 7 == 0 { try update("jobs") { $0.maxMessages = $0.keep && step % 3 > 0 ? 20 : nil } }
-                if step % 7 == 0 { try setRule("jobs") { $0.limits.maxMessages = 2 + seed % 3 } }
+                if step % 7 == 0 {
+                    try setRule("jobs") {
+                        ($0.limits.maxMessages, $0.whenFull) = (2 + seed % 3, seed > 4 ? .drop : nil)
+                    }
+                }
                 if random.next(below: 2) == 0 { try run(for: 2) }
                 guard try ledger.basis == broker.appliedIndex else { continue }
                 XCTAssertNil(try ledger.differenceFromScan(of: replica.directory.log), "seed \(seed), step \(step)")

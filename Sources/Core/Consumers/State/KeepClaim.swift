@@ -130,9 +130,17 @@ package struct KeepingConsumers: Sendable {
 
     /// No `keep` consumer awaits a message of this recipient up to this id.
     package func handledThrough(of recipient: ExactText) -> UInt64 {
+        names(keeping: recipient).map { state.retentionHold(of: $0) }.min() ?? .max
+    }
+
+    /// False if no queue with a size limit awaits a message of this recipient.
+    package func mayLimit(_ recipient: ExactText) -> Bool {
+        state.hasLimitedQueue && names(keeping: recipient).contains { state.sizeLimits(of: $0) != nil }
+    }
+
+    private func names(keeping recipient: ExactText) -> [ExactText] {
         let formers = state.receivers.formersByRecipient.values(including: recipient).map(\.consumer)
-        let names = state.receivers.keeping.values(including: recipient) + formers.filter { state.keeping[$0] != nil }
-        return names.map { state.retentionHold(of: $0) }.min() ?? .max
+        return state.receivers.keeping.values(including: recipient) + formers.filter { state.keeping[$0] != nil }
     }
 
     /// The `keep` consumers for which the message is unread or open.

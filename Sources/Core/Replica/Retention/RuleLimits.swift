@@ -77,7 +77,7 @@ package final class RuleLimits: LeaseLimits, Sendable {
         let aged = try rule.activeMaxAge.map(lastOlder) ?? 0...0
         let (own, yielding) = cutoffs(of: recipient, under: rule)
         let unprotected = min(max(aged.lowerBound, own), removal.keeping.handledThrough(of: recipient))
-        let dropped = rule.limits(removing: .unhandled).limitsSize ? own : 0
+        let dropped = windows.cutoff(ofUnhandled: recipient, under: rule)
         return Extent(allThrough: max(unprotected, dropped), someThrough: max(aged.upperBound, yielding))
     }
 }

@@ -20,6 +20,11 @@ extension SortedMap<ExactText, LimitWindow> {
         guard kind.applies(under: rule), let window = self[kind.key(recipient)] else { return 0 }
         return kind.amount(of: window.newer, under: rule).fills(rule.limits) ? window.cutoff : 0
     }
+
+    /// The same for the messages that a `keep` consumer has not handled.
+    func cutoff(ofUnhandled recipient: ExactText, under rule: RetentionRule) -> UInt64 {
+        rule.limits(removing: .unhandled).limitsSize ? cutoff(.window, of: recipient, under: rule) : 0
+    }
 }
 
 extension Subtotal {
@@ -39,6 +44,11 @@ extension Subtotal {
 extension UsageLedger {
     func windowKeys(of recipient: ExactText) -> [ExactText] {
         windows.isEmpty ? [] : Subtotal.windows.map { $0.key(recipient) }.filter { windows[$0] != nil }
+    }
+
+    /// The keys of the queues in which a message takes space.
+    func queues(counting posting: Posting, of id: UInt64) -> [ExactText] {
+        posting.queues.isEmpty || id <= (droppedThrough[posting.recipient] ?? 0) ? [] : posting.queues
     }
 
     func needsWindow(_ kind: Subtotal, for recipient: ExactText, under rule: RetentionRule) -> Bool {

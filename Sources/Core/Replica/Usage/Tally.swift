@@ -79,7 +79,7 @@ struct Tally: Sendable {
 
 /// Names the tallies that count some messages a second time. They omit the finished ones.
 enum Subtotal: UInt8 {
-    /// The unhandled jobs of a queue with a size limit.
+    /// The unhandled jobs of a queue with a size limit, except those that a rule hides.
     case queue = 2
     /// See `LimitWindow`.
     case window = 3

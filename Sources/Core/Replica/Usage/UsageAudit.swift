@@ -54,7 +54,8 @@ extension UsageLedger {
         try reader.visit(1...basis) { id, payload in
             guard let posting = try rules.posting(of: id, payload), (posting.deadline ?? .max) > time else { return }
             guard posting.category != .finished, posting.category != .scheduled else { return }
-            let keys = posting.queues + windowKeys(of: posting.recipient).filter { id > (windows[$0]?.after ?? .max) }
+            var keys = windowKeys(of: posting.recipient).filter { id > (windows[$0]?.after ?? .max) }
+            keys += queues(counting: posting, of: id)
             for key in keys { rest[key, default: .zero] -= Amount(messages: 1, bytes: payload.count) }
         }
         let wrong = rest.filter { $0.value != .zero }.sorted { $0.key < $1.key }

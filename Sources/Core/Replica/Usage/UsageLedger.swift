@@ -87,6 +87,8 @@ struct UsageLedger: Sendable {
     private(set) var deadlines = SortedMap<Deadline, Amount>()
     /// By the keys of their subtotals.
     var windows = SortedMap<ExactText, LimitWindow>()
+    /// The subtotals of queues omit a recipient's jobs up to this id, because its rule drops them.
+    var droppedThrough = SortedMap<ExactText, UInt64>()
     /// No window has a later cutoff.
     var lastCutoff: UInt64 = 0
     /// The recipients whose windows may have to open, move or end.
@@ -149,7 +151,7 @@ struct UsageLedger: Sendable {
 
     /// Adds a posting to the subtotals that include it, or cancels it.
     func postSubtotals(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes) {
-        for key in posting.queues where recount.isCounted(id, of: key) {
+        for key in queues(counting: posting, of: id) where recount.isCounted(id, of: key) {
             add(posting, of: id, sign: sign, to: &changes, under: key)
         }
         for key in windowKeys(of: posting.recipient) where id > (windows[key]?.after ?? .max) {
@@ -274,6 +276,7 @@ struct UsageLedger: Sendable {
 /// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each category (1), their amounts
 /// deadlines   count (8), each: time (8), key, category (1), amount
 /// windows     count (8), each: key, after (8)
+/// dropped     count (8), each: recipient, id (8)
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
@@ -301,11 +304,13 @@ extension UsageLedger {
             bytes.append(entry.category.rawValue)
             bytes.append(amount)
         }
-        let open = windows.filter { tallies[$0.key] != nil }
-        bytes.append(littleEndian: UInt64(open.count))
-        for (key, window) in open {
-            bytes.append(key.text, lengthBytes: 2)
-            bytes.append(littleEndian: window.after ?? 0)
+        let open = windows.filter { tallies[$0.key] != nil }.map { (key: $0.key, value: $0.value.after ?? 0) }
+        for list in [open, Array(droppedThrough)] {
+            bytes.append(littleEndian: UInt64(list.count))
+            for (key, id) in list {
+                bytes.append(key.text, lengthBytes: 2)
+                bytes.append(littleEndian: id)
+            }
         }
         bytes += state.encodedAsCheckpoint
         return bytes
@@ -346,6 +351,11 @@ extension UsageLedger {
             let after = try reader.number(bytes: 8)
             windows.set(key, LimitWindow(after: after, cutoff: after, newer: tallies[key] ?? Tally()))
             lastCutoff = max(lastCutoff, after)
+        }
+        for _ in 0..<(try encoding == Self.encodingVersion ? reader.number(bytes: 8) : 0) {
+            let recipient = ExactText(try reader.text(lengthBytes: 2))
+            droppedThrough.set(recipient, try reader.number(bytes: 8))
+            dirtyRecipients.set(recipient, ())
         }
         state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
         if encoding != Self.encodingVersion { keepOnlyNeededTallies() }

@@ -144,7 +144,7 @@ package struct UsageUpdate: Sendable {
         if scan.cursor < scan.end {
             scan.cursor = try reader.visit(scan.cursor + 1...scan.end, bytesMax: tuning.readBytes) { id, payload in
                 if let posting = try rules.posting(of: id, payload) {
-                    for key in posting.queues where ledger.recount.isScanned(id, of: key) {
+                    for key in ledger.queues(counting: posting, of: id) where ledger.recount.isScanned(id, of: key) {
                         ledger.add(posting, of: id, sign: 1, to: &changes, under: key)
                     }
                     guard ledger.recount.isScanned(id, of: posting.recipient) else { return }

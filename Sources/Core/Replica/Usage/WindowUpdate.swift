@@ -3,6 +3,8 @@ import Messaging
 
 /// Opens, moves and ends the `LimitWindow`s of a ledger's dirty recipients, with a bounded number of reads.
 struct WindowUpdate {
+    private typealias Page = (postings: [(id: UInt64, posting: Posting)], checked: UInt64)
+
     private(set) var ledger: UsageLedger
     /// Whether a window has moved, but is not in place yet.
     private(set) var isMoving = false
@@ -28,7 +30,7 @@ struct WindowUpdate {
         self.ledger.windowCursor = nil
         for (recipient, _) in ledger.dirtyRecipients.elements(after: ledger.windowCursor)
         where !ledger.recount.covers(recipient) {
-            let areSettled = try Subtotal.windows.map { try settle($0, of: recipient) }
+            let areSettled = try Subtotal.windows.map { try settle($0, of: recipient) } + [settleQueues(of: recipient)]
             if !areSettled.contains(false) { self.ledger.dirtyRecipients.remove(recipient) }
             guard bytesLeft <= 0 else { continue }
             self.ledger.windowCursor = recipient
@@ -69,6 +71,34 @@ struct WindowUpdate {
         ledger.lastCutoff = max(ledger.lastCutoff, edge.after)
         changes.markChanged()
         return isInPlace
+    }
+
+    /// Takes the hidden jobs out of the subtotals of queues, or puts them back. Returns whether it has finished.
+    private mutating func settleQueues(of recipient: ExactText) throws -> Bool {
+        let current = ledger.droppedThrough[recipient] ?? 0
+        let target = ledger.rule(of: recipient).map { ledger.windows.cutoff(ofUnhandled: recipient, under: $0) } ?? 0
+        guard target != current else { return true }
+        var reached = target
+        let hasJobs = (ledger.tallies[ledger.key(of: recipient)]?[.unhandled] ?? .zero) != .zero
+        if hasJobs, KeepingConsumers(ledger.state.consumers).mayLimit(recipient) {
+            let restores = target < current
+            let ids = min(current, target) + 1...max(current, target)
+            let page = try read(ids, of: recipient, newestFirst: restores, limit: Self.messagesPerSearch)
+            guard let (postings, checked) = page else { return false }
+            for (id, posting) in postings {
+                for key in posting.queues where ledger.recount.isCounted(id, of: key) {
+                    ledger.add(posting, of: id, sign: restores ? 1 : -1, to: &changes, under: key)
+                }
+            }
+            reached = restores ? checked - 1 : checked
+        }
+        if reached == 0 {
+            ledger.droppedThrough.remove(recipient)
+        } else {
+            ledger.droppedThrough.set(recipient, reached)
+        }
+        isMoving = isMoving || (reached != current && reached != target)
+        return reached == target
     }
 
     /// The old end of a window while it moves.
@@ -127,17 +157,21 @@ struct WindowUpdate {
         return !edge.amount.exceeds(edge.rule.limits)
     }
 
-    private mutating func read(_ ids: ClosedRange<UInt64>, at edge: Edge, newestFirst: Bool) throws
-        -> (postings: [(id: UInt64, posting: Posting)], checked: UInt64)?
-    {
+    private mutating func read(_ ids: ClosedRange<UInt64>, at edge: Edge, newestFirst: Bool) throws -> Page? {
         // Messages that take no space may lie in between.
         let total = ledger.tallies[edge.recipient] ?? Tally()
         let uncounted = total.stored.messages - edge.kind.amount(of: total, under: edge.rule).messages
         let limit = max(1, min(edge.distance, Self.messagesPerSearch)) + min(max(0, uncounted), 32)
+        return try read(ids, of: edge.recipient, newestFirst: newestFirst, limit: limit)
+    }
+
+    private mutating func read(_ ids: ClosedRange<UInt64>, of recipient: ExactText, newestFirst: Bool, limit: Int)
+        throws -> Page?
+    {
         let contents = LogContents(ledger.state.broker)
         guard
             let (found, checked) = search.messages(
-                to: edge.recipient,
+                to: recipient,
                 among: ids,
                 newestFirst: newestFirst,
                 limit: limit,
