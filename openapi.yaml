@@ -1652,7 +1652,8 @@ paths:
       summary: Move the position, forwards or backwards.
       description: |
         The consumer drops all its leases, retries and dead letters. In a queue, the messages that it passes count as
-        `skipped`. Counting may use half of the request timeout, and is too low if it needs more.
+        `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can
+        drop the queue's jobs, a seek back stops at the oldest job that is still readable.
 
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/seek -d '{"after":0}'

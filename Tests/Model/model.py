@@ -57,7 +57,11 @@ class Model:
             job.state = "deleted"
 
     def seek(self, consumer: Consumer, after: int) -> None:
+        # A seek back may stop after the messages that a limit hides. Their jobs then keep their outcomes.
+        limited = [m.id for m in self.stored() if consumer.matches(m) and m.limited_at > self.began - LIMIT_DELAY]
         for job in consumer.having(*PENDING):
+            if job.state != "unread" and after < job.message.id <= max(limited, default=0):
+                job.doubts.add("skipped")
             job.state = "skipped" if job.message.id <= after else "absent"
         for job in consumer.having("moved"):
             # A seek also forgets the moves.
@@ -69,7 +73,11 @@ class Model:
         for message in self.stored():
             if message.id > after and consumer.matches(message):
                 may_be_gone = message.is_at_risk or self.may_have_expired(message)
-                consumer.open_job(message, {"absent"} if may_be_gone else set())
+                doubts = {"absent"} if may_be_gone else set()
+                if message.id in limited:
+                    earlier = consumer.jobs[message.id].outcomes if message.id in consumer.jobs else set()
+                    doubts |= {"absent", "dropped"} | (earlier & {"acked", "moved"})
+                consumer.open_job(message, doubts)
             elif message.id > after and message.id in consumer.jobs:
                 # It was handled under a former filter, and is delivered again if a later filter matches it.
                 consumer.former.append(consumer.jobs.pop(message.id))

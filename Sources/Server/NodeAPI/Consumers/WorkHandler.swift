@@ -129,7 +129,8 @@ struct WorkHandler: RouteHandler {
         try node.serve(call) { step in
             let snapshot = try await step.snapshotOnPrimary()
             let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
-            let seek = ConsumerOperation.seek(position, unread: unread)
+            let target = await step.skipped.skippingHidden(from: position, of: name, in: snapshot)
+            let seek = ConsumerOperation.seek(target, unread: unread)
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.visibleFilters)).copies
             return .noContent.stored(copies: copies)
         }

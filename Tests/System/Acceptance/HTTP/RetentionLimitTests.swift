@@ -143,6 +143,36 @@ final class RetentionLimitTests: SystemTestCase {
         try await eventually("2 3 4") { try await list("recipient=room.x", on: node) }
     }
 
+    func testHiddenJobsLeaveSpaceInTheirQueueAndASeekBackDoesNotDropThemAgain() async throws {
+        let (_, node) = try await start(nodes: 1)
+        try await node.expect(200, "PUT /retention/rules/a", #"{"recipient":"jobs","maxMessages":2,"whenFull":"drop"}"#)
+        try await node.expect(200, "PUT /retention/rules/b", #"{"recipient":"codes","maxAge":"1s"}"#)
+        try await node.expect(201, "PUT /consumers/jobs", #"{"recipient":"jobs","keep":true,"maxMessages":5}"#)
+        try await node.expect(201, "PUT /consumers/codes", #"{"recipient":"codes"}"#)
+        try await send(1...6, to: "codes", on: node)
+        try await send(1...5, to: "jobs", on: node)
+        try await eventually("4 5") { try await list("recipient=jobs", on: node) }
+        try await send(6...8, to: "jobs", on: node)
+        try await eventually("7 8") { try await list("recipient=jobs", on: node) }
+
+        func replay(_ queue: String, expecting contents: [String], line: UInt = #line) async throws {
+            try await node.expect(204, "POST /consumers/\(queue)/seek", #"{"after":0}"#)
+            let leased = try await node.expect(200, "POST /consumers/\(queue)/lease", #"{"max":100}"#)
+            XCTAssertEqual(leased.deliveries.items.map { "\($0.message.content)" }, contents, line: line)
+            try await eventually("6 0", line: line) {
+                let totals = try await node.expect(200, "GET /consumers/\(queue)").totals
+                return "\(totals.dropped) \(totals.skipped)"
+            }
+        }
+        for _ in 0..<2 {
+            try await replay("jobs", expecting: ["7", "8"])
+            try await replay("codes", expecting: [])
+        }
+        try await node.expect(200, "PATCH /retention/rules/a", #"{"maxMessages":3}"#)
+        try await eventually("6 7 8") { try await list("recipient=jobs", on: node) }
+        try await replay("jobs", expecting: ["6", "7", "8"])
+    }
+
     func testSubscriberGetsAllOfABurstAndALaterOneStartsAtTheLimit() async throws {
         let (cluster, node) = try await start(nodes: 1)
         try await node.expect(200, "PUT /retention/rules/room", #"{"recipient":"room","maxMessages":2}"#)
