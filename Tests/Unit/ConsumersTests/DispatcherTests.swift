@@ -181,10 +181,10 @@ final class DispatcherTests: XCTestCase {
 
     func testTimeoutIsNoAttemptUnlessTheForwarderConfirmedTheDelivery() throws {
         let member = ForwardingMember()
-        member.confirmsDeliveries = true
         create("q")
         for (milliseconds, isConfirmed, attempts) in [(1000, false, 0), (1000, true, 1), (100, false, 1)] {
             let dispatcher = dispatcher()
+            dispatcher.features.insert(.deliveryReports)
             let request = ConsumerRequest.consumer("q", .lease(max: 1, duration: .milliseconds(milliseconds)))
             let result = try run(request, on: dispatcher).get()
             guard case .leased(let leased) = result else { return XCTFail("no leases: \(result)") }

@@ -164,7 +164,7 @@ final class LaneTurnTests: XCTestCase {
     }
 
     func testOneReadAddsABoundedNumberOfLanesAndSkipsNone() {
-        let lanes = LaneSet(nil, lastMessage: 9000, usage: CacheUsage())
+        let lanes = LaneSet(MessageFilter(), nil, lastMessage: 9000, cache: MessageCache())
         // The lanes share their lower bounds in threes, and can be separated only where the bound changes.
         let found = (0..<UInt64(2500)).map {
             (lane: LaneKey(group: ExactText("\($0)"), priority: 4), first: $0 / 3 + 1)

@@ -3,11 +3,11 @@ import Messaging
 /// Creates, updates and removes consumers, and moves their positions at a client's request.
 final class ConsumerAdmin: DispatcherPart {
     private let tracker: OpenTracker
-    private let rates: LeaseRates
+    private let limits: GroupLimits
 
-    init(_ tracker: OpenTracker, _ rates: LeaseRates) {
+    init(_ tracker: OpenTracker, _ limits: GroupLimits) {
         self.tracker = tracker
-        self.rates = rates
+        self.limits = limits
         super.init(tracker.context)
     }
 
@@ -123,7 +123,7 @@ final class ConsumerAdmin: DispatcherPart {
         let blocking = { (settings: ConsumerSettings) in (settings.ordered, settings.groupLimit, settings.delay) }
         let hasNewRates = previous?.rate != settings.rate || previous?.ratePerGroup != settings.ratePerGroup
         if let previous, hasNewRates || blocking(previous) != blocking(settings) {
-            if hasNewRates { rates.change(to: consumer) }
+            if hasNewRates { limits.updateRates(of: consumer.name, at: now) }
             tracker.index.unblockAll(of: consumer.name)
             queues[consumer.name]?.restart(from: context.state.lanes[consumer.name])
         }
@@ -138,7 +138,7 @@ final class ConsumerAdmin: DispatcherPart {
 
     func remove(_ name: ExactText) {
         reset(name, by: .remove(name))
-        rates.forget(name)
+        limits.updateRates(of: name, at: now)
         guard let queue = queues[name] else { return }
         context.batch.replies += queue.takeWaiters().map { ($0, .failure(.noSuchConsumer)) }
         queues.remove([queue])

@@ -1,7 +1,7 @@
 import DequeModule
 package import Messaging
 
-/// Makes the primary's decisions about consumers during one term. It routes each request to a `DispatcherPart`, and
+/// Makes the primary's decisions about consumers during one term. It routes each request to one of its parts, and
 /// runs the parts in order.
 ///
 /// It works on its own copy of the state, which includes its uncommitted decisions. The owner must propose every batch
@@ -48,19 +48,18 @@ package final class ConsumerDispatcher {
     private let formers: FormerFilters
     let tracker: OpenTracker
     private let attempts: Attempts
-    private let rates: LeaseRates
+    private let groupLimits: GroupLimits
     let admin: ConsumerAdmin
     private let removals: Removals
-    let timers: OpenTimers
+    var timers: OpenTimers
     private let prefetcher: Prefetcher
     private let positions: LanePositions
-    private let delays: GroupDelays
     private let selector: LeaseSelector
     private let leases: Leases
     private let deadLetters: DeadLetters
     private let holds: RetentionHolds
     private let mover: MoveTaskRunner
-    private let server: QueueServer
+    private var server: QueueServer
 
     package init(_ state: ConsumerState, environment: Environment) {
         context = DispatchContext(state, environment: environment)
@@ -71,19 +70,25 @@ package final class ConsumerDispatcher {
         formers = FormerFilters(context)
         tracker = OpenTracker(context)
         attempts = Attempts(context)
-        rates = LeaseRates(tracker)
-        admin = ConsumerAdmin(tracker, rates)
+        groupLimits = GroupLimits(tracker)
+        admin = ConsumerAdmin(tracker, groupLimits)
         removals = Removals(tracker)
-        timers = OpenTimers(tracker, attempts, scheduler)
-        prefetcher = Prefetcher(tracker, removals)
-        positions = LanePositions(prefetcher)
-        delays = GroupDelays(context)
-        selector = LeaseSelector(tracker, positions, rates, delays)
-        leases = Leases(tracker: tracker, attempts: attempts, limits: selector.limits)
+        timers = OpenTimers(context: context, tracker: tracker, attempts: attempts, scheduler: scheduler)
+        prefetcher = Prefetcher(context: context, tracker: tracker, removals: removals)
+        positions = LanePositions(context: context, prefetcher: prefetcher)
+        selector = LeaseSelector(context: context, limits: groupLimits, positions: positions)
+        leases = Leases(tracker: tracker, attempts: attempts, limits: groupLimits)
         deadLetters = DeadLetters(tracker, prefetcher, removals)
         holds = RetentionHolds(prefetcher, positions)
         mover = MoveTaskRunner(tracker, positions, selector, leases)
-        server = QueueServer(positions, selector, leases, deadLetters, holds, mover)
+        server = QueueServer(
+            context: context,
+            selector: selector,
+            leases: leases,
+            deadLetters: deadLetters,
+            holds: holds,
+            mover: mover
+        )
     }
 
     // MARK: Turns
@@ -109,7 +114,7 @@ package final class ConsumerDispatcher {
     package var isBatchFull: Bool { context.batch.isFull }
     package var copiedBytes: CopiedBytes { deadLetters.copiedBytes }
     package var timeouts: LeaseTimeouts { attempts.timeouts }
-    package var brokenInvariant: String? { LeasingInvariants(selector: selector).check(tracker) }
+    package var brokenInvariant: String? { LeasingInvariants(context: context, limits: groupLimits).check(tracker) }
 
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
@@ -117,7 +122,7 @@ package final class ConsumerDispatcher {
         let hasSweepWork = holds.hasWork || deduplicator.hasWork || hooks.hasWork || mover.hasWork || positions.hasWork
         guard !hasSweepWork, !removals.hasWork, !timers.hasWork, !tracker.hasWork else { return .zero }
         guard !formers.hasWork else { return .zero }
-        let untilRetry = lesser(timers.timeUntilDue, lesser(delays.timeUntilDue, rates.timeUntilDue))
+        let untilRetry = lesser(timers.timeUntilDue, groupLimits.timeUntilDue)
         return lesser(untilRetry, lesser(scheduler.timeUntilDue, recurring.timeUntilDue))
     }
 
@@ -128,8 +133,7 @@ package final class ConsumerDispatcher {
         if time.adding(DispatchContext.clockTolerance) < context.now {
             timers.restartIndexing()
             attempts.outages.clockWasSetBack()
-            delays.endDelays(through: .latest, limit: .max)
-            rates.endLeases(through: .latest, limit: .max)
+            groupLimits.fireTimers(through: .latest, limit: .max)
         }
         // The time is trusted again, so wake the requests that waited to learn whether a message has expired.
         if context.trustedNow == nil, trusted != nil { context.queues.wakeAll() }
@@ -154,8 +158,7 @@ package final class ConsumerDispatcher {
         removals.advance()
         guard timers.continueIndexing() else { return }
         timers.advance()
-        delays.advance()
-        rates.advance()
+        groupLimits.advance()
         deduplicator.advance()
         recurring.advance()
         hooks.advance()
@@ -171,8 +174,9 @@ package final class ConsumerDispatcher {
 
     /// Periodic maintenance. The server goes last, because it drops the queues that no other part has used.
     package func sweep() {
-        let parts = [scheduler, recurring, hooks, formers, mover, deduplicator, holds, positions, deadLetters, server]
+        let parts = [scheduler, recurring, hooks, formers, mover, deduplicator, holds, deadLetters]
         for part in parts { part.sweep() }
+        server.sweep()
     }
 
     /// The decisions since the last call, to be appended directly after `lastIndex`.
@@ -197,7 +201,7 @@ package final class ConsumerDispatcher {
     // MARK: The log
 
     /// Whether `observe` needs the applied messages.
-    package var wantsMessages: Bool { !context.queues.isEmpty }
+    package var wantsMessages: Bool { !context.queues.byName.isEmpty }
 
     /// Offers an applied message to the active consumers. Messages must be observed in order.
     package func observe(_ payload: [UInt8], id: UInt64) { prefetcher.observe(payload, id: id) }
@@ -242,11 +246,11 @@ package final class ConsumerDispatcher {
 
     /// Whether the consumer's lease requests wait for a read, or for the turn that follows one.
     package func isReading(for name: ExactText) -> Bool {
-        context.queues[name].map { $0.isReading || $0.isDiscovering || $0.lanes.hasUnsavedSearch } ?? false
+        context.queues[name].map { !$0.reads.isEmpty || $0.lanes.hasUnsavedSearch } ?? false
     }
 
     /// Removes and returns the lease requests that ended without a message.
-    package func takeEmptyLeases() -> [UInt64] { server.takeEmptyLeases() }
+    package func takeEmptyLeases() -> [UInt64] { exchange(&server.emptyLeases, with: []) }
 
     // MARK: Requests
 
@@ -274,7 +278,9 @@ package final class ConsumerDispatcher {
         }
     }
 
-    package func confirmDelivery(of stamps: [HybridTimestamp]) { tracker.forwarded.confirm(stamps) }
+    package func confirmDelivery(of stamps: [HybridTimestamp]) {
+        for stamp in stamps { tracker.forwarded.confirm(stamp) }
+    }
 
     /// Whether the request may be a retry of a stored one. A request that acknowledges unhandled messages is no retry.
     package func mayBeRetry(_ request: ConsumerRequest) -> Bool {
@@ -355,11 +361,12 @@ package final class ConsumerDispatcher {
             scheduler.schedule(schedules, key: key, for: call)
             return nil
         case .nack(let held, let delay, let reason, let dead, let detail):
-            try leases.nack(held, of: consumer, reason: reason, detail: detail, delay: delay, isDead: dead)
+            leases.nack(try leases.holders(of: held, consumer), of: consumer, (reason, delay, dead), detail: detail)
         case .cancel(let ids, let reason): return .count(leases.cancel(ids, of: consumer, reason: reason))
         case .release(let held, let delay, let reason):
             leases.release(try leases.holders(of: held, consumer), of: name, reason: reason, delay: delay)
-        case .extend(let held, let duration): return try leases.extend(held, of: consumer, by: duration)
+        case .extend(let held, let duration):
+            return .extended(until: try leases.extend(held, of: consumer, by: duration))
         case .redriveMoved(let copies, let discard, let readAt):
             return .count(try deadLetters.redriveMoved(copies, readAt: readAt, of: consumer, discard: discard))
         case .redrive(let ids?, let discard):

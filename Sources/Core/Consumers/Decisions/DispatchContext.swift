@@ -96,7 +96,7 @@ final class DispatchContext {
     }
 
     func activate(_ consumer: Consumer) -> DeliveryQueue {
-        queues.activate(consumer, lanes: state.lanes, lastMessage: log.lastMessage)
+        queues.activate(consumer, cursors: state.lanes[consumer.name], lastMessage: log.lastMessage)
     }
 
     func hasExpired(_ expires: Timestamp?) -> Bool {

@@ -9,8 +9,8 @@ struct ErasureWatch {
     private var index: UInt64?
     private(set) var isEnabled = false
     private(set) var isRunning = false
-    /// Whether an erasure has begun or ended since the last check of the cursors began.
-    var needsCheck = false
+    /// Visits the consumers whose cursors were not checked since an erasure began or ended.
+    var cursorCheck = Traversal<ExactText>()
     /// The messages from before the running erasure whose text is in its state or in a later record. Nil if
     /// they are unknown or too many.
     private var changed: IDSet?
@@ -24,7 +24,8 @@ struct ErasureWatch {
         guard latest != index || runs != isRunning else { return }
         // A new dispatcher does not know what has changed before it started.
         changed = index == nil ? nil : IDSet()
-        needsCheck = isEnabled && latest > 0
+        cursorCheck = Traversal()
+        if isEnabled, latest > 0 { cursorCheck.start() }
         index = latest
         isRunning = runs
     }

@@ -4,6 +4,9 @@ import TandemCoding
 /// Decides what becomes of a message whose lease ends without an ack. An attempt counts only if the handler reported a
 /// failure, or if the lease timed out while the cluster was available.
 final class Attempts: DispatcherPart {
+    /// What a worker reports with a nack.
+    typealias Failure = (reason: String?, delay: Duration?, isDead: Bool)
+
     var outages: Outages
     private(set) var timeouts = LeaseTimeouts()
 
@@ -33,7 +36,7 @@ final class Attempts: DispatcherPart {
         } else {
             let reason = timeout.map { "timed out after \($0.shortForm)" } ?? expiry.reason
             timeouts.add(leased, of: consumer.name, reason: reason)
-            message = failed(message, of: consumer, reason: reason)
+            message = failed(message, of: consumer, (reason, delay: nil, isDead: false))
             guard timeout == nil else { return message }
         }
         if context.allows(.typedMarkers) { message.storedExpiry = expiry }
@@ -41,21 +44,17 @@ final class Attempts: DispatcherPart {
     }
 
     /// The message's state after a nack; nil if the nack changes nothing.
-    func rejected(_ message: OpenMessage, of consumer: Consumer, reason: String?, delay: Duration?, isDead: Bool)
-        -> OpenMessage?
-    {
+    func rejected(_ message: OpenMessage, of consumer: Consumer, _ failure: Failure) -> OpenMessage? {
         let isNewFailure = message.state == .leased || isInterrupted(message)
-        let changesRetry = message.state == .waiting && (isDead || delay != nil)
+        let changesRetry = message.state == .waiting && (failure.isDead || failure.delay != nil)
         guard isNewFailure || changesRetry else { return nil }
         // A worker's text must not be mistaken for an expiry in an older format.
-        let reason = reason.map { LeaseExpiry(legacyReason: $0) != nil ? $0 + " (reported by the worker)" : $0 }
-        return failed(counted(message), of: consumer, reason: reason, delay: delay, isDead: isDead)
+        let text = failure.reason.map { LeaseExpiry(legacyReason: $0) != nil ? "\($0) (reported by the worker)" : $0 }
+        return failed(counted(message), of: consumer, (text, failure.delay, failure.isDead))
     }
 
     /// The message's state after its lease is released.
-    func released(_ message: OpenMessage, of name: ExactText, reason: String? = nil, delay: Duration? = nil)
-        -> OpenMessage
-    {
+    func released(_ message: OpenMessage, of name: ExactText, reason: String?, delay: Duration?) -> OpenMessage {
         let reason = storable(reason, of: name) ?? message.reason
         // An extension that arrives after the release must not revive the lease.
         let isExpiry = LeaseExpiry(legacyReason: reason) != nil
@@ -85,13 +84,8 @@ final class Attempts: DispatcherPart {
         return message.entering(.waiting, at: now, until: now.adding(delay))
     }
 
-    private func failed(
-        _ message: OpenMessage,
-        of consumer: Consumer,
-        reason: String?,
-        delay: Duration? = nil,
-        isDead: Bool = false
-    ) -> OpenMessage {
+    private func failed(_ message: OpenMessage, of consumer: Consumer, _ failure: Failure) -> OpenMessage {
+        let (reason, delay, isDead) = failure
         let settings = consumer.settings
         var message = message
         message.reason = storable(reason, of: consumer.name)

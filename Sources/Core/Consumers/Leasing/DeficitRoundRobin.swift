@@ -33,8 +33,15 @@ final class DeficitRoundRobin<Member: Flow> {
         let isFirst: Bool
     }
 
-    private var lists: [ActiveLists<Member>]
-    private(set) var blockedCount = 0
+    /// How many jobs each list may still supply. In a *pass*, each new flow supplies one job. The old flows then supply
+    /// as many, so that new ones can't starve them.
+    typealias Credit = (new: Int, old: Int)
+
+    private let quantumMax = 25
+    /// The two lists of active flows, and their credit, by priority.
+    private var new: [Deque<Member>]
+    private var old: [Deque<Member>]
+    private(set) var credits: [Credit]
     private(set) var quantum = 1
     /// The quantum shrinks only after a round. Otherwise small leases could always give the same flows a short visit.
     private var jobsLeftInRound = 0
@@ -43,42 +50,32 @@ final class DeficitRoundRobin<Member: Flow> {
 
     /// The flows that the current lease has removed from the lists, in order.
     private var visited: [Member] = []
-    /// Those of them that may have more jobs.
-    private var revisits: Deque<Member> = []
-    private var lastServed: (flow: Member, deficit: Int)?
+    /// Those of them that supplied a job at their latest visit, and so may have more.
+    private var served: Deque<(flow: Member, deficit: Int)> = []
 
-    init(priorities: Int) { lists = Array(repeating: ActiveLists(), count: priorities) }
+    init(priorities: Int) {
+        new = Array(repeating: [], count: priorities)
+        old = new
+        credits = Array(repeating: (0, 0), count: priorities)
+    }
 
-    var highestActivePriority: Int? { lists.lastIndex { !$0.isEmpty } }
-
-    func hasFlows(at priority: Int) -> Bool { !lists[priority].isEmpty }
+    func hasFlows(at priority: Int) -> Bool { !new[priority].isEmpty || !old[priority].isEmpty }
 
     /// The next flows, roughly in the order of their visits.
-    func upcoming(at priority: Int, limit: Int) -> some Collection<Member> { lists[priority].prefix(limit) }
+    func upcoming(at priority: Int) -> some Sequence<Member> { [new[priority], old[priority]].joined() }
 
     /// Reports that a flow has jobs. Its first visit takes one, so that large flows don't delay a small one.
     func activate(_ flow: Member) {
         guard flow.state == .idle else { return }
         flow.deficit = 1
-        lists[flow.priority].append(flow, as: prefersNewFlows ? .new : .old)
+        append(flow, as: prefersNewFlows ? .new : .old)
     }
 
-    func unblock(_ flow: Member) {
-        guard flow.state == .blocked else { return }
-        forget(flow)
-        lists[flow.priority].append(flow, as: .old)
-    }
-
-    /// Stops counting a flow as blocked. An active flow stays in its list until its next visit.
-    func forget(_ flow: Member) {
-        guard flow.state == .blocked else { return }
-        precondition(blockedCount > 0, "a blocked flow was not counted")
-        flow.state = .idle
-        blockedCount -= 1
-    }
+    func unblock(_ flow: Member) { if flow.state == .blocked { append(flow, as: .old) } }
 
     func removeAll(where isRemoved: (Member) -> Bool) {
-        for priority in lists.indices { lists[priority].removeAll(where: isRemoved) }
+        new = new.map { $0.filter { !isRemoved($0) } }
+        old = old.map { $0.filter { !isRemoved($0) } }
     }
 
     // MARK: One lease
@@ -86,6 +83,7 @@ final class DeficitRoundRobin<Member: Flow> {
     /// - Parameter flowLimit: the most jobs that one flow can supply to a lease.
     func begin(size: Int, flowLimit: Int, flowCount: Int) {
         precondition(visited.isEmpty, "the previous lease was neither committed nor rolled back")
+        served.removeAll(keepingCapacity: true)
         let wanted = max(min(size / 4, quantumMax, flowLimit), 1)
         guard wanted >= quantum || jobsLeftInRound <= 0 else { return }
         quantum = wanted
@@ -94,10 +92,11 @@ final class DeficitRoundRobin<Member: Flow> {
 
     /// Starts a visit. Unless `drainsFlows` is set, every flow is visited once before any is visited again.
     func next(at priority: Int, drainsFlows: Bool) -> Visit? {
-        let staysWithFlow = drainsFlows && !revisits.isEmpty
-        guard !staysWithFlow, let flow = lists[priority].popFirst() else {
-            return revisits.popFirst().map { Visit(flow: $0, allowance: quantum, isFirst: false) }
+        let staysWithFlow = drainsFlows && !served.isEmpty
+        guard !staysWithFlow, hasFlows(at: priority) else {
+            return served.popFirst().map { Visit(flow: $0.flow, allowance: quantum, isFirst: false) }
         }
+        let flow = removeFirst(at: priority, charging: &credits[priority])
         precondition(flow.isActive, "an idle or blocked flow is in a list")
         visited.append(flow)
         return Visit(flow: flow, allowance: flow.deficit > 0 ? min(flow.deficit, quantum) : quantum, isFirst: true)
@@ -107,109 +106,55 @@ final class DeficitRoundRobin<Member: Flow> {
     func charge(_ visit: Visit, jobs: Int, isLeaseFull: Bool) {
         precondition(jobs <= visit.allowance, "a flow has exceeded its allowance")
         guard jobs > 0 else { return }
-        lists[visit.flow.priority].chargeOld(jobs - 1)
-        lastServed = (visit.flow, isLeaseFull ? visit.allowance - jobs : 0)
-        revisits.append(visit.flow)
+        credits[visit.flow.priority].old -= jobs - 1
+        served.append((visit.flow, isLeaseFull ? visit.allowance - jobs : 0))
     }
 
-    /// Ends a first visit, and makes the flow idle or blocked. A rollback does not undo this.
+    /// Ends a first visit without a job. The flow keeps its place if it stays active. A rollback does not undo this.
     func suspend(_ visit: Visit, as state: Flow.State) {
         precondition(visit.isFirst && visited.last === visit.flow, "only the latest first visit can suspend its flow")
         visited.removeLast().state = state
-        if state == .blocked { blockedCount += 1 }
-    }
-
-    /// Ends a visit, and keeps the flow's place for the next lease.
-    func postpone(_ visit: Visit) {
-        guard visit.isFirst else { return }
-        precondition(visited.last === visit.flow, "only the latest visit can be postponed")
-        lists[visit.flow.priority].prepend(visited.removeLast())
+        if visit.flow.isActive { prepend(visit.flow) }
     }
 
     /// Returns the visited flows to the lists, so that the next lease continues the round where this one ends.
     func commit(jobs: Int, flowCount: Int, hasJobs: (Member) -> Bool) {
         jobsLeftInRound -= jobs
         if quantum > 1, flowCount > 0 { prefersNewFlows = true }
-        let start = visited.lastIndex { $0 === lastServed?.flow }.map { $0 + 1 } ?? 0
-        for offset in visited.indices {
-            let flow = visited[(start + offset) % visited.count]
-            lists[flow.priority].commitCharges()
-            flow.deficit = if let lastServed, lastServed.flow === flow { lastServed.deficit } else { 0 }
+        let last = served.last
+        let start = visited.lastIndex { $0 === last?.flow }.map { $0 + 1 } ?? 0
+        for flow in visited[start...] + visited[..<start] {
+            flow.deficit = if let last, last.flow === flow { last.deficit } else { 0 }
             flow.state = hasJobs(flow) ? .old : .idle
             guard flow.isActive else { continue }
-            if flow.deficit > 0 {
-                lists[flow.priority].prepend(flow)
-            } else {
-                lists[flow.priority].append(flow, as: .old)
-            }
+            if flow.deficit > 0 { prepend(flow) } else { append(flow, as: .old) }
         }
-        endLease()
-    }
-
-    func rollBack() {
-        for flow in visited.reversed() { lists[flow.priority].prepend(flow) }
-        for priority in lists.indices { lists[priority].cancelCharges() }
-        endLease()
-    }
-
-    private func endLease() {
         visited.removeAll(keepingCapacity: true)
-        revisits.removeAll(keepingCapacity: true)
-        lastServed = nil
     }
-}
 
-private let quantumMax = 25
+    func rollBack(to credits: [Credit]) {
+        while let flow = visited.popLast() { prepend(flow) }
+        self.credits = credits
+    }
 
-/// The active flows of one priority.
-///
-/// In a *pass*, each new flow supplies one job. The old flows then supply as many, so that new ones can't starve them.
-private struct ActiveLists<Member: Flow> {
-    private var old: Deque<Member> = []
-    private var new: Deque<Member> = []
-    /// How many jobs each list may still supply before the next pass.
-    private var credit = (new: 0, old: 0)
-    private var committedCredit = (new: 0, old: 0)
-
-    var isEmpty: Bool { old.isEmpty && new.isEmpty }
-
-    mutating func append(_ flow: Member, as state: Flow.State) {
+    private func append(_ flow: Member, as state: Flow.State) {
         flow.state = state
-        if state == .new { new.append(flow) } else { old.append(flow) }
+        if state == .new { new[flow.priority].append(flow) } else { old[flow.priority].append(flow) }
     }
 
-    mutating func prepend(_ flow: Member) { flow.state == .new ? new.prepend(flow) : old.prepend(flow) }
+    private func prepend(_ flow: Member) {
+        if flow.state == .new { new[flow.priority].prepend(flow) } else { old[flow.priority].prepend(flow) }
+    }
 
     /// Removes the next flow, and charges its list for one job.
-    mutating func popFirst() -> Member? {
-        guard !isEmpty else { return nil }
-        let beginsPass = credit.new == 0 && (credit.old <= 0 || old.isEmpty)
-        if beginsPass { credit = (new.count, min(credit.old, 0) + min(new.count, old.count)) }
-        if credit.new > 0, let flow = new.popFirst() {
-            credit.new -= 1
-            return flow
-        }
-        credit.new = 0
-        chargeOld(1)
-        precondition(!old.isEmpty, "a pass has skipped a new flow")
-        return old.removeFirst()
-    }
-
-    /// The debt is limited to one quantum, so that it does not grow while no flow is new.
-    mutating func chargeOld(_ jobs: Int) { credit.old = max(credit.old - jobs, -quantumMax) }
-
-    mutating func commitCharges() { committedCredit = credit }
-
-    mutating func cancelCharges() { credit = committedCredit }
-
-    mutating func removeAll(where isRemoved: (Member) -> Bool) {
-        old.removeAll(where: isRemoved)
-        new.removeAll(where: isRemoved)
-    }
-
-    func prefix(_ limit: Int) -> some Collection<Member> {
-        (0..<min(limit, old.count + new.count)).lazy.map { (index: Int) -> Member in
-            index < new.count ? new[index] : old[index - new.count]
-        }
+    private func removeFirst(at priority: Int, charging credit: inout Credit) -> Member {
+        let (newCount, oldCount) = (new[priority].count, old[priority].count)
+        // The debt is limited to one quantum, so that it does not grow while no flow is new.
+        let debt = min(max(-credit.old, 0), quantumMax)
+        let beginsPass = credit.new == 0 && (credit.old <= 0 || oldCount == 0)
+        if beginsPass { credit = (newCount, min(newCount, oldCount) - debt) }
+        let takesNew = credit.new > 0 && newCount > 0
+        credit = takesNew ? (credit.new - 1, credit.old) : (0, credit.old - 1)
+        return takesNew ? new[priority].removeFirst() : old[priority].removeFirst()
     }
 }

@@ -14,13 +14,11 @@ final class DeliveryQueue {
     }
 
     let name: ExactText
-    fileprivate(set) var filter: MessageFilter
     var waiters = SortedMap<UInt64, Waiter>()
     /// Lease requests whose wait has ended. They get an empty reply as soon as no message is available.
     var overdue: [UInt64] = []
     private(set) var lanes: LaneSet
-    /// The contents of open messages that are about to be leased again or moved.
-    private(set) var loaded: [UInt64: Message] = [:]
+    let cache: MessageCache
     /// How many unread messages to prefetch. It grows with demand.
     var prefetch = 1
     /// How many messages of one group the latest lease request could take or collapse; nil before the first request.
@@ -29,83 +27,56 @@ final class DeliveryQueue {
     var isMovingDead: Bool = false
     /// How many messages the move task has moved in one second.
     var moveRate: (second: UInt32, count: Int) = (0, 0)
-    /// Whether a read of messages is running, and one of lanes. A queue has at most one of each.
-    var isReading = false
-    var isDiscovering = false
+    /// The running reads whose results the queue wants: at most one of messages, and one of lanes.
+    var reads: [CandidateRead] = []
     /// Whether `DeliveryQueues.nextPending` will return the queue.
     fileprivate(set) var isPending = false
     /// Whether the queue was used since the last sweep. A sweep removes unused queues.
     var wasUsed = true
     /// Whether to check if the consumer's retention hold can advance past messages that don't match its filter.
     var checksHold = false
-    /// The progress of `LanePositions.checkCursors`; nil if no check is due.
-    var cursorCheck: CursorCheck?
+    /// The last lane that `LanePositions.checkCursors` has checked; nil if no check is due.
+    var cursorCheck: LaneKey?
     /// The value of `DeliveryQueues.removalCount` when the queue last caught up.
     fileprivate var removalCount: Int
-    private let usage: CacheUsage
     private unowned let queues: DeliveryQueues
 
     fileprivate init(_ consumer: Consumer, _ stored: LaneCursors?, lastMessage: UInt64, in queues: DeliveryQueues) {
         name = consumer.name
-        filter = consumer.filter
-        usage = CacheUsage(partOf: queues.usage)
-        lanes = LaneSet(stored, lastMessage: lastMessage, usage: usage)
+        cache = MessageCache(partOf: queues.cache)
+        lanes = LaneSet(consumer.filter, stored, lastMessage: lastMessage, cache: cache)
         removalCount = queues.removalCount
         self.queues = queues
     }
 
-    var isUnused: Bool { !wasUsed && waiters.isEmpty && !isReading && !isDiscovering && !isPending }
+    var isUnused: Bool { !wasUsed && waiters.isEmpty && reads.isEmpty && !isPending }
+    var isReading: Bool { reads.contains { !$0.selection.isDiscovery } }
     /// Only with workers may a search move the position, which a mailbox's client tracks.
     var hasWorkers: Bool { groupBatch != nil }
-    var byteCount: Int { usage.bytes }
-    var mayPrefetch: Bool { byteCount < CandidateRead.bytesMax && !queues.isCacheFull }
+    var mayPrefetch: Bool { cache.bytes < CandidateRead.bytesMax && !queues.isCacheFull }
     /// Whether a lease request may wait for more messages to be read.
-    var hasCacheSpace: Bool { byteCount < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
+    var hasCacheSpace: Bool { cache.bytes < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
     /// Each lane's share of `prefetch`.
     var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch ?? 1) }
 
     /// How many messages to read for a lane. They cover at least its next visit.
     func share(of lane: Lane) -> Int { max(lanePrefetch, lane.deficit == 1 ? 1 : lanes.scheduler.quantum) }
 
+    /// Whether the lane has more to read, and less than half of its share of the cache.
+    func runsLow(_ lane: Lane) -> Bool { lane.isBehind && 2 * lane.unread.count < share(of: lane) }
+
     /// Whether what a lane has left after its visit would keep the next lanes out of the cache for a long round.
     func exceedsShare(_ lane: Lane) -> Bool { lane.unread.count * lanes.count > 2 * prefetch && !mayPrefetch }
 
-    func load(_ message: Message) {
-        usage.bytes +=
-            message.approximateBytes - (loaded.updateValue(message, forKey: message.id)?.approximateBytes ?? 0)
-    }
-
-    func unload(_ id: UInt64) {
-        if !loaded.isEmpty { usage.bytes -= loaded.removeValue(forKey: id)?.approximateBytes ?? 0 }
-    }
-
-    fileprivate func missed(through id: UInt64) {
-        lanes.plain.lastMatch = id
-        lanes.scheduler.activate(lanes.plain)
-        lanes.recordUnobserved(through: id)
-    }
-
-    fileprivate func evict(_ removal: Removal) {
-        for id in loaded.keys where removal.contains(id) { unload(id) }
-        lanes.evict(removal)
-    }
-
-    func clearCache() {
-        lanes.clearCache()
-        loaded = [:]
-        usage.bytes = 0
-    }
-
-    /// Starts again from the stored position, after a request has moved it or changed the limits of groups.
-    func restart(from stored: LaneCursors?, lastMessage: UInt64 = 0) {
-        clearCache()
-        lanes = LaneSet(stored, lastMessage: max(lanes.lastMatch, lastMessage), usage: usage)
+    /// Starts again from the stored position, after a request has moved it or changed the filter or a limit of groups.
+    func restart(from stored: LaneCursors?, filter: MessageFilter? = nil, lastMessage: UInt64 = 0) {
+        cache.clear()
+        lanes = LaneSet(filter ?? lanes.filter, stored, lastMessage: max(lanes.lastMatch, lastMessage), cache: cache)
     }
 
     func takeWaiters() -> [UInt64] {
         overdue = []
-        defer { waiters = SortedMap() }
-        return waiters.map { $0.key }
+        return exchange(&waiters, with: SortedMap()).map { $0.key }
     }
 }
 
@@ -117,38 +88,28 @@ final class DeliveryQueues {
     /// A queue that has missed more carries than this drops its whole cache.
     static let removalsMax = 64
 
-    fileprivate let usage = CacheUsage()
+    fileprivate let cache = MessageCache()
     /// Sorted, because decisions must not depend on the order of a dictionary.
-    private var names = SortedMap<ExactText, Void>()
-    private var byName: [ExactText: DeliveryQueue] = [:]
+    private(set) var byName = SortedMap<ExactText, DeliveryQueue>()
     private var byFilter = FilterIndex<DeliveryQueue>()
     private var pending: Deque<DeliveryQueue> = []
 
     /// The last message that was applied without being observed.
     private var missedThrough: UInt64 = 0
-    /// The latest of the `removalCount` carries so far.
-    private var removals: Deque<Removal> = []
-    fileprivate private(set) var removalCount = 0
-    private var waking = Traversal<ExactText>()
-    /// Whether `wakeAll` was called after `waking` had passed some queues.
-    private var wakesAgain = false
+    /// The latest carries, numbered from 1.
+    private var removals: Deque<(number: Int, removal: Removal)> = []
+    /// The running traversal of `wakeAll`, and another one if that was called again meanwhile.
+    private var waking: [Traversal<ExactText>] = []
 
-    var isEmpty: Bool { names.isEmpty }
-    var all: [DeliveryQueue] { names.compactMap { byName[$0.key] } }
-    var hasPending: Bool { !pending.isEmpty || waking.isRunning }
-    var isCacheFull: Bool { usage.bytes > 32 << 20 }
+    fileprivate var removalCount: Int { removals.last?.number ?? 0 }
+    var hasPending: Bool { !pending.isEmpty || !waking.isEmpty }
+    var isCacheFull: Bool { cache.bytes > 32 << 20 }
 
     subscript(name: ExactText) -> DeliveryQueue? { byName[name] }
 
-    func activate(_ consumer: Consumer, lanes: SortedMap<ExactText, LaneCursors>, lastMessage: UInt64) -> DeliveryQueue
-    {
-        let existing = byName[consumer.name]
-        let queue = existing ?? DeliveryQueue(consumer, lanes[consumer.name], lastMessage: lastMessage, in: self)
-        if existing == nil {
-            names.set(queue.name, ())
-            byName[queue.name] = queue
-            byFilter.insert(queue, for: queue.filter)
-        }
+    func activate(_ consumer: Consumer, cursors: LaneCursors?, lastMessage: UInt64) -> DeliveryQueue {
+        let queue = byName[consumer.name] ?? DeliveryQueue(consumer, cursors, lastMessage: lastMessage, in: self)
+        if byName.set(queue.name, queue) == nil { byFilter.insert(queue, for: queue.lanes.filter) }
         catchUp(queue)
         queue.wasUsed = true
         wake(queue)
@@ -157,28 +118,18 @@ final class DeliveryQueues {
 
     func remove(_ queues: [DeliveryQueue]) {
         for queue in queues {
-            queue.clearCache()
-            queue.isPending = false
-            names.remove(queue.name)
-            byName[queue.name] = nil
+            queue.cache.clear()
+            byName.remove(queue.name)
         }
-        for filter in Set(queues.map(\.filter)) { byFilter.removeAll(for: filter) { byName[$0.name] == nil } }
+        for filter in Set(queues.map(\.lanes.filter)) { byFilter.removeAll(for: filter) { byName[$0.name] == nil } }
     }
 
     /// Gives a queue another filter. Its lease requests keep waiting.
     func change(_ queue: DeliveryQueue, to filter: MessageFilter, _ stored: LaneCursors?, _ lastMessage: UInt64) {
-        byFilter.removeAll(for: queue.filter) { $0 === queue }
+        byFilter.removeAll(for: queue.lanes.filter) { $0 === queue }
         byFilter.insert(queue, for: filter)
-        queue.filter = filter
-        // The result of a read with the old filter is ignored.
-        queue.isReading = false
-        queue.isDiscovering = false
-        queue.restart(from: stored, lastMessage: lastMessage)
-    }
-
-    /// The queues of a traversal's next step.
-    func next(in traversal: inout Traversal<ExactText>) -> [DeliveryQueue] {
-        traversal.next(in: names).compactMap { byName[$0.key] }
+        queue.reads = []
+        queue.restart(from: stored, filter: filter, lastMessage: lastMessage)
     }
 
     /// Marks a queue as possibly able to make progress.
@@ -188,14 +139,12 @@ final class DeliveryQueues {
         pending.append(queue)
     }
 
+    /// The queue may have been removed since it was woken.
     func nextPending() -> DeliveryQueue? {
-        while let queue = pending.popFirst() {
-            guard queue.isPending else { continue }
-            queue.isPending = false
-            catchUp(queue)
-            return queue
-        }
-        return nil
+        guard let queue = pending.popFirst() else { return nil }
+        queue.isPending = false
+        catchUp(queue)
+        return queue
     }
 
     func forEach(matching envelope: Envelope, id: UInt64, _ body: (DeliveryQueue) -> Void) {
@@ -209,17 +158,14 @@ final class DeliveryQueues {
 
     /// Wakes the first queues. `continueWaking` wakes the others.
     func wakeAll() {
-        wakesAgain = waking.isRunning
-        waking.start()
+        if waking.count < 2 { waking.append(Traversal()) }
         continueWaking()
     }
 
     func continueWaking() {
-        guard waking.isRunning else { return }
-        for queue in next(in: &waking) { wake(queue) }
-        guard wakesAgain, !waking.isRunning else { return }
-        wakesAgain = false
-        waking.start()
+        guard !waking.isEmpty else { return }
+        for (_, queue) in waking[0].next(in: byName) { wake(queue) }
+        if !waking[0].isRunning { waking.removeFirst() }
     }
 
     /// Records that messages up to this id were applied without being observed.
@@ -231,17 +177,17 @@ final class DeliveryQueues {
     /// Removes the messages that a carry omits from all caches.
     func evict(_ removal: Removal) {
         if removals.count == Self.removalsMax { removals.removeFirst() }
-        removals.append(removal)
-        removalCount += 1
+        removals.append((removalCount + 1, removal))
     }
 
     private func catchUp(_ queue: DeliveryQueue) {
-        if queue.lanes.unobserved < missedThrough { queue.missed(through: missedThrough) }
-        let lag = removalCount - queue.removalCount
-        guard lag > 0 else { return }
-        queue.removalCount = removalCount
-        guard queue.byteCount > 0 else { return }
-        guard lag <= removals.count else { return queue.clearCache() }
-        for removal in removals.suffix(lag) { queue.evict(removal) }
+        if queue.lanes.unobserved < missedThrough {
+            queue.lanes.extend(queue.lanes.plain, through: missedThrough)
+            queue.lanes.dropArrivals(through: missedThrough)
+        }
+        let lag = removalCount - exchange(&queue.removalCount, with: removalCount)
+        guard lag > 0, queue.cache.bytes > 0 else { return }
+        guard lag <= removals.count else { return queue.cache.clear() }
+        for (_, removal) in removals.suffix(lag) { queue.cache.evict(removal) }
     }
 }

@@ -1,15 +1,6 @@
 import DequeModule
 import Messaging
 
-/// The memory that cached messages use.
-final class CacheUsage {
-    /// The sum that this is a part of.
-    private let total: CacheUsage?
-    var bytes: Int = 0 { didSet { total?.bytes += bytes - oldValue } }
-
-    init(partOf total: CacheUsage? = nil) { self.total = total }
-}
-
 /// The primary's cache of a consumer's next unread messages with one group and priority.
 final class Lane: Flow {
     let key: LaneKey
@@ -17,11 +8,9 @@ final class Lane: Flow {
     private(set) var unread: Deque<Message> = []
     private(set) var scanned: UInt64
     /// The lane has no message between this id and the frontier of its `LaneSet`.
-    var lastMatch: UInt64
+    var lastMatch: UInt64 = 0
     /// How many messages at the start of `unread` the current `LeasePlan` has taken or skipped.
     var planned: Int = 0
-    /// Whether the lane's cursor in the state may be out of date.
-    var isChanged: Bool = false
     /// Whether the latest read spent its budget on messages that don't match, so that the rest may take long.
     var isSearching = false
     /// Whether a retry was leased from the lane since its last unread message.
@@ -29,12 +18,11 @@ final class Lane: Flow {
     /// With `collapse`: how far to look for the group's latest message. It is set when the lane is visited, so that
     /// new messages don't prolong the search.
     var collapsesThrough: UInt64 = 0
-    private let usage: CacheUsage
+    private unowned let cache: MessageCache
 
-    init(_ key: LaneKey, after: UInt64, lastMatch: UInt64, usage: CacheUsage) {
+    init(_ key: LaneKey, after: UInt64, cache: MessageCache) {
         self.key = key
-        self.lastMatch = lastMatch
-        self.usage = usage
+        self.cache = cache
         scanned = after
         super.init(priority: Int(key.priority))
     }
@@ -46,19 +34,16 @@ final class Lane: Flow {
     var position: UInt64 { unread.first.map { $0.id - 1 } ?? scanned }
     var firstUnplanned: Message? { planned < unread.count ? unread[planned] : nil }
 
-    /// Whether the lane has more to read, and less than half of its share of the cache.
-    func runsLow(of share: Int) -> Bool { isBehind && 2 * unread.count < share }
-
-    func append(_ messages: some Sequence<Message>, through id: UInt64) {
-        for message in messages {
-            unread.append(message)
-            usage.bytes += message.approximateBytes
-        }
+    func append(_ messages: some Collection<Message>, through id: UInt64) {
+        unread += messages
+        cache.bytes += messages.reduce(0) { $0 + $1.approximateBytes }
         scanned = id
+        if !unread.isEmpty { cache.lanes[ObjectIdentifier(self)] = self }
     }
 
     func removeFirst(_ count: Int = 1) {
-        for _ in 0..<count { usage.bytes -= unread.removeFirst().approximateBytes }
+        for _ in 0..<count { cache.bytes -= unread.removeFirst().approximateBytes }
+        if unread.isEmpty { cache.lanes[ObjectIdentifier(self)] = nil }
     }
 
     func skip(through id: UInt64) {
@@ -67,9 +52,10 @@ final class Lane: Flow {
     }
 
     func evict(_ removal: Removal) {
-        guard let first = unread.first, first.id <= removal.ids.upperBound else { return }
-        for message in unread where removal.contains(message.id) { usage.bytes -= message.approximateBytes }
-        unread.removeAll { removal.contains($0.id) }
+        guard position < removal.ids.upperBound else { return }
+        let survivors = unread.filter { !removal.contains($0.id) }
+        removeFirst(unread.count)
+        append(survivors, through: scanned)
     }
 
     func clearCache() {

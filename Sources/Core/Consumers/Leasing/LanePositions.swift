@@ -1,33 +1,21 @@
 import DequeModule
 import Messaging
 
-/// The progress of a search for cursors whose lanes have lost all their unread messages.
-struct CursorCheck {
-    /// The last lane that was checked.
-    let after: LaneKey?
-}
-
 /// Keeps a queue's lanes in step with the log and with the stored cursors.
-final class LanePositions: DispatcherPart {
+struct LanePositions {
     /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
     private static let unsavedIDsMax: UInt64 = 1000
     /// Limits the size of a record.
     private static let closedExpiredMax: Int = 20_000
 
-    /// Visits the consumers whose check of the cursors has yet to start.
-    private var checking = Traversal<ExactText>()
-
+    let context: DispatchContext
     let prefetcher: Prefetcher
-
-    init(_ prefetcher: Prefetcher) {
-        self.prefetcher = prefetcher
-        super.init(prefetcher.context)
-    }
 
     /// Brings the lanes up to the consumer's position. Returns false if that takes another turn.
     func restoreLanes(of consumer: Consumer, _ queue: DeliveryQueue) -> Bool {
-        guard queue.lanes.restore(limit: Self.stepsPerTurn) else {
-            queues.wake(queue)
+        queue.lanes.restore(limit: DispatcherPart.stepsPerTurn)
+        guard queue.lanes.isRestored else {
+            context.queues.wake(queue)
             return false
         }
         queue.lanes.countsExpired = consumer.isWatched && context.allows(.safeQueues)
@@ -49,14 +37,9 @@ final class LanePositions: DispatcherPart {
         guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
         lanes.discoverArrivals(cachedMax: max(queue.lanePrefetch, lanes.scheduler.quantum))
         guard lanes.needsDiscoveryRead else { return false }
-        prefetcher.readLanes(for: queue)
+        let limit = lanes.readLimit ?? LaneSet.newLanesMax
+        prefetcher.read(.lanes(after: lanes.discovered, through: lanes.unobserved, limit: limit), for: queue)
         return true
-    }
-
-    /// Continues a discovery while the workers are busy, so that their next requests see all priorities.
-    func continueDiscovery(of queue: DeliveryQueue) {
-        guard queue.lanes.discovery.start != nil, !discoverLanes(of: queue) else { return }
-        if !queue.lanes.needsDiscoveryRead { queue.lanes.discovery = LaneDiscovery() }
     }
 
     /// Stores the position of the lanes that have changed.
@@ -80,11 +63,10 @@ final class LanePositions: DispatcherPart {
     func countLosses(through last: UInt64, of queue: DeliveryQueue) {
         guard !queue.lanes.losses.isEmpty else { return }
         let losses = queue.lanes.takeLosses(through: last)
-        let dropped = losses.filter { $0.value == .beyondLimit }.map { $0.key }
+        let dropped = losses[.beyondLimit] ?? []
         if !dropped.isEmpty { context.write(.close(queue.name, dropped, isAck: false)) }
         context.recordDrop(of: dropped, from: queue.name)
-        let ids = losses.filter { $0.value == .expired }.map { $0.key }
-        guard !ids.isEmpty else { return }
+        guard let ids = losses[.expired] else { return }
         // The ledger's time may lag. It notices the expiry of the others itself, once it has a trusted time.
         context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
         context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)
@@ -94,7 +76,9 @@ final class LanePositions: DispatcherPart {
     /// Stores how far the consumer has passed messages that don't match, so that no primary reads them again.
     func saveSearch(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let lanes = queue.lanes
-        guard queue.hasWorkers, lanes.hasUnsavedSearch || queue.filter.mayNeedScan else { return }
+        // A read must check each message if the index has no list for a condition.
+        let mayNeedScan = !lanes.filter.match.isEmpty || lanes.filter.recipientPrefix != nil
+        guard queue.hasWorkers, lanes.hasUnsavedSearch || mayNeedScan else { return }
         let end = min(lanes.frontier, context.log.lastMessage)
         let saved = max(context.frontier(of: consumer), context.unreadAfter(consumer))
         let hasPassedMany = lanes.plain.isFinished && end >= saved + Self.unsavedIDsMax
@@ -132,35 +116,27 @@ final class LanePositions: DispatcherPart {
 
     /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
     func retire(_ lane: Lane, of queue: DeliveryQueue) {
-        queue.lanes.markChanged(lane)
-        let isChecking = context.erasure.needsCheck || checking.isRunning || queue.cursorCheck != nil
-        let mayMissErasure = context.erasure.isRunning || isChecking
+        // A removed lane may still be scheduled, and another one may have its key.
+        if queue.lanes[lane.key] === lane { queue.lanes.markChanged(lane) }
+        let mayMissErasure = context.erasure.isRunning || hasWork || queue.cursorCheck != nil
         guard mayMissErasure, !lane.key.group.text.isEmpty else { return }
         if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
     }
 
+    var hasWork: Bool { context.erasure.cursorCheck.isRunning }
+
     /// Starts a check of all cursors when an erasure begins or ends, because no worker may come to remove them.
-    override func sweep() {
-        guard context.erasure.needsCheck else { return }
-        context.erasure.needsCheck = false
-        checking = Traversal()
-        checking.start()
-        advance()
-    }
-
-    override var hasWork: Bool { checking.isRunning }
-
-    override func advance() {
+    func advance() {
         guard hasWork else { return }
-        for (name, _) in checking.next(in: context.state.lanes) {
-            if let consumer = context.state[name] { context.activate(consumer).cursorCheck = CursorCheck(after: nil) }
+        for (name, _) in context.erasure.cursorCheck.next(in: context.state.lanes) {
+            if let consumer = context.state[name] { context.activate(consumer).cursorCheck = .plain }
         }
     }
 
     /// Checks the next cursors, or starts the read that this requires.
     func checkCursors(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let cursors = context.state.lanes[consumer.name]?.byLane ?? SortedMap()
-        let keys = cursors.elements(after: queue.cursorCheck?.after).prefix(Prefetcher.spansMax).map { $0.key }
+        let keys = cursors.elements(after: queue.cursorCheck).prefix(Prefetcher.spansMax).map { $0.key }
         guard !keys.isEmpty else {
             queue.cursorCheck = nil
             return
@@ -172,14 +148,9 @@ final class LanePositions: DispatcherPart {
                 prefetcher.refresh(lane, of: queue.lanes, floor: floor)
                 if lane.isFinished { retire(lane, of: queue) } else if lane.unread.isEmpty { unknown.append(lane) }
             }
-            if unknown.isEmpty { queue.cursorCheck = CursorCheck(after: key) }
+            if unknown.isEmpty { queue.cursorCheck = key }
         }
         savePosition(of: &consumer, queue)
-        if unknown.isEmpty { queues.wake(queue) } else { prefetcher.read(unknown, for: queue) }
+        if unknown.isEmpty { context.queues.wake(queue) } else { prefetcher.read(unknown, for: queue) }
     }
-}
-
-extension MessageFilter {
-    /// Whether a read may have to check each message, because the index has no list for a condition.
-    fileprivate var mayNeedScan: Bool { !match.isEmpty || recipientPrefix != nil }
 }

@@ -1,45 +1,43 @@
 import Messaging
 
 /// Plans a lease by priority, and then commits the plan or rolls it back. See `docs/develop/leasing.md`.
-final class LeaseSelector: DispatcherPart {
-    /// The first invariant that a plan has broken, if plans are checked.
-    private(set) var brokenPlan: String?
-
+struct LeaseSelector {
+    let context: DispatchContext
     let limits: GroupLimits
-    private let unread: UnreadSelector
-    private let retries: RetrySelector
+    let positions: LanePositions
 
-    init(_ tracker: OpenTracker, _ positions: LanePositions, _ rates: LeaseRates, _ delays: GroupDelays) {
-        limits = GroupLimits(context: tracker.context, rates: rates)
-        unread = UnreadSelector(limits: limits, prefetcher: positions.prefetcher, positions: positions, delays: delays)
-        retries = RetrySelector(tracker: tracker, unread: unread)
-        super.init(tracker.context)
-    }
+    var prefetcher: Prefetcher { positions.prefetcher }
 
     /// Takes the messages for a request from the queue. Returns nil if the request must wait.
     func select(for waiter: DeliveryQueue.Waiter, _ consumer: Consumer, _ queue: DeliveryQueue) -> LeasePlan? {
-        var size = min(waiter.max, consumer.settings.maxLeased - consumer.counts.leased)
-        if let rate = consumer.settings.rate { size = min(size, limits.rates.allowance(rate, of: consumer.name)) }
-        let floor = unread.positions.unreadFloor(of: consumer)
-        var plan = LeasePlan(waiter, consumer, queue, size: size, unreadMax: unreadAllowed(for: consumer), floor: floor)
-        guard !consumer.settings.paused, size > 0 else { return plan }
-        let missesLanes = unread.positions.discoverLanes(of: queue) && queue.lanes.discovered < waiter.horizon
-        if missesLanes, waitsForDiscovery(consumer, queue.lanes) { return nil }
+        let (settings, lanes) = (consumer.settings, queue.lanes)
+        let size = min(waiter.max, settings.maxLeased - consumer.counts.leased, limits.allowance(of: consumer))
+        let floor = positions.unreadFloor(of: consumer)
+        let space = unreadAllowed(for: consumer)
+        var plan = LeasePlan(waiter: waiter, consumer: consumer, queue: queue, floor: floor, size: size, space: space)
+        guard !settings.paused, size > 0 else { return plan }
+        let missesLanes = positions.discoverLanes(of: queue) && lanes.discovered < waiter.horizon
+        if missesLanes, waitsForDiscovery(consumer, lanes) { return nil }
 
-        plan.begin()
+        let groupLimit = min(settings.groupLimit ?? .max, settings.ratePerGroup?.count ?? .max)
+        lanes.scheduler.begin(size: size, flowLimit: settings.collapse ? 1 : groupLimit, flowCount: lanes.count)
+        let before = (credits: lanes.scheduler.credits, unreadGoesFirst: lanes.unreadGoesFirst)
+        defer { if let lane = plan.unloaded { prefetcher.readUnread(of: lane, for: queue) } }
         do {
             for priority in LaneKey.priorities.reversed() { try add(UInt8(priority), to: &plan) }
         } catch .stop {
             // The plan is valid as it is.
         } catch {
-            plan.rollBack()
-            if case .read(let key) = error, let lane = queue.lanes[key] {
-                unread.prefetcher.readUnread(of: lane, for: queue)
-            }
-            if case .yield = error { queues.wake(queue) }
+            for message in plan.passed { message.lane.planned = 0 }
+            lanes.scheduler.rollBack(to: before.credits)
+            lanes.unreadGoesFirst = before.unreadGoesFirst
+            if plan.skipsLeft <= 0 { context.queues.wake(queue) }
             return nil
         }
-        commit(plan)
+        if context.environment.tuning.checksPlans { LeasingInvariants(context: context, limits: limits).check(plan) }
+        plan.commit()
+        recordCollapse(of: plan.collapsed, from: consumer.name)
+        limits.record(plan.messages, leasedTo: consumer)
         // An empty reply would wrongly say that the undiscovered lanes have no message.
         return missesLanes && plan.messages.isEmpty ? nil : plan
     }
@@ -47,44 +45,30 @@ final class LeaseSelector: DispatcherPart {
     /// Adds the retries and unread messages of one priority. They alternate, so that neither starves the other.
     private func add(_ priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         guard plan.remaining > 0 else { throw .stop }
-        if plan.unreadGoesFirst[priority] == true {
-            plan.unreadGoesFirst[priority] = false
-            try unread.add(priority, to: &plan)
-            try retries.add(priority, to: &plan)
-            if limits.batchSize(of: plan.consumer) > 1 {
-                // Unread messages fill up the batches that begin with retries.
-                for key in plan.retried { plan.queue.lanes.unblock(key.group) }
-                try unread.add(priority, to: &plan)
-            }
-        } else {
-            let count = plan.retried.count
-            defer { if plan.retried.count > count { plan.unreadGoesFirst[priority] = true } }
-            try retries.add(priority, to: &plan)
-            try unread.add(priority, to: &plan)
-        }
+        let lanes = plan.queue.lanes
+        let isUnreadFirst = lanes.unreadGoesFirst[priority] == true
+        let count = plan.retried.count
+        defer { if isUnreadFirst || plan.retried.count > count { lanes.unreadGoesFirst[priority] = !isUnreadFirst } }
+        if isUnreadFirst { try addUnread(priority, to: &plan) }
+        try addRetries(priority, to: &plan)
+        // Unread messages fill up the batches that begin with retries.
+        let fillsBatches = isUnreadFirst && limits.batchSize(of: plan.consumer) > 1
+        for key in plan.retried where fillsBatches { lanes.unblock(key.group) }
+        if !isUnreadFirst || fillsBatches { try addUnread(priority, to: &plan) }
         // Lower priorities wait for the search.
-        if let lane = plan.searching { throw plan.messages.isEmpty ? .read(lane.key) : .stop }
-    }
-
-    private func commit(_ plan: LeasePlan) {
-        if context.environment.tuning.checksPlans, brokenPlan == nil {
-            brokenPlan = LeasingInvariants(selector: self).check(plan)
-        }
-        plan.commit()
-        unread.collapser.record(plan.collapsed, of: plan.consumer.name)
-        limits.rates.record(plan.messages, leasedTo: plan.consumer)
-        if let lane = plan.searching { unread.prefetcher.readUnread(of: lane, for: plan.queue) }
+        if plan.unloaded != nil { throw plan.messages.isEmpty ? .wait : .stop }
     }
 
     /// An undiscovered lane may have a higher priority, so requests wait for it, but only for a short time.
     private func waitsForDiscovery(_ consumer: Consumer, _ lanes: LaneSet) -> Bool {
-        if lanes.discovery.start == nil { lanes.discovery.start = now }
+        let start = lanes.discoveryStart ?? context.now
+        lanes.discoveryStart = start
+        let isOverdue = lanes.readLimit != nil && context.now >= start.adding(context.environment.tuning.discoveryWait)
         // The latest message of a group may be anywhere in the backlog.
-        guard !consumer.settings.collapse else { return true }
-        return !lanes.discovery.isOverdue(after: context.environment.tuning.discoveryWait, at: now)
+        return consumer.settings.collapse || !isOverdue
     }
 
-    private func unreadAllowed(for consumer: Consumer) -> Int {
+    func unreadAllowed(for consumer: Consumer) -> Int {
         let open = context.state.open[consumer.name]
         guard limits.orderBarrier(of: consumer) == nil, !context.state.isHeldBack(open) else { return 0 }
         // Each retry also takes space in snapshots and checkpoints, which compaction can't reclaim.

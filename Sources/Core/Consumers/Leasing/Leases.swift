@@ -19,15 +19,18 @@ struct Leases {
         let until = now.adding(duration ?? consumer.settings.lease)
         let worker = context.allows(.runningJobs) ? worker : nil
         let limit = consumer.settings.timeout.map(now.adding)
-        var restarted: Set<UInt64> = []
+        var deliveries: [LeasedMessage] = []
         let opened = messages.map { message in
             let previous = message.id > frontier ? nil : context.state.open[name]?[message.id]
-            if previous?.stamp == .zero { restarted.insert(message.id) }
+            let lease = Lease(id: message.id, stamp: stamp)
+            let attempt = (previous?.attempt ?? 0) + 1
+            deliveries.append(LeasedMessage(lease: lease, attempt: attempt, until: until, message: message))
+            if previous?.stamp == .zero { deliveries[deliveries.count - 1].restarts = true }
             return OpenMessage(
                 id: message.id,
                 state: .leased,
                 storedExpiry: previous?.storedExpiry,
-                attempt: (previous?.attempt ?? 0) + 1,
+                attempt: attempt,
                 stamp: stamp,
                 since: now,
                 until: min(until, limit ?? .latest),
@@ -39,12 +42,7 @@ struct Leases {
             )
         }
         tracker.update(opened, of: name)
-        return zip(opened, messages).map { open, message in
-            let lease = Lease(id: open.id, stamp: stamp)
-            var delivery = LeasedMessage(lease: lease, attempt: open.attempt, until: until, message: message)
-            delivery.restarts = restarted.contains(open.id)
-            return delivery
-        }
+        return deliveries
     }
 
     func acknowledge(_ leases: [Lease], of consumer: Consumer, closedThrough: UInt64) throws(ConsumerError) {
@@ -55,19 +53,8 @@ struct Leases {
         tracker.close(messages.map(\.id), of: consumer.name, isAck: true)
     }
 
-    func nack(
-        _ leases: [Lease],
-        of consumer: Consumer,
-        reason: String?,
-        detail: String?,
-        delay: Duration?,
-        isDead: Bool
-    )
-        throws(ConsumerError)
-    {
-        let messages = try holders(of: leases, consumer).compactMap {
-            attempts.rejected($0, of: consumer, reason: reason, delay: delay, isDead: isDead)
-        }
+    func nack(_ held: [OpenMessage], of consumer: Consumer, _ failure: Attempts.Failure, detail: String?) {
+        let messages = held.compactMap { attempts.rejected($0, of: consumer, failure) }
         tracker.update(messages, of: consumer.name)
         guard let detail, !detail.isEmpty, !messages.isEmpty, context.allows(.runningJobs) else { return }
         let text = detail.truncatedInTheMiddle(toBytes: ConsumerLimits.detailBytesMax)
@@ -81,7 +68,7 @@ struct Leases {
         let cancelled = Set(ids).sorted().compactMap { id -> OpenMessage? in
             guard var message = context.state.open[consumer.name]?[id] else { return nil }
             message.revokeLease()
-            return attempts.rejected(message, of: consumer, reason: text, delay: nil, isDead: true)
+            return attempts.rejected(message, of: consumer, (text, delay: nil, isDead: true))
         }
         tracker.update(cancelled, of: consumer.name)
         return cancelled.count
@@ -93,9 +80,7 @@ struct Leases {
         tracker.update(leased.map { attempts.released($0, of: name, reason: reason, delay: delay) }, of: name)
     }
 
-    func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError)
-        -> ConsumerResult
-    {
+    func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError) -> Timestamp {
         let until = now.adding(duration ?? consumer.settings.lease)
         // A worker can renew a timed-out lease only while the consumer and the group are below their limits.
         var slots = consumer.settings.maxLeased - consumer.counts.leased
@@ -109,14 +94,14 @@ struct Leases {
             let group = message.lane.group
             defer { resumed[group, default: 0] += 1 }
             slots -= 1
-            return slots >= 0 && limits.mayLease(group, of: consumer, planned: resumed[group] ?? 0, resumes: true)
+            return slots >= 0 && limits.mayLease(group, of: consumer, retry: 0, planned: resumed[group] ?? 0)
         }
         let extended = messages.map {
             attempts.counted($0).entering(.leased, at: now, until: min($0.timeLimit(under: timeout), until))
         }
         tracker.update(extended, of: consumer.name)
         // The response ignores the timeout. Otherwise a worker would extend ever more often as the end approaches.
-        return .extended(until: until)
+        return until
     }
 
     /// The distinct open messages that these leases refer to. Throws if any lease is no longer valid.
@@ -140,25 +125,21 @@ struct Leases {
                 continue
             }
             let isSkipped = closedThrough.map { lease.id <= $0 } ?? wasRemovedByRetention(lease.id, from: consumer)
-            if !isSkipped || leftAsDeadLetter(lease.id, from: consumer.name) { lost.append(lease) }
+            let wasMoved = context.state.moved[consumer.name]?.contains(lease.id) == true
+            let wasDiscarded = context.state.history.exits.lists[consumer.name]?[lease.id] == .discarded
+            if !isSkipped || wasMoved || wasDiscarded { lost.append(lease) }
         }
         guard lost.isEmpty else { throw .leaseLost(lost) }
         return messages
     }
 
-    private func leftAsDeadLetter(_ id: UInt64, from name: ExactText) -> Bool {
-        context.state.moved[name]?.contains(id) == true || context.state.history.exits.lists[name]?[id] == .discarded
-    }
-
     private func wasRemovedByRetention(_ id: UInt64, from consumer: Consumer) -> Bool {
+        let exits = context.state.history.exits.lists[consumer.name]
         // A carry closes its messages when it is proposed, but the log reports them as removed only once it is applied.
-        if [.dropped, .beyondLimit].contains(context.state.history.exits.lists[consumer.name]?[id]) { return true }
+        if [.dropped, .beyondLimit].contains(exits?[id]) { return true }
         let lastRemoved = context.log.contents.lastRemoved(matching: consumer.filter)
-        guard id <= min(context.frontier(of: consumer), max(context.log.emptyThrough, lastRemoved)) else {
-            return false
-        }
+        let isRemoved = id <= min(context.frontier(of: consumer), max(context.log.emptyThrough, lastRemoved))
         // The message may have been closed in another way before its removal, and that lease stays ended.
-        guard let exits = context.state.history.exits.lists[consumer.name] else { return true }
-        return exits[id] == .expired
+        return isRemoved && (exits == nil || exits?[id] == .expired)
     }
 }

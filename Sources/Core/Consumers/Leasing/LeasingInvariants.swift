@@ -3,21 +3,19 @@ import Messaging
 
 /// Checks the primary's lanes and plans against each other and against the state.
 ///
-/// Only the simulator and tests evaluate this. Each check describes a broken invariant, or returns nil.
+/// Only the simulator and tests evaluate this. A check of lanes describes a broken invariant, or returns nil.
 struct LeasingInvariants {
-    let selector: LeaseSelector
-
-    private var context: DispatchContext { selector.context }
+    let context: DispatchContext
+    let limits: GroupLimits
 
     /// What must hold between two turns.
     func check(_ tracker: OpenTracker) -> String? {
-        if let broken = selector.brokenPlan { return broken }
         // A deadline that outlived a change of its message would end a lease early.
         for (deadline, _) in tracker.index.deadlines {
             guard let message = context.state.open[deadline.consumer]?[deadline.id] else { continue }
             if message.until.millisecondsSinceEpoch != deadline.time { return "\(message) has a stale deadline" }
         }
-        for queue in context.queues.all {
+        for (_, queue) in context.queues.byName {
             if let broken = check(queue) { return "in \(queue.name.text), \(broken)" }
         }
         return nil
@@ -25,10 +23,12 @@ struct LeasingInvariants {
 
     private func check(_ queue: DeliveryQueue) -> String? {
         guard let consumer = context[queue.name] else { return "the queue has outlived its consumer" }
-        if let broken = queue.lanes.brokenInvariant { return broken }
-        let bytes = queue.loaded.values.reduce(queue.lanes.cachedBytes) { $0 + $1.approximateBytes }
-        guard bytes == queue.byteCount else { return "\(bytes) bytes are cached, but \(queue.byteCount) are counted" }
-        for lane in queue.lanes.all.sorted(by: { $0.key < $1.key }) {
+        let (lanes, cache) = (queue.lanes.all.sorted { $0.key < $1.key }, queue.cache)
+        guard lanes.count == queue.lanes.count + 1 else { return "the lanes are miscounted" }
+        let bytes = (lanes.flatMap(\.unread) + cache.loaded.values).reduce(0) { $0 + $1.approximateBytes }
+        guard bytes == cache.bytes else { return "\(bytes) bytes are cached, but \(cache.bytes) are counted" }
+        for lane in lanes {
+            if !lane.unread.isEmpty, cache.lanes[ObjectIdentifier(lane)] == nil { return "eviction would miss a lane" }
             let broken = checkState(of: lane, in: queue.lanes, consumer) ?? checkMessages(of: lane, consumer)
             if let broken { return "\(lane.key) \(broken)" }
         }
@@ -38,13 +38,13 @@ struct LeasingInvariants {
     /// A lane with unread messages is scheduled exactly once, unless a limit holds it back.
     private func checkState(of lane: Lane, in lanes: LaneSet, _ consumer: Consumer) -> String? {
         guard lane.planned == 0 else { return "belongs to a plan that has ended" }
-        let entries = lanes.scheduler.upcoming(at: lane.priority, limit: .max).count { $0 === lane }
+        let entries = lanes.scheduler.upcoming(at: lane.priority).count { $0 === lane }
         guard entries == (lane.isActive ? 1 : 0) else { return "is \(lane.state) with \(entries) entries" }
         switch lane.state {
         case .new, .old: return nil
         case .idle: return lane.isFinished ? nil : "is idle with unread messages"
         case .blocked:
-            let isLimited = !selector.limits.mayLease(lane.key.group, of: consumer, planned: 0)
+            let isLimited = !limits.mayLease(lane.key.group, of: consumer, planned: 0)
             return isLimited || consumer.settings.delay != nil ? nil : "is blocked without a reason"
         }
     }
@@ -64,20 +64,19 @@ struct LeasingInvariants {
     }
 
     /// What must hold for a plan that is about to be committed.
-    func check(_ plan: LeasePlan) -> String? {
+    func check(_ plan: LeasePlan) {
         let (consumer, lanes) = (plan.consumer, plan.queue.lanes)
         let ids = plan.messages.map(\.id)
-        guard plan.remaining >= 0, Set(ids).count == ids.count else { return "a plan takes too much: \(ids)" }
+        precondition(plan.remaining >= 0 && Set(ids).count == ids.count, "a plan takes too much: \(ids)")
         var lastByLane: [LaneKey: UInt64] = [:]
         for message in plan.messages {
-            guard message.id <= plan.request.lastID else { return "a plan takes \(message.id), which is too recent" }
+            precondition(message.id <= plan.waiter.lastID, "a plan takes \(message.id), which is too recent")
             if context.state.open[consumer.name]?[message.id]?.state == .waiting { continue }
-            guard isUnread(message, by: consumer) else { return "a plan takes \(message.id) again" }
-            guard message.id <= lanes.frontier else { return "a plan takes \(message.id) beyond the known lanes" }
+            precondition(isUnread(message, by: consumer), "a plan takes \(message.id) again")
+            precondition(message.id <= lanes.frontier, "a plan takes \(message.id) beyond the known lanes")
             let previous = lastByLane.updateValue(message.id, forKey: message.lane) ?? 0
-            guard previous < message.id else { return "a plan reorders a lane: \(ids)" }
+            precondition(previous < message.id, "a plan reorders a lane: \(ids)")
         }
-        return nil
     }
 
     /// Whether a new primary would deliver the message for the first time.

@@ -24,45 +24,44 @@ struct OpenIndex {
     var deadlines = SortedMap<Deadline, Void>()
     /// The expiry times of waiting and dead messages. Unlike `deadlines`, they are compared with the trusted time.
     var expiries = SortedMap<Deadline, Void>()
-    /// Waiting messages whose delay is over.
-    private var ready: [ExactText: ReadySet] = [:]
-    /// The ready messages that were set aside because their group is blocked, by consumer and group, in the order in
-    /// which they return.
-    private var blocked: [ExactText: [ExactText: SortedMap<ReadyKey, ReadyKey>]] = [:]
+    /// The waiting messages whose delay is over, by consumer. Each value is the message's place while it is ready.
+    private var retries: [ExactText: SortedMap<Place, Place>] = [:]
     private(set) var dead: [ExactText: IDSet] = [:]
 
-    private typealias ReadySet = SortedMap<ReadyKey, Void>
+    private enum List: Comparable {
+        case ready(priority: UInt8)
+        /// Set aside, because the group is blocked.
+        case blocked(group: ExactText)
+    }
 
-    private struct ReadyKey: Comparable {
-        var priority: UInt8 = 0
-        var due: UInt64 = 0
-        var id: UInt64 = 0
+    private struct Place: Comparable {
+        let list: List
+        let due: UInt64
+        let id: UInt64
 
         static func < (left: Self, right: Self) -> Bool {
-            (left.priority, left.due, left.id) < (right.priority, right.due, right.id)
+            (left.list, left.due, left.id) < (right.list, right.due, right.id)
         }
     }
 
-    private static func readyKey(_ message: OpenMessage) -> ReadyKey {
-        ReadyKey(priority: message.lane.priority, due: message.until.millisecondsSinceEpoch, id: message.id)
-    }
-
-    /// A message's place among the blocked ones of its group.
-    private static func blockedKey(_ message: OpenMessage, isOrdered: Bool) -> ReadyKey {
-        ReadyKey(due: isOrdered ? 0 : message.until.millisecondsSinceEpoch, id: message.id)
+    private func place(of message: OpenMessage, isBlocked: Bool = false, isOrdered: Bool = false) -> Place {
+        let list: List = isBlocked ? .blocked(group: message.lane.group) : .ready(priority: message.lane.priority)
+        return Place(list: list, due: isOrdered ? 0 : message.until.millisecondsSinceEpoch, id: message.id)
     }
 
     /// The ready messages of one priority, in the order in which they became due. One that keeps failing therefore
     /// can't starve the others.
     func ready(_ priority: UInt8, of name: ExactText) -> some Sequence<UInt64> {
-        let keys = (ready[name] ?? ReadySet()).elements(after: ReadyKey(priority: priority))
-        return keys.lazy.prefix(while: { $0.key.priority == priority }).map { $0.key.id }
+        let start = Place(list: .ready(priority: priority), due: 0, id: 0)
+        let following = (retries[name] ?? SortedMap()).elements(after: start)
+        return following.lazy.prefix { $0.key.list == start.list }.map { $0.key.id }
     }
 
     mutating func insert(_ messages: [OpenMessage], of name: ExactText, now: Timestamp) {
         for message in messages {
+            let ready = place(of: message)
             switch message.state {
-            case .waiting where message.until <= now: ready[name, default: ReadySet()].set(Self.readyKey(message), ())
+            case .waiting where message.until <= now: retries[name, default: SortedMap()].set(ready, ready)
             case .waiting, .leased: deadlines.set(Deadline(message.until, message.id, name), ())
             case .dead: dead[name, default: IDSet()].insert(message.id)
             }
@@ -76,41 +75,35 @@ struct OpenIndex {
     mutating func remove(_ messages: [OpenMessage], of name: ExactText) {
         for message in messages {
             deadlines.remove(Deadline(message.until, message.id, name))
-            if !blocked.isEmpty {
-                blocked[name]?[message.lane.group]?.remove(Self.blockedKey(message, isOrdered: true))
-                blocked[name]?[message.lane.group]?.remove(Self.blockedKey(message, isOrdered: false))
-                unblockOne(in: message.lane.group, of: name)
+            if message.state != .leased {
+                if let time = message.expires { expiries.remove(Deadline(time, message.id, name)) }
+                dead[name]?.remove(message.id)
+                let blocked = [false, true].map { place(of: message, isBlocked: true, isOrdered: $0) }
+                for place in blocked + [place(of: message)] { retries[name]?.remove(place) }
             }
-            guard message.state != .leased else { continue }
-            if let time = message.expires { expiries.remove(Deadline(time, message.id, name)) }
-            dead[name]?.remove(message.id)
-            ready[name]?.remove(Self.readyKey(message))
+            if !retries.isEmpty { unblockOne(in: message.lane.group, of: name) }
         }
-        if ready[name]?.isEmpty == true { ready[name] = nil }
+        if retries[name]?.isEmpty == true { retries[name] = nil }
         if dead[name]?.isEmpty == true { dead[name] = nil }
     }
 
     mutating func block(_ messages: [OpenMessage], of name: ExactText, isOrdered: Bool) {
-        for message in messages {
-            let place = Self.blockedKey(message, isOrdered: isOrdered)
-            ready[name]?.remove(Self.readyKey(message))
-            blocked[name, default: [:]][message.lane.group, default: SortedMap()].set(place, Self.readyKey(message))
-        }
+        for each in messages { move(place(of: each), to: place(of: each, isBlocked: true, isOrdered: isOrdered), name) }
     }
 
     mutating func unblockAll(of name: ExactText) {
-        for (_, key) in (blocked.removeValue(forKey: name) ?? [:]).values.joined() {
-            ready[name, default: ReadySet()].set(key, ())
-        }
+        for (place, ready) in retries[name] ?? SortedMap() where place != ready { move(place, to: nil, name) }
     }
 
     mutating func unblockOne(in group: ExactText, of name: ExactText) {
-        if let (place, key) = blocked[name]?[group]?.first {
-            blocked[name]?[group]?.remove(place)
-            ready[name, default: ReadySet()].set(key, ())
-        }
-        if blocked[name]?[group]?.isEmpty == true { blocked[name]?[group] = nil }
-        if blocked[name]?.isEmpty == true { blocked[name] = nil }
+        let start = Place(list: .blocked(group: group), due: 0, id: 0)
+        let next = retries[name]?.elements(after: start).first { _ in true }
+        if let place = next?.key, place.list == start.list { move(place, to: nil, name) }
+    }
+
+    /// Moves a retry to a blocked place, or else makes it ready.
+    private mutating func move(_ place: Place, to blocked: Place?, _ name: ExactText) {
+        if let ready = retries[name]?.remove(place) { retries[name]?.set(blocked ?? ready, ready) }
     }
 }
 

@@ -3,8 +3,8 @@ import Messaging
 /// Ends leases, retry delays and expired open messages when they are due. First it indexes the state, in steps.
 ///
 /// Safety depends on lease stamps and on the trusted time, not on this node's clock.
-final class OpenTimers: DispatcherPart {
-    private struct IndexingCursor {
+struct OpenTimers {
+    struct IndexingCursor {
         /// The last fully indexed consumer.
         var consumer: ExactText?
         /// The last indexed message of a partly indexed consumer.
@@ -13,30 +13,24 @@ final class OpenTimers: DispatcherPart {
     }
 
     /// Nil once the indexes of the tracker and the scheduler cover the whole state.
-    private var indexing: IndexingCursor? = IndexingCursor()
+    private(set) var indexing: IndexingCursor? = IndexingCursor()
+    let context: DispatchContext
+    let tracker: OpenTracker
+    let attempts: Attempts
+    let scheduler: Scheduler
 
-    private let tracker: OpenTracker
-    private let attempts: Attempts
-    private let scheduler: Scheduler
+    private var now: Timestamp { context.now }
+    var hasWork: Bool { indexing != nil }
 
-    init(_ tracker: OpenTracker, _ attempts: Attempts, _ scheduler: Scheduler) {
-        self.tracker = tracker
-        self.attempts = attempts
-        self.scheduler = scheduler
-        super.init(tracker.context)
-    }
-
-    override var hasWork: Bool { indexing != nil }
-
-    override var timeUntilDue: Duration? {
-        let untilExpiry = tracker.index.expiries.timeUntilFirst(from: trustedNow)
+    var timeUntilDue: Duration? {
+        let untilExpiry = tracker.index.expiries.timeUntilFirst(from: context.trustedNow)
         return lesser(untilExpiry, tracker.index.deadlines.timeUntilFirst(from: now))
     }
 
-    override func advance() {
-        for _ in 0..<Self.stepsPerTurn {
+    func advance() {
+        for _ in 0..<DispatcherPart.stepsPerTurn {
             guard !context.batch.isFull else { return }
-            if let expiry = tracker.index.expiries.popFirst(through: trustedNow) {
+            if let expiry = tracker.index.expiries.popFirst(through: context.trustedNow) {
                 tracker.close(expired: expiry)
                 continue
             }
@@ -53,12 +47,12 @@ final class OpenTimers: DispatcherPart {
         }
     }
 
-    func restartIndexing() { indexing = IndexingCursor() }
+    mutating func restartIndexing() { indexing = IndexingCursor() }
 
     /// Indexes the next part of the state, and returns whether all of it is indexed.
-    func continueIndexing() -> Bool {
+    mutating func continueIndexing() -> Bool {
         guard var cursor = indexing else { return true }
-        var budget = Self.stepsPerTurn
+        var budget = DispatcherPart.stepsPerTurn
         for (name, open) in context.state.open.elements(after: cursor.consumer) {
             let after = cursor.partial?.consumer == name ? cursor.partial?.id : nil
             let messages = open.detailed.elements(after: after).prefix(budget).map { $0.value }
@@ -86,7 +80,7 @@ final class OpenTimers: DispatcherPart {
             let isLeased = message.state == .leased
             // The earlier primary was the worker for these push leases, so they will never be acknowledged.
             if isPushed, isLeased, message.stamp <= context.environment.lastInheritedStamp {
-                return attempts.released(message, of: name)
+                return attempts.released(message, of: name, reason: nil, delay: nil)
             }
             // Restart timers that began in the future. A clock that was a day ahead would block a message for a day.
             let beganInFuture = message.since > now.adding(DispatchContext.clockTolerance)

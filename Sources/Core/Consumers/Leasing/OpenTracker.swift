@@ -10,8 +10,6 @@ final class OpenTracker: DispatcherPart {
 
     var index = OpenIndex()
     var forwarded = ForwardedLeases()
-    /// The consumers that may have dead letters to pack.
-    private var packable = SortedMap<ExactText, Void>()
 
     /// Opens the messages, or replaces those that are open.
     func update(_ messages: [OpenMessage], of name: ExactText) {
@@ -83,21 +81,20 @@ final class OpenTracker: DispatcherPart {
             context.erasure.recordChanges(of: messages, hasDetails: hasDetails)
         }
         for message in messages { queue?.lanes.unblock(message.lane.group) }
-        for id in ids { queue?.unload(id) }
+        for id in ids { queue?.cache.unload(id) }
         queues.wake(queue)
     }
 
+    /// - Parameter areNew: false for an extension, which proves that the worker has the leases.
     func recordForwarded(_ leases: [Lease], of name: ExactText, through member: ForwardingMember, areNew: Bool) {
         let open = context.state.open[name]?.detailed
         // Skip a lease that a later request has ended, because nothing would remove it again.
         for lease in leases where open?[lease.id]?.stamp == lease.stamp {
-            forwarded.insert(lease, through: member, isNew: areNew)
+            forwarded.insert(lease, through: member, needsConfirmation: areNew && context.allows(.deliveryReports))
         }
     }
 
     // MARK: Dead letters
-
-    override var hasWork: Bool { !packable.isEmpty && context.allows(.extendedConsumers) }
 
     func hasDeadLetters(_ name: ExactText) -> Bool {
         index.dead[name] != nil || context.state.open[name]?.packed.dead.isEmpty == false
@@ -105,12 +102,8 @@ final class OpenTracker: DispatcherPart {
 
     /// Arranges to move or pack the consumer's dead letters.
     func noticeDeadLetters(of consumer: Consumer) {
-        guard hasDeadLetters(consumer.name) else { return }
-        if consumer.settings.deadTo != nil {
-            _ = context.activate(consumer)
-        } else if hasExcessDetails(consumer.name) {
-            packable.set(consumer.name, ())
-        }
+        let hasWork = consumer.settings.deadTo != nil ? hasDeadLetters(consumer.name) : hasExcessDetails(consumer.name)
+        if hasWork { _ = context.activate(consumer) }
     }
 
     /// Whether too many dead letters are unpacked. It allows 10% over the limit, to avoid a sort for each new one.
@@ -118,14 +111,11 @@ final class OpenTracker: DispatcherPart {
         (index.dead[name]?.count ?? 0) > context.environment.detailedDeadLetters * 11 / 10
     }
 
-    /// Packs the oldest dead letters of one consumer.
-    override func advance() {
-        guard context.allows(.extendedConsumers), let name = packable.first?.key else { return }
+    func packOldestDeadLetters(of consumer: Consumer) {
+        let name = consumer.name
+        guard context.allows(.extendedConsumers), hasExcessDetails(name), let dead = index.dead[name] else { return }
         // Don't pack if the consumer has `deadTo`, because the moved copies need the failure reasons.
-        guard hasExcessDetails(name), let dead = index.dead[name], context.state[name]?.settings.deadTo == nil else {
-            packable.remove(name)
-            return
-        }
+        guard consumer.settings.deadTo == nil else { return }
         let kept = context.environment.detailedDeadLetters
         let ids = Array(dead.ids().prefix(kept + Self.stepsPerTurn))
         let candidates = ids.compactMap { context.state.open[name]?[$0] }

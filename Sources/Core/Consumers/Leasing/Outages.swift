@@ -3,19 +3,14 @@ import Messaging
 /// The recent periods in which workers could not reach a working primary. Leases are extended by this time.
 struct Outages {
     /// Oldest first, without overlaps.
-    private var periods: [(start: Timestamp, end: Timestamp)] = []
-    private var lastAvailable: Timestamp
-    private var isUnavailable = true
+    private(set) var periods: [(start: Timestamp, end: Timestamp)] = []
+    private(set) var lastAvailable: Timestamp
+    /// Starts in an outage, because a dispatcher is created after a failover or a rejected proposal.
+    private(set) var isUnavailable = true
     /// A longer gap between two turns means that the process was stalled, or that its clock jumped forwards.
-    private let gapMax: Duration
+    let gapMax: Duration
 
     private static let periodsMax = 32
-
-    /// Starts in an outage, because a dispatcher is created after a failover or a rejected proposal.
-    init(lastAvailable: Timestamp, gapMax: Duration) {
-        self.lastAvailable = lastAvailable
-        self.gapMax = gapMax
-    }
 
     /// The end of the latest outage.
     var end: Timestamp? { periods.last?.end }
@@ -37,10 +32,7 @@ struct Outages {
     }
 
     /// Handles a backward clock jump: replaces the recorded periods with one outage that ends in this turn.
-    mutating func clockWasSetBack() {
-        periods = []
-        isUnavailable = true
-    }
+    mutating func clockWasSetBack() { self = Outages(lastAvailable: lastAvailable, gapMax: gapMax) }
 
     /// The total outage time since `moment`; nil if no outage has ended since then.
     func timeLost(since moment: Timestamp) -> Duration? {

@@ -2,10 +2,11 @@ import DequeModule
 import Messaging
 
 /// Supplies the messages of lanes: from newly applied messages while a consumer keeps up, and from the log otherwise.
-final class Prefetcher: DispatcherPart {
+struct Prefetcher {
     enum Next {
-        case message(Message)
-        case notLoaded, end
+        case message(Message, Lane)
+        case notLoaded(Lane)
+        case end
     }
 
     /// The maximum number of lanes that share a read.
@@ -17,43 +18,34 @@ final class Prefetcher: DispatcherPart {
     /// Fewer if rules have limits, because dropping a job takes longer and a slow event loop delays heartbeats.
     private static let passedPerReadWithLimits = 1000
 
-    private let tracker: OpenTracker
-    private let removals: Removals
-
-    init(_ tracker: OpenTracker, _ removals: Removals) {
-        self.tracker = tracker
-        self.removals = removals
-        super.init(tracker.context)
-    }
+    let context: DispatchContext
+    let tracker: OpenTracker
+    let removals: Removals
 
     /// The lane's first available message that the plan has not taken.
     func next(in lane: Lane, for plan: inout LeasePlan) -> Next {
         while let message = lane.firstUnplanned {
-            guard isUnavailable(message) else { return .message(message) }
-            plan.skip(message.id, in: lane, as: loss(of: message))
+            guard let loss = loss(of: message) else { return .message(message, lane) }
+            plan.skip(message.id, in: lane, as: loss)
         }
-        return lane.isBehind ? .notLoaded : .end
+        return lane.isBehind ? .notLoaded(lane) : .end
     }
 
     /// Removes the first cached messages, if the consumer no longer needs them and no plan refers to them.
     func refresh(_ lane: Lane, of lanes: LaneSet, floor: UInt64) {
         guard lane.planned == 0 else { return }
         lane.skip(through: floor)
-        while let first = lane.unread.first, isUnavailable(first) {
+        while let first = lane.unread.first, let loss = loss(of: first) {
             lane.removeFirst()
-            if let outcome = loss(of: first) { lanes.recordLoss(of: first.id, as: outcome, in: lane) }
+            lanes.recordLoss(of: first.id, as: loss, in: lane)
         }
     }
 
-    func isUnavailable(_ message: Message) -> Bool {
-        context.hasExpired(message.expires) || context.state.deleted.contains(message.id)
-            || context.isBeyondLimit(message)
-    }
-
-    /// How to count an unavailable message. A deleted one was counted by its deletion.
+    /// Why a message can no longer be leased; nil if it can.
     func loss(of message: Message) -> JobOutcome? {
-        guard !context.state.deleted.contains(message.id) else { return nil }
-        return context.hasExpired(message.expires) ? .expired : .beyondLimit
+        if context.state.deleted.contains(message.id) { return .deleted }
+        if context.hasExpired(message.expires) { return .expired }
+        return context.isBeyondLimit(message) ? .beyondLimit : nil
     }
 
     /// The lane that has the first unread message, or that must be read to find it.
@@ -66,70 +58,50 @@ final class Prefetcher: DispatcherPart {
 
     func observe(_ payload: [UInt8], id: UInt64) {
         // Skip a payload that can't be decoded. A later `CandidateRead` reports the error.
-        guard let envelope = try? Command.envelope(of: payload) else { return queues.missed(through: id) }
-        var decoded: Message?
-        func message() -> Message? {
-            if decoded == nil, case .message(let draft, let hlc)? = try? Command(payload: payload) {
-                decoded = Message(draft, id: id, hlc: hlc)
-            }
-            return decoded
-        }
-        queues.forEach(matching: envelope, id: id) { queue in
-            if !queue.waiters.isEmpty { queues.wake(queue) }
+        guard let envelope = try? Command.envelope(of: payload) else { return context.queues.missed(through: id) }
+        lazy var message: Message? = {
+            guard case .message(let draft, let hlc)? = try? Command(payload: payload) else { return nil }
+            return Message(draft, id: id, hlc: hlc)
+        }()
+        context.queues.forEach(matching: envelope, id: id) { queue in
+            if !queue.waiters.isEmpty { context.queues.wake(queue) }
             guard envelope.lane.isPlain else {
-                return queue.lanes.recordArrival(id, in: envelope.lane, queue.mayPrefetch ? message() : nil)
+                return queue.lanes.recordArrival(id, in: envelope.lane, queue.mayPrefetch ? message : nil)
             }
             let lane = queue.lanes.plain
             let isNext = !lane.isBehind && id > lane.scanned
-            if isNext, lane.unread.count < queue.prefetch, queue.mayPrefetch, let message = message() {
+            if isNext, lane.unread.count < queue.prefetch, queue.mayPrefetch, let message {
                 lane.append(CollectionOfOne(message), through: id)
             }
-            lane.lastMatch = id
-            queue.lanes.scheduler.activate(lane)
+            queue.lanes.extend(lane, through: id)
         }
     }
 
+    /// Starts a read, unless the queue has one of the same kind.
     func read(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
-        guard !queue.isReading else { return }
-        queue.isReading = true
-        start(selection, for: queue)
-    }
-
-    func readLanes(for queue: DeliveryQueue) {
-        guard !queue.isDiscovering else { return }
-        queue.isDiscovering = true
-        let lanes = queue.lanes
-        start(.lanes(after: lanes.discovered, through: lanes.unobserved, limit: lanes.discovery.readLimit), for: queue)
-    }
-
-    private func start(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
-        let time = (queue.lanes.countsExpired ? nil : trustedNow) ?? Timestamp(millisecondsSinceEpoch: 0)
-        let read = CandidateRead(consumer: queue.name, filter: queue.filter, selection: selection, time: time)
+        guard !queue.reads.contains(where: { $0.selection.isDiscovery == selection.isDiscovery }) else { return }
+        let time = (queue.lanes.countsExpired ? nil : context.trustedNow) ?? Timestamp(millisecondsSinceEpoch: 0)
+        let read = CandidateRead(consumer: queue.name, filter: queue.lanes.filter, selection: selection, time: time)
+        queue.reads.append(read)
         context.reads.append(read)
     }
 
     /// Reads the next messages of a lane. The lanes that follow it share the read, if they run low.
     func readUnread(of lane: Lane, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
-        let others = queue.hasCacheSpace ? lanesToPrefetch(with: lane, of: queue) : []
-        read([lane] + others.filter { $0 !== lane }, for: queue)
+        // A read has one limit, so its lanes have the same share.
+        let share = queue.share(of: lane)
+        let others = queue.lanes.scheduler.upcoming(at: lane.priority).prefix(queue.hasCacheSpace ? Self.spansMax : 0)
+        read([lane] + others.filter { $0 !== lane && queue.runsLow($0) && queue.share(of: $0) == share }, for: queue)
     }
 
     /// Starts a read if at least half of the next lanes run low.
     func prefetchUnread(for queue: DeliveryQueue) {
-        guard !queue.isReading, queue.mayPrefetch, let priority = queue.lanes.scheduler.highestActivePriority
-        else { return }
-        let watched = queue.lanes.scheduler.upcoming(at: priority, limit: Self.watchedLanesMax)
-        let low: [Lane] = watched.filter { $0.runsLow(of: queue.share(of: $0)) }
-        guard 2 * low.count >= watched.count, let first = low.first else { return }
-        read(lanesToPrefetch(with: first, of: queue), for: queue)
-    }
-
-    /// A read has one limit, so its lanes have the same share.
-    private func lanesToPrefetch(with lane: Lane, of queue: DeliveryQueue) -> [Lane] {
-        let share = queue.share(of: lane)
-        let upcoming = queue.lanes.scheduler.upcoming(at: lane.priority, limit: Self.spansMax)
-        return upcoming.filter { $0.runsLow(of: share) && queue.share(of: $0) == share }
+        guard !queue.isReading, queue.mayPrefetch else { return }
+        guard let priority = LaneKey.priorities.last(where: queue.lanes.scheduler.hasFlows) else { return }
+        let watched = Array(queue.lanes.scheduler.upcoming(at: priority).prefix(Self.watchedLanesMax))
+        let low = watched.filter(queue.runsLow)
+        if 2 * low.count >= watched.count { readUnread(of: low[0], for: queue) }
     }
 
     func read(_ lanes: [Lane], for queue: DeliveryQueue) {
@@ -144,14 +116,14 @@ final class Prefetcher: DispatcherPart {
 
     /// Returns the read's queue, unless that no longer wants the result.
     private func end(_ read: CandidateRead) -> DeliveryQueue? {
-        guard let queue = queues[read.consumer], queue.filter == read.filter else { return nil }
-        if case .lanes = read.selection { queue.isDiscovering = false } else { queue.isReading = false }
+        guard let queue = context.queues[read.consumer], queue.reads.contains(read) else { return nil }
+        queue.reads.removeAll { $0 == read }
         return queue
     }
 
     func complete(_ read: CandidateRead, with found: Candidates) {
         guard let queue = end(read) else { return }
-        queues.wake(queue)
+        context.queues.wake(queue)
         switch read.selection {
         case .unread(let spans, let limit):
             let isCollapsing = collapses(queue)
@@ -159,13 +131,10 @@ final class Prefetcher: DispatcherPart {
                 // Discard the result if a seek or an ack moved the lane's position during the read.
                 guard let lane = queue.lanes[span.lane], lane.scanned == span.after, span.through <= lane.lastMatch
                 else { continue }
-                let messages = removals.survivors(of: result.messages)
-                queue.lanes.append(messages, to: lane, through: min(result.through, span.through))
+                lane.append(removals.survivors(of: result.messages), through: min(result.through, span.through))
                 let wasSearching = lane.isSearching
-                let endsWithLoss = result.messages.last.map {
-                    context.hasExpired($0.expires) || context.isBeyondLimit($0)
-                }
-                let hasFoundEnough = result.isFull(limit: limit) && endsWithLoss != true
+                let lastLoss = result.messages.last.flatMap(loss)
+                let hasFoundEnough = result.isFull(limit: limit) && (lastLoss == nil || lastLoss == .deleted)
                 let needsLatest = isCollapsing && !span.lane.group.text.isEmpty
                 lane.isSearching = result.through < span.through && (needsLatest || !hasFoundEnough)
                 guard wasSearching || lane.isSearching else { continue }
@@ -179,8 +148,8 @@ final class Prefetcher: DispatcherPart {
         case .schedules: break
         case .ids(let ids):
             func isWanted(_ id: UInt64) -> Bool { (context.state.open[queue.name]?[id]?.state ?? .leased) != .leased }
-            for message in removals.survivors(of: found.messages) where isWanted(message.id) { queue.load(message) }
-            let gone = ids.filter { $0 <= found.through && queue.loaded[$0] == nil && isWanted($0) }
+            removals.survivors(of: found.messages).filter { isWanted($0.id) }.forEach(queue.cache.load)
+            let gone = ids.filter { $0 <= found.through && queue.cache.loaded[$0] == nil && isWanted($0) }
             tracker.close(gone, of: queue.name)
         }
     }
@@ -190,4 +159,8 @@ final class Prefetcher: DispatcherPart {
         queue.wasUsed = true
         return queue.takeWaiters()
     }
+}
+
+extension CandidateRead.Selection {
+    var isDiscovery: Bool { if case .lanes = self { true } else { false } }
 }

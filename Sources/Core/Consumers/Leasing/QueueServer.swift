@@ -3,33 +3,20 @@ import Messaging
 
 /// Serves the queues that were woken: matches their waiting lease requests with messages, and runs the parts
 /// that work on one queue at a time.
-final class QueueServer: DispatcherPart {
-    private var emptyLeases: [UInt64] = []
-    private var sweeping = Traversal<ExactText>()
+struct QueueServer {
+    let context: DispatchContext
+    let selector: LeaseSelector
+    let leases: Leases
+    let deadLetters: DeadLetters
+    let holds: RetentionHolds
+    let mover: MoveTaskRunner
+    /// The lease requests that ended without a message, until the dispatcher takes them.
+    var emptyLeases: [UInt64] = []
+    private(set) var sweeping = Traversal<ExactText>()
 
-    private let positions: LanePositions
-    private let selector: LeaseSelector
-    private let leases: Leases
-    private let deadLetters: DeadLetters
-    private let holds: RetentionHolds
-    private let mover: MoveTaskRunner
-
-    init(
-        _ positions: LanePositions,
-        _ selector: LeaseSelector,
-        _ leases: Leases,
-        _ deadLetters: DeadLetters,
-        _ holds: RetentionHolds,
-        _ mover: MoveTaskRunner
-    ) {
-        self.positions = positions
-        self.selector = selector
-        self.leases = leases
-        self.deadLetters = deadLetters
-        self.holds = holds
-        self.mover = mover
-        super.init(positions.context)
-    }
+    private var queues: DeliveryQueues { context.queues }
+    private var positions: LanePositions { selector.positions }
+    var hasWork: Bool { queues.hasPending || sweeping.isRunning }
 
     /// Makes a lease request wait in its consumer's queue.
     func enqueue(_ call: UInt64, for consumer: Consumer, max: Int, duration: Duration?, mayWait: Bool, worker: String?)
@@ -40,7 +27,7 @@ final class QueueServer: DispatcherPart {
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
         let collapses = consumer.settings.collapse
-        queue.groupBatch = collapses ? Collapser.lanePrefetch : min(max, consumer.settings.maxBatchPerGroup ?? 1)
+        queue.groupBatch = collapses ? LeaseSelector.collapseCache : min(max, consumer.settings.maxBatchPerGroup ?? 1)
         if !mayWait { queue.overdue.append(call) }
     }
 
@@ -50,28 +37,24 @@ final class QueueServer: DispatcherPart {
         queues.wake(queue)
     }
 
-    func takeEmptyLeases() -> [UInt64] {
-        defer { emptyLeases = [] }
-        return emptyLeases
-    }
-
-    override var hasWork: Bool { queues.hasPending || sweeping.isRunning }
-
-    override func advance() {
+    mutating func advance() {
         if sweeping.isRunning { sweep() }
         queues.continueWaking()
-        for _ in 0..<Self.stepsPerTurn {
+        for _ in 0..<DispatcherPart.stepsPerTurn {
             guard !context.batch.isFull, let queue = queues.nextPending() else { break }
             serve(queue)
         }
     }
 
-    private func serve(_ queue: DeliveryQueue) {
-        guard var consumer = context[queue.name] else { return }
+    private mutating func serve(_ queue: DeliveryQueue) {
+        guard queues[queue.name] === queue, var consumer = context[queue.name] else { return }
         deadLetters.serve(queue, of: consumer)
+        leases.tracker.packOldestDeadLetters(of: consumer)
         guard positions.restoreLanes(of: consumer, queue) else { return }
         positions.saveSearch(of: &consumer, queue)
-        positions.continueDiscovery(of: queue)
+        // A discovery continues while the workers are busy, so that their next requests see all priorities.
+        if !queue.lanes.needsDiscoveryRead { queue.lanes.discoveryStart = nil }
+        if queue.lanes.discoveryStart != nil { _ = positions.discoverLanes(of: queue) }
         if queue.checksHold { holds.releaseHold(of: &consumer, queue) }
         if let task = context.state.moveTasks.running(for: queue.name) { mover.step(task, of: &consumer, queue) }
         let hadWaiters = !queue.waiters.isEmpty
@@ -95,25 +78,25 @@ final class QueueServer: DispatcherPart {
         emptyLeases += queue.overdue.filter { queue.waiters.remove($0) != nil }
         queue.overdue = []
         if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
-        if queues.isCacheFull, queue.byteCount > 0, !queue.isReading {
-            queue.clearCache()
+        if queues.isCacheFull, queue.cache.bytes > 0, !queue.isReading {
+            queue.cache.clear()
         } else if hadWaiters {
             positions.prefetcher.prefetchUnread(for: queue)
         }
     }
 
     /// Drops idle queues, and retries blocked work.
-    override func sweep() {
+    mutating func sweep() {
         sweeping.start()
         var idle: [DeliveryQueue] = []
-        for queue in queues.next(in: &sweeping) {
+        for (_, queue) in sweeping.next(in: queues.byName) {
             // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
             let hasRetries = !queue.lanes.unreadGoesFirst.isEmpty && context.state.open[queue.name] != nil
             if queue.isUnused, !hasRetries, context.state.lanes[queue.name] == nil {
                 idle.append(queue)
                 continue
             }
-            if queue.isUnused, queue.byteCount > 0 { queue.clearCache() }
+            if queue.isUnused, queue.cache.bytes > 0 { queue.cache.clear() }
             queue.wasUsed = false
             // A failed read or a full disk may have blocked maintenance, and a full state may have blocked leasing.
             let hasMaintenance = deadLetters.exist(in: queue) || queue.cursorCheck != nil

@@ -12,7 +12,7 @@ package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
 
     /// Includes the uses that have ended, but are not removed yet.
     var count: Int { uses.count }
-    var firstEnd: Instant? { uses.first?.end }
+    var first: Instant? { uses.first?.end }
 
     /// Includes the uses that have ended, but are not removed yet.
     func count(of group: ExactText) -> Int { countByGroup[group] ?? 0 }
@@ -24,16 +24,12 @@ package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
         if let group { countByGroup[group, default: 0] += 1 }
     }
 
-    /// Removes up to `limit` uses that have ended, and returns their groups.
-    @discardableResult
-    package mutating func remove(through now: Instant, limit: Int = .max) -> [ExactText] {
-        var groups: [ExactText] = []
-        for _ in 0..<min(uses.count - count(at: now), limit) {
-            guard let group = uses.removeFirst().group else { continue }
-            let remaining = count(of: group) - 1
-            countByGroup[group] = remaining > 0 ? remaining : nil
-            groups.append(group)
-        }
-        return groups
+    package mutating func remove(through now: Instant) { while let first, first <= now { _ = removeFirst() } }
+
+    /// Removes the oldest use, and returns its group.
+    mutating func removeFirst() -> ExactText? {
+        guard let group = uses.removeFirst().group else { return nil }
+        countByGroup[group] = count(of: group) > 1 ? count(of: group) - 1 : nil
+        return group
     }
 }

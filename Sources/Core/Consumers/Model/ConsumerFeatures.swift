@@ -10,6 +10,7 @@ package struct ConsumerFeatures: OptionSet, Sendable {
     package static let safeQueues = Self(rawValue: 2)
     package static let runningJobs = Self(rawValue: 4)
     package static let queueLimits = Self(rawValue: 8)
+    package static let deliveryReports = Self(rawValue: 64)
     package static let typedMarkers = Self(rawValue: 128)
 
     package static let all = Self(rawValue: .max)

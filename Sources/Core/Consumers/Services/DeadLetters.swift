@@ -143,8 +143,8 @@ final class DeadLetters: DispatcherPart {
                 queues.wake(queue)
                 break
             }
-            guard let message = queue.loaded[id], let open = context.state.open[queue.name]?[id] else {
-                prefetcher.read(.ids(ids.filter { $0 >= id && queue.loaded[$0] == nil }), for: queue)
+            guard let message = queue.cache.loaded[id], let open = context.state.open[queue.name]?[id] else {
+                prefetcher.read(.ids(ids.filter { $0 >= id && queue.cache.loaded[$0] == nil }), for: queue)
                 break
             }
             let bytes = message.approximateBytes

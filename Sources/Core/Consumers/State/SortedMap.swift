@@ -3,11 +3,11 @@ public import TandemCoding
 /// An ordered map in copy-on-write chunks. A change after a copy duplicates one chunk instead of all elements.
 ///
 /// Updates and iteration are inlinable, because they cost several times as much in another module unless specialized.
-@usableFromInline package struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequence {
+@usableFromInline package struct SortedMap<Key: Comparable & Sendable, Value>: Sequence {
     @usableFromInline package typealias Element = (key: Key, value: Value)
 
     /// Keys and values are separate, so that a search does not copy the values that it passes.
-    @usableFromInline struct Chunk: Sendable {
+    @usableFromInline struct Chunk {
         @usableFromInline var keys: [Key]
         @usableFromInline var values: [Value]
 
@@ -130,6 +130,9 @@ public import TandemCoding
         }
     }
 }
+
+extension SortedMap: Sendable where Value: Sendable {}
+extension SortedMap.Chunk: Sendable where Value: Sendable {}
 
 extension SortedMap where Value == UInt64 {
     /// Replaces every occurrence of a value. It searches for no key, so it costs about as much as copying the values.

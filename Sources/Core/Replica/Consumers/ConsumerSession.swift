@@ -372,6 +372,7 @@ extension ConsumerFeatures {
         if format.allows(.safeQueues) { insert(.safeQueues) }
         if format.allows(.typedMarkers) { insert(.typedMarkers) }
         if format.allows(.runningJobs) { insert(.runningJobs) }
+        if format.allows(.deliveryReports) { insert(.deliveryReports) }
         if format.allows(.queueLimits) { insert(.queueLimits) }
     }
 }

@@ -28,7 +28,6 @@ final class ForwarderWatch: ReplicaComponent {
             let isSilent = !reachability.isAlive(peer, within: silenceMax, now: now)
             if isSilent, !member.isSilent { lost.append(peer) }
             member.record(isSilent: isSilent)
-            member.confirmsDeliveries = node.membership.format.allows(.deliveryReports)
         }
         return lost
     }

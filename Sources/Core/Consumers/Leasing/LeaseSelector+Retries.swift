@@ -1,30 +1,27 @@
 import Messaging
 
 /// Adds the retries that are due to a plan.
-struct RetrySelector {
-    let tracker: OpenTracker
-    let unread: UnreadSelector
-
-    private var context: DispatchContext { tracker.context }
-    private var limits: GroupLimits { unread.limits }
-
-    func add(_ priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
+extension LeaseSelector {
+    func addRetries(_ priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         guard plan.consumer.counts.waiting > 0 else { return }
         guard plan.remaining > 0 else { throw .stop }
-        let consumer = plan.consumer
+        let (consumer, queue) = (plan.consumer, plan.queue)
         let ids = retries(priority, of: consumer, limit: plan.remaining, skipsLeft: &plan.skipsLeft)
         let mayHaveMore = ids.count >= plan.remaining && consumer.settings.limitsGroups
         let start = plan.messages.count
         defer { plan.sort(from: start) }
-        for id in ids where plan.remaining > 0 && id <= plan.request.lastID {
-            guard let message = plan.queue.loaded[id] else {
+        for id in ids where plan.remaining > 0 && id <= plan.waiter.lastID {
+            guard let message = queue.cache.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
                 if !plan.messages.isEmpty, context.queues.isCacheFull { throw .stop }
-                readRetries(priority, for: plan)
+                guard !queue.isReading else { throw .wait }
+                let limit = max(plan.size, queue.mayPrefetch ? queue.prefetch : 0)
+                let upcoming = retries(priority, of: consumer, limit: limit, skipsLeft: &plan.skipsLeft)
+                prefetcher.read(.ids(Set(ids + upcoming).filter { queue.cache.loaded[$0] == nil }.sorted()), for: queue)
                 throw .wait
             }
             guard !context.isExpiryInDoubt(message) else { throw .stop }
-            guard !tracker.closeIfLost(message, of: consumer.name) else { throw .wait }
+            guard !prefetcher.tracker.closeIfLost(message, of: consumer.name) else { throw .wait }
             let group = message.lane.group
             let planned = plan.count(of: group)
             guard limits.mayLease(group, of: consumer, retry: id, planned: planned) else {
@@ -32,25 +29,15 @@ struct RetrySelector {
             }
             // Retries and unread messages alternate in a group's last slot. Otherwise retries could always occupy it.
             let isLastSlot = !consumer.settings.ordered && !limits.mayLease(group, of: consumer, planned: planned + 1)
-            if isLastSlot, plan.takesUnread, let lane = plan.queue.lanes[message.lane], lane.followsRetry {
-                if try unread.addOne(from: lane, to: &plan) { continue }
+            if isLastSlot, plan.takesUnread, let lane = queue.lanes[message.lane], lane.followsRetry {
+                prefetcher.refresh(lane, of: queue.lanes, floor: plan.floor)
+                if try serve(Visit(flow: lane, allowance: 1, isFirst: false), for: &plan) > 0 { continue }
             }
-            plan.add(retry: message)
+            plan.add(message, from: nil)
         }
         // The plan itself has blocked some of the listed retries. Lower priorities must not overtake the unlisted ones.
         if mayHaveMore, plan.remaining > 0, !plan.messages.isEmpty { throw .stop }
         try plan.requireSkipsLeft()
-    }
-
-    private func readRetries(_ priority: UInt8, for plan: LeasePlan) {
-        let queue = plan.queue
-        guard !queue.isReading else { return }
-        // The list of retries begins with those that the plan already has.
-        let wanted = plan.messages.count + plan.remaining
-        let limit = queue.mayPrefetch ? max(wanted, queue.prefetch) : wanted
-        var skipsLeft = DispatcherPart.stepsPerTurn
-        let ids = retries(priority, of: plan.consumer, limit: limit, skipsLeft: &skipsLeft)
-        unread.prefetcher.read(.ids(ids.filter { queue.loaded[$0] == nil }.sorted()), for: queue)
     }
 
     /// The first waiting messages of one priority whose delay is over. Those of blocked groups are set aside.
@@ -59,7 +46,7 @@ struct RetrySelector {
         let barrier = limits.orderBarrier(of: consumer) ?? .max
         var ids: [UInt64] = []
         var blocked: [OpenMessage] = []
-        for id in tracker.index.ready(priority, of: consumer.name) where id < barrier {
+        for id in prefetcher.tracker.index.ready(priority, of: consumer.name) where id < barrier {
             guard ids.count < limit, blocked.count < skipsLeft else { break }
             let message = consumer.settings.limitsGroups ? open.detailed[id] : nil
             if let message, !limits.mayLease(message.lane.group, of: consumer, retry: id, planned: 0) {
@@ -72,7 +59,7 @@ struct RetrySelector {
                 ids.append(id)
             }
         }
-        tracker.index.block(blocked, of: consumer.name, isOrdered: consumer.settings.ordered)
+        prefetcher.tracker.index.block(blocked, of: consumer.name, isOrdered: consumer.settings.ordered)
         skipsLeft -= blocked.count
         guard priority == LaneKey.usualPriority, !open.packed.redriven.isEmpty else { return ids }
         // An ordered consumer always gets one, because no other message can be leased to free space.

@@ -1,0 +1,31 @@
+import Messaging
+
+/// Tracks the messages that a queue holds in memory.
+final class MessageCache {
+    /// Counts the bytes of all queues.
+    private let total: MessageCache?
+    var bytes: Int = 0 { didSet { total?.bytes += bytes - oldValue } }
+    /// The lanes that have cached messages, so that eviction need not visit all lanes.
+    var lanes: [ObjectIdentifier: Lane] = [:]
+    /// The messages that are in no lane: arrivals, and open ones that are about to be leased again or moved.
+    private(set) var loaded: [UInt64: Message] = [:]
+
+    init(partOf total: MessageCache? = nil) { self.total = total }
+
+    func load(_ message: Message) {
+        bytes += message.approximateBytes - (loaded.updateValue(message, forKey: message.id)?.approximateBytes ?? 0)
+    }
+
+    func unload(_ id: UInt64) { if !loaded.isEmpty { bytes -= loaded.removeValue(forKey: id)?.approximateBytes ?? 0 } }
+
+    func evict(_ removal: Removal) {
+        for id in loaded.keys where removal.contains(id) { unload(id) }
+        for lane in lanes.values { lane.evict(removal) }
+    }
+
+    func clear() {
+        for lane in exchange(&lanes, with: [:]).values { lane.clearCache() }
+        loaded = [:]
+        bytes = 0
+    }
+}
