@@ -25,6 +25,7 @@ package final class ReplicaCore: ReplicaComponent {
     private var nodeDeadline: Instant
     private var promises = DurabilityBarrier()
     private var slowDisk = SlowDiskTransfer()
+    private var hasNewWrites = false
     private var lastLeader: NodeID?
     private var leaderChanges: UInt64 = 0
     /// The last history mismatch that was logged.
@@ -112,8 +113,10 @@ package final class ReplicaCore: ReplicaComponent {
 
     package func handle(_ input: ReplicaInput) {
         switch input {
-        // Return early, because a proposal never changes the leader.
-        case .write(let write): return requests.propose(write)
+        case .write(let write):
+            hasNewWrites = true
+            // Return early, because a proposal never changes the leader.
+            return requests.propose(write)
         case .read(let read): requests.ask(read)
         case .whenApplied(let waiter): requests.add(waiter)
         case .awaitPrimary(let waiter): requests.add(waiter)
@@ -147,6 +150,7 @@ package final class ReplicaCore: ReplicaComponent {
     package func endTurn(begin: (TurnActivity) -> Void = { _ in }) {
         begin(.applying)
         if now >= nodeDeadline { context.step(.deadline) }
+        if exchange(&hasNewWrites, with: false) { consumers.leaseProposed() }
         advance()
         if !applier.receivedSnapshots.isEmpty { applier.receivedSnapshots = [] }
         begin(.maintenance)

@@ -20,7 +20,7 @@ extension SeedRunner.Result {
             \(statistics.promotionsWithLoss) with loss, \(statistics.promotedApart) times apart; \
             \(statistics.acknowledged) messages acknowledged, \
             \(statistics.refused) refused, \(statistics.unknown) unknown; \(statistics.reads) reads; \
-            \(statistics.leased) leases; \(statistics.carries) carries
+            \(statistics.leased) leases (\(statistics.leasedEarly) early); \(statistics.carries) carries
             \(failures.values.joined().count) violations
             """
     }

@@ -6,17 +6,17 @@ import XCTest
 class LaneTestCase: XCTestCase {
     var leases: [String: Lease] = [:]
 
-    @discardableResult
-    func send(_ jobs: String, to queue: ConsumerFixture) throws -> [UInt64] {
-        try queue.send(
-            jobs.split(separator: " ").map { job in
-                var draft = Draft(sender: "s", recipient: "q", content: String(job))
-                draft.group = job.first == "-" ? nil : String(job.prefix(1))
-                draft.priority = job.last == "!" ? 9 : nil
-                return draft
-            }
-        )
+    func drafts(_ jobs: String) -> [Draft] {
+        jobs.split(separator: " ").map { job in
+            var draft = Draft(sender: "s", recipient: "q", content: String(job))
+            draft.group = job.first == "-" ? nil : String(job.prefix(1))
+            draft.priority = job.last == "!" ? 9 : nil
+            return draft
+        }
     }
+
+    @discardableResult
+    func send(_ jobs: String, to queue: ConsumerFixture) throws -> [UInt64] { try queue.send(drafts(jobs)) }
 
     func lease(_ max: Int = 100, from queue: ConsumerFixture) throws -> String {
         let told = queue.start(.lease(max: max))

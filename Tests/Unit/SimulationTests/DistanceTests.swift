@@ -25,6 +25,22 @@ final class DistanceTests: XCTestCase {
         }
     }
 
+    func testWaitingWorkersGetLeasesInTheAppendOfTheirMessages() throws {
+        try skipUnlessExhaustive()
+        var knobs = Knobs()
+        (knobs.delayMin, knobs.delayMax) = (16_000, 24_000)
+        knobs.workers = 2
+        knobs.awaitedQueues = 2
+        knobs.duration = 2_000_000
+        var statistics = Statistics()
+        for seed: UInt64 in 1...2 {
+            let world = World(Scenario(seed: seed, topology: try XCTUnwrap(Topology("3")), knobs: knobs))
+            XCTAssertEqual(world.run(), [], "seed \(seed)")
+            statistics.add(world.statistics)
+        }
+        XCTAssertGreaterThan(statistics.leasedEarly, 0)
+    }
+
     func testEarlierReleaseGetsOneAppendAtATime() throws {
         try skipUnlessExhaustive()
         XCTAssertEqual(try writes("3", window: 16, release: .fifth), try writes("3", window: 1, release: .fifth))

@@ -60,6 +60,7 @@ package final class ConsumerDispatcher {
     private let holds: RetentionHolds
     private let mover: MoveTaskRunner
     private var server: QueueServer
+    let early: EarlyLeases
 
     package init(_ state: ConsumerState, environment: Environment) {
         context = DispatchContext(state, environment: environment)
@@ -89,6 +90,7 @@ package final class ConsumerDispatcher {
             holds: holds,
             mover: mover
         )
+        early = EarlyLeases(selector, leases)
     }
 
     // MARK: Turns
@@ -215,7 +217,11 @@ package final class ConsumerDispatcher {
     /// Reports that every read in progress began after this entry was applied.
     package func readsHaveSeen(_ index: UInt64) { removals.readsHaveSeen(index) }
 
-    package func takeRead() -> CandidateRead? { context.reads.popFirst() }
+    package func takeRead() -> CandidateRead? {
+        // An early lease can end before its commit. A read would then miss the message, and close its job.
+        if case .ids(let ids)? = context.reads.first?.selection, ids.contains(where: early.isPending) { return nil }
+        return context.reads.popFirst()
+    }
 
     package func complete(_ read: CandidateRead, with found: Candidates) {
         guard case .schedules(let numbers) = read.selection else { return prefetcher.complete(read, with: found) }
@@ -334,6 +340,8 @@ package final class ConsumerDispatcher {
             return try admin.change(consumer, to: update(consumer.settings).get(), unread: unread)
         case .remove: admin.remove(name)
         case .retire: admin.retire(consumer)
+        case .seek(.latest, let unread) where early.isPending(consumer.after):
+            admin.seek(name, after: consumer.after, unread: unread)
         case .seek(let position, let unread):
             admin.seek(name, after: try admin.resolve(position, for: consumer.settings), unread: unread)
         case .purge(let numbers, let unread):

@@ -67,6 +67,9 @@ package final class ConsumerCoordinator: ReplicaComponent {
         }
     }
 
+    /// Call this before the turn's writes are sent, so that their leases share the append.
+    func leaseProposed() { session?.leaseProposed() }
+
     /// Decides this turn's requests and timers. Returns whether it stepped the Raft node.
     func endTurn() -> Bool {
         guard !isUnused else { return false }

@@ -46,6 +46,8 @@ final class ConsumerSession: ReplicaComponent {
     private var wasRejected = false
 
     private static let readsMax = 8
+    /// The most entries that `leaseProposed` examines. It does so again in each turn that has a write.
+    private static let unappliedMax: UInt64 = 64
     private static let waitingMax = 100_000
     private static let pause = Duration.milliseconds(20)
     /// How long a lease request may wait for a read in progress, beyond its own `wait`.
@@ -123,13 +125,7 @@ final class ConsumerSession: ReplicaComponent {
     func run(_ arrived: inout [ConsumerCall]) -> Bool {
         guard !wasRejected else { return false }
         let submitted = requests.waiting.submittedCount
-        observeApplied()
-        while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
-        dispatcher.features = ConsumerFeatures(node.membership.format)
-        dispatcher.limits = dispatcher.features.contains(.queueLimits) ? applier.limits : nil
-        let clock = applier.clock
-        dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
-        dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
+        updateDispatcher()
         dispatcher.readsHaveSeen(reads.values.reduce(observed) { min($0, $1.applied) })
         if now >= nextSweep {
             nextSweep = now + settings.tuning.retentionCheck
@@ -154,6 +150,30 @@ final class ConsumerSession: ReplicaComponent {
         }
         replies.confirm(applied: observed)
         return requests.waiting.submittedCount != submitted
+    }
+
+    /// Proposes the leases of unapplied messages to waiting workers. See `EarlyLeases`.
+    func leaseProposed() {
+        guard !calls.isEmpty, !wasRejected, !isOver, !requests.isLeaving else { return }
+        let applied = applier.appliedIndex
+        guard (applied + 1...applied + Self.unappliedMax).contains(node.lastIndex.rawValue),
+            let entries = node.entries(in: LogIndex(applied + 1)...node.lastIndex)
+        else { return }
+        // A directive may revoke the worker's token or hide the message, so it must be applied first.
+        guard entries.allSatisfy(\.kind.holdsClientData), obstacleToWork == nil else { return }
+        updateDispatcher()
+        dispatcher.offer(proposed: entries.filter { $0.kind == .command }.map { ($0.index.rawValue, $0.payload) })
+        propose()
+    }
+
+    private func updateDispatcher() {
+        observeApplied()
+        while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
+        dispatcher.features = ConsumerFeatures(node.membership.format)
+        dispatcher.limits = dispatcher.features.contains(.queueLimits) ? applier.limits : nil
+        let clock = applier.clock
+        dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
+        dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
     }
 
     private func observeApplied() {

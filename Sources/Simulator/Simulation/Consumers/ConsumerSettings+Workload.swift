@@ -11,6 +11,16 @@ extension ConsumerSettings {
         return .success(changed)
     }
 
+    mutating func drawRouting(with random: inout SplitMix64) {
+        maxLeasedPerGroup = random.pick([nil, 1, 2])
+        filter.match = ["kind": random.pick([["0"], ["0", "2"]])]
+        switch random.next(below: 3) {
+        case 0: (recipient, filter.recipients) = (nil, ["r1", "r2"])
+        case 1: (recipient, filter.recipientPrefix) = (nil, "r")
+        default: break
+        }
+    }
+
     /// Sometimes adds `collapse`, rates and a size limit.
     mutating func drawPacing(with random: inout SplitMix64) {
         if maxBatchPerGroup == nil, random.hits(permille: 200) {

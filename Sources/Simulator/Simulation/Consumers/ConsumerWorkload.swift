@@ -13,8 +13,8 @@ final class ConsumerWorkload {
         var known: [Int] = []
         /// Whether a worker waits for the reply before its next request.
         var blocksWorker: Bool = true
-        /// Whether this is the lease request of an ack.
-        var isNext: Bool = false
+        /// Whether the leased messages are handled outside a worker's loop.
+        var isExtra: Bool = false
     }
 
     private unowned let world: World
@@ -76,6 +76,7 @@ final class ConsumerWorkload {
         }
         for _ in 0..<world.knobs.workers { think() }
         sendDuringHangs()
+        for name: ExactText in ["jobs", "routed"].prefix(world.knobs.awaitedQueues) { keepWaiting(on: name) }
         recurring.start()
     }
 
@@ -99,13 +100,7 @@ final class ConsumerWorkload {
     /// Settings that require the fourth format.
     private func drawRoutedSettings() -> ConsumerSettings {
         var settings = drawSettings(recipient: "r2")
-        settings.maxLeasedPerGroup = random.pick([nil, 1, 2])
-        settings.filter.match = ["kind": random.pick([["0"], ["0", "2"]])]
-        switch random.next(below: 3) {
-        case 0: (settings.recipient, settings.filter.recipients) = (nil, ["r1", "r2"])
-        case 1: (settings.recipient, settings.filter.recipientPrefix) = (nil, "r")
-        default: break
-        }
+        settings.drawRouting(with: &random)
         return settings
     }
 
@@ -139,6 +134,15 @@ final class ConsumerWorkload {
             send(attempt)
         }
         after(microseconds: random.next(in: 1000...world.knobs.heartbeat / 4), sendDuringHangs)
+    }
+
+    /// Keeps one queue caught up and with waiting workers, so that its messages are leased before their commit.
+    private func keepWaiting(on name: ExactText) {
+        guard !isDraining else { return }
+        let lease = ConsumerOperation.lease(max: random.pick([1, 10]), wait: .milliseconds(100))
+        target = world.leader?.number ?? target
+        send(Attempt(request: .consumer(name, lease), blocksWorker: false, isExtra: true))
+        after(microseconds: random.next(in: 1000...60_000)) { [self] in keepWaiting(on: name) }
     }
 
     private func choose() -> Attempt {
@@ -305,7 +309,7 @@ final class ConsumerWorkload {
             return nil
         }
         let lease = ConsumerOperation.lease(max: random.pick([1, 3]), wait: .milliseconds(random.pick([0, 0, 50])))
-        attempts[id] = Attempt(request: .consumer(name, lease), known: ack.known, blocksWorker: false, isNext: true)
+        attempts[id] = Attempt(request: .consumer(name, lease), known: ack.known, blocksWorker: false, isExtra: true)
         return NextLease(lease) { [completions = replica.completions] in completions.enqueue(.consumer(id, $0)) }
     }
 
@@ -333,7 +337,7 @@ final class ConsumerWorkload {
             )
         )
         let followUp = followUp(attempt.request, outcome)
-        if attempt.isNext, var finish = followUp {
+        if attempt.isExtra, var finish = followUp {
             finish.blocksWorker = false
             after(microseconds: 100) { [self, finish] in send(finish) }
         }

@@ -21,6 +21,11 @@ extension SimulatedReplica: ReplicaObserver {
         if let persist = ready.persist {
             oracle.handedOut(persist, by: self)
             if world.knobs.workers > 0 { world.timeBounds.record(persist.entries, at: world.now) }
+            if node.role == .leader, let first = persist.entries.first, first.kind == .command {
+                world.statistics.leasedEarly += persist.entries.flatMap(\.leasedIDs).count {
+                    $0 >= first.index.rawValue
+                }
+            }
         }
         oracle.recordCommit(by: self)
         let line = world.oracle(of: machine, in: node.epoch)

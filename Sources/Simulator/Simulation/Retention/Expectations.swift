@@ -124,6 +124,14 @@ extension Entry {
         return (try? ConsumerRecord(body: RecordPayload.body(of: payload)))?.changes ?? []
     }
 
+    /// The jobs that this record leases.
+    var leasedIDs: [UInt64] {
+        consumerChanges.flatMap { change -> [UInt64] in
+            guard case .open(_, let messages) = change else { return [] }
+            return messages.filter { $0.state == .leased }.map(\.id)
+        }
+    }
+
     /// The jobs that leases have dropped at a limit.
     var drops: [(queue: ExactText, ids: [UInt64])] {
         consumerChanges.compactMap {

@@ -72,6 +72,8 @@ package struct Knobs: Hashable, Sendable {
     package var recurring = 0
     /// The share of queues that have a `timeout`. Unless it is 0, workers also cancel jobs.
     package var timeoutPermille = 0
+    /// The number of queues that always have waiting workers. They require `workers`.
+    package var awaitedQueues = 0
     package var hold = 300_000
     package var requestTimeout = 800_000
 
@@ -113,5 +115,6 @@ package struct Knobs: Hashable, Sendable {
         ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers), ("recurring", \.recurring),
         ("timeoutPermille", \.timeoutPermille), ("stallTimeout", \.stallTimeout), ("liveFrom", \.liveFrom),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),
+        ("awaitedQueues", \.awaitedQueues),
     ]
 }

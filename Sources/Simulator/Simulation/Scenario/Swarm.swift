@@ -124,6 +124,7 @@ package struct Swarm {
         knobs.workers = random.next(in: 2...3)
         knobs.recurring = random.pick([0, 0, 1, 3])
         knobs.timeoutPermille = random.pick([0, 0, 400])
+        knobs.awaitedQueues = random.pick([0, 1, 2])
         // Each message causes several records, so fewer messages keep the run short.
         knobs.thinkMax = max(knobs.thinkMax, 15_000 * knobs.clients * knobs.batchMax)
     }

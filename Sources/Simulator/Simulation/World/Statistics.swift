@@ -26,6 +26,8 @@ package struct Statistics: Hashable, Sendable {
     package var unknown = 0
     package var reads = 0
     package var leased = 0
+    /// Leases that were proposed in the same append as their message.
+    package var leasedEarly = 0
     package var carries = 0
     package var steps = 0
 
@@ -47,7 +49,7 @@ package struct Statistics: Hashable, Sendable {
         let counters: [WritableKeyPath<Statistics, Int>] = [
             \.runs, \.messagesLost, \.messagesDuplicated, \.messagesEchoed, \.elections, \.needlessElections,
             \.damaged, \.repaired, \.membershipChanges, \.transfers, \.promotions, \.promotionsWithLoss,
-            \.promotedApart, \.acknowledged, \.refused, \.unknown, \.reads, \.leased, \.carries, \.steps,
+            \.promotedApart, \.acknowledged, \.refused, \.unknown, \.reads, \.leased, \.leasedEarly, \.carries, \.steps,
         ]
         for counter in counters { self[keyPath: counter] += other[keyPath: counter] }
     }
