@@ -26,6 +26,22 @@ from scaling import Scaling
 from security import comparison
 from servers import Failure, Tandem
 
+GROWTH_HELP = """rows:
+  page, scan, job  an inbox's page, consecutive messages and a grouped job, before and after compaction
+  pass, memory     the compaction of the whole log, and the resident memory before and after it
+  restart, reboot  a start until the node is ready; reboot kills the node first
+  idle, large      an idle minute, with small messages or with messages of 1 MB
+  write, quota     a minute with one write a second, without limits or under a quota
+  policy, inboxes  the same under a policy and a rule, or with maxMessages for many inboxes
+  results          a job with a result, the memory and a new queue's limit, with 10,000 results for each MB of N
+  recipients       the memory with 5,000 inboxes for each MB of N, under maxAge and then under maxMessages
+  usage            the time until /retention/usage counts a write
+  poll, delete     an empty poll among other consumers' groups, and a deletion among many consumers with leases
+  queues           the send rate and the longest turn with one queue and with --queues queues under quotas
+
+A minute is extrapolated from --seconds. The log stays in the page cache if it fits, also across reboot.
+"""
+
 
 def machine():
     """The facts of this machine that decide the figures."""
@@ -54,8 +70,14 @@ def main():
     peers.add_argument("--baseline", type=pathlib.Path, help="also compare each workload with this tandem program")
     scaling = kinds.add_parser("scaling", help="with more clients, batches, bytes, nodes and stored messages, and idle")
     scaling.add_argument("curve", nargs="*", help="clients, batch, size, nodes, stored, idle (all)")
+    scaling.add_argument("--rounds", type=int, default=1, help="the rates are medians of this many rounds (1)")
     scaling.add_argument("--stored-max", type=int, default=10_000_000, help="most messages stored (10000000)")
-    growth = kinds.add_parser("growth", help="CPU time and I/O of the same work with N and 10 N of stored data")
+    growth = kinds.add_parser(
+        "growth",
+        help="CPU time and I/O of the same work with N and 10 N of stored data",
+        epilog=GROWTH_HELP,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     growth.add_argument("row", nargs="*", help=f"{', '.join(ROWS)} (all)")
     growth.add_argument("--megabytes", type=int, default=20, help="N, in MB of log (20)")
     growth.add_argument("--queues", type=int, default=20_000, help="most consumers, for delete and queues (20000)")
@@ -76,6 +98,7 @@ def main():
     nats.add_argument("table", nargs="*", help="send, batch, queue, sync, scale (all)")
     nats.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
     python = kinds.add_parser("workers", help="empty jobs per second for a Python worker, beside RQ and Celery")
+    python.add_argument("row", nargs="*", help='rows that match one of these patterns, such as "RQ" or "mixed" (all)')
     python.add_argument("--rounds", type=int, default=3, help="the figures are medians of this many rounds (3)")
     for kind in (python, peers, scaling, growth, reads, groups, security, compatible, nats):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
@@ -91,7 +114,7 @@ def main():
         elif options.kind == "sqs":
             lines = sqs.comparison(options.seconds, options.rounds)
         elif options.kind == "workers":
-            lines = workers.comparison(options.seconds, options.rounds)
+            lines = workers.comparison(options.row, options.seconds, options.rounds)
         elif options.kind == "gateway":
             lines = gateway.comparison(Programs(folder), options.table, options.seconds, options.rounds)
         elif options.kind == "security":
@@ -107,7 +130,7 @@ def main():
         elif options.kind == "growth":
             lines = Growth(options.row, options.megabytes, options.queues, options.seconds).table()
         else:
-            lines = Scaling(options.seconds, options.stored_max).tables(options.curve)
+            lines = Scaling(options.seconds, options.rounds, options.stored_max).tables(options.curve)
         for line in lines:
             print(line, flush=True)
 

@@ -11,6 +11,9 @@
 static void *connection(void);
 static void store(void *connection, const char *message);
 
+// MESSAGE_BYTES allows for the names that Tandem stores with the content.
+enum { CONTENT_BYTES = 100, MESSAGE_BYTES = 150 };
+
 struct client {
     pthread_t thread;
     double *times;
@@ -18,7 +21,7 @@ struct client {
 };
 
 static double seconds;
-static char message[151];
+static char *message;
 
 static double now(void) {
     struct timespec time;
@@ -73,4 +76,11 @@ static void run_clients(int count) {
     printf("%.0f %.3f %.3f\n", total / seconds, times[total / 2] * 1e3, times[total * 99 / 100] * 1e3);
 }
 
-static void fill_message(void) { memset(message, 'x', sizeof message - 1); }
+// The message is the variable BENCHMARK_CONTENT, or filler of `size` bytes if that is empty.
+static void fill_message(size_t size) {
+    message = getenv("BENCHMARK_CONTENT");
+    if (message && *message) return;
+    message = calloc(size + 1, 1);
+    if (!message) die("out of memory");
+    memset(message, 'x', size);
+}

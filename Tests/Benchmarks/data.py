@@ -40,6 +40,15 @@ class Client(contextlib.AbstractContextManager["Client"]):
         return reply
 
 
+def order(lines: int) -> str:
+    """An order as JSON text, with about 95 bytes for each line. Unlike filler, it has structure and accents."""
+    items = [
+        {"sku": f"A-{line}", "name": "Stuhl, grün", "count": line % 7, "price": line * 1.25, "tags": ["sale", "new"]}
+        for line in range(lines)
+    ]
+    return json.dumps({"id": 17, "customer": "Zoë Müller", "lines": items}, ensure_ascii=False)
+
+
 def in_parallel(url: str, count: int, work: Callable[[Client, int], object], threads: int = 16) -> None:
     """Calls `work` for each number below `count`. Each thread has its own connection."""
 

@@ -1,6 +1,7 @@
 """What sends messages, and how fast it was."""
 
 import dataclasses
+import os
 import pathlib
 import re
 import statistics
@@ -31,6 +32,12 @@ request = function()
   end
   return wrk.format("POST", "/messages", { ["Content-Type"] = "application/json", %(headers)s }, body)
 end
+"""
+# Like the peers' confirmations, the response omits the content.
+TANDEM_JSON = """
+wrk.method, wrk.path = "POST", "/messages"
+wrk.headers["Content-Type"], wrk.headers["Prefer"] = "application/json", "return=minimal"
+wrk.body = [==[{"sender":"shop","recipient":"orders","content":%s}]==]
 """
 # A value of 150 bytes, like a message with its names.
 ETCD = """
@@ -111,9 +118,10 @@ class Programs:
             subprocess.run(["cc", "-O2", source, "-o", program, *LIBRARIES.get(name, []), "-lpthread"], check=True)
         return program
 
-    def begin(self, name, *arguments):
+    def begin(self, name, *arguments, content=""):
         command = [self.compiled(name), *[str(argument) for argument in arguments]]
-        return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        environment = os.environ | {"BENCHMARK_CONTENT": content}
+        return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     @staticmethod
     def result(process):
@@ -122,8 +130,8 @@ class Programs:
             raise Failure(f"{process.args[0]} failed: {errors}")
         return Speed(*[float(number) for number in output.split()])
 
-    def run(self, name, *arguments):
-        return self.result(self.begin(name, *arguments))
+    def run(self, name, *arguments, content=""):
+        return self.result(self.begin(name, *arguments, content=content))
 
     def drain(self, protocol, url, batch, jobs):
         return self.run("queue", protocol, url.rsplit(":", 1)[1], WORKERS, batch, jobs)

@@ -99,7 +99,7 @@ int main(int count, char **arguments) {
     if (count < 4 || count > 6) die("usage: nats URL CLIENTS SECONDS [PARTITIONS [BATCH]]");
     url = arguments[1];
     seconds = atof(arguments[3]);
-    fill_message();
+    fill_message(MESSAGE_BYTES);
     if (count == 6) batch = atoi(arguments[5]);
     if (count >= 5) partitions = atoi(arguments[4]);
     else make_stream();

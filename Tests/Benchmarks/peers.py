@@ -42,6 +42,8 @@ class Peers:
         self.workloads = {
             "1 client": (lambda: self.tandem(1), {"etcd": lambda: self.etcd(1), "NATS": lambda: self.nats(1)}),
             "64 clients": (lambda: self.tandem(64), self.durable_senders(64) | self.all_peers(64)),
+            "JSON of 2 kB": self.json_senders(64, data.order(lines=21)),
+            "JSON of 100 kB": self.json_senders(16, data.order(lines=1050)),
             "TLS and tokens": (lambda: self.connected(Secured), {"plain HTTP": lambda: self.connected(Plain)}),
             "256 clients": (lambda: self.tandem(256), self.all_peers(256)),
             "pair, 256 clients": (lambda: self.tandem(256, voters=2), {"Redis": self.redis}),
@@ -80,6 +82,13 @@ class Peers:
             "NATS with fsync": lambda: self.nats(clients, fsync=True, link=self.link(10)),
         }
         return lambda: self.tandem(clients, link=self.link(10)), peers
+
+    def json_senders(self, clients: int, content: str) -> tuple[Load, dict[str, Load]]:
+        peers: dict[str, Load] = {
+            "RabbitMQ": lambda: self.programs.run("rabbit", self.rabbit.port, clients, self.seconds, content=content),
+            "NATS with fsync": lambda: self.nats(clients, fsync=True, content=content),
+        }
+        return lambda: self.tandem(clients, content=content), peers
 
     def with_jitter(self, clients: int) -> loads.Speed:
         return self.tandem(clients, link=self.link(10, jitter=0.2), mode=Secured)
@@ -130,7 +139,7 @@ class Peers:
         with Postgres(standbys=0, port=14551) as server:
             return server.pages(64, self.seconds)
 
-    def tandem(self, clients, voters=3, batch=1, link=None, mode=Plain):
+    def tandem(self, clients, voters=3, batch=1, link=None, mode=Plain, content=""):
         with mode(voters, link=link) as cluster:
             # Over a link, this would take longer than the measurement.
             if not link:
@@ -142,6 +151,8 @@ class Peers:
                 # This write waits for those that the warm-up left in flight.
                 with contextlib.closing(cluster.connect(cluster.url)) as connection:
                     cluster.write(connection, copies=voters)
+                if content:
+                    return loads.http(cluster.url, loads.TANDEM_JSON % content, clients, seconds)
                 return loads.tandem(cluster.url, clients, seconds, batch=batch, token=cluster.token)
 
             speed = self.warmed_up(load)
@@ -178,9 +189,9 @@ class Peers:
         with Etcd(link) as cluster:
             return self.warmed_up(lambda seconds: loads.http(cluster.url, loads.ETCD, clients, seconds))
 
-    def nats(self, clients, fsync=False, link=None):
+    def nats(self, clients, fsync=False, link=None, content=""):
         with Nats(fsync, link) as cluster:
-            return self.warmed_up(lambda seconds: self.programs.run("nats", cluster.url, clients, seconds))
+            return self.warmed_up(functools.partial(self.programs.run, "nats", cluster.url, clients, content=content))
 
     def tandem_queue(self, batch, groups=0, is_random=False):
         with Tandem() as cluster:

@@ -7,7 +7,7 @@
 
 #include "clients.h"
 
-enum { CHANNEL = 1, WORKERS_MAX = 256, FILL_BATCH = 500, CONTENT_BYTES = 100 };
+enum { CHANNEL = 1, WORKERS_MAX = 256, FILL_BATCH = 500 };
 
 struct peer {
     amqp_connection_state_t state;
@@ -34,7 +34,7 @@ static void *connection(void) {
 
 static void publish(struct peer *peer, int count) {
     const amqp_basic_properties_t persistent = {._flags = AMQP_BASIC_DELIVERY_MODE_FLAG, .delivery_mode = 2};
-    const amqp_bytes_t content = {CONTENT_BYTES, message};
+    const amqp_bytes_t content = amqp_cstring_bytes(message);
     for (int i = 0; i < count; i++)
         if (amqp_basic_publish(peer->state, CHANNEL, amqp_empty_bytes, queue, 0, 0, &persistent, content))
             die("can't publish");
@@ -88,7 +88,7 @@ int main(int count, char **arguments) {
     if (count != 4 && count != 5) die("usage: rabbit PORT CLIENTS SECONDS, or rabbit PORT WORKERS BATCH JOBS");
     port = atoi(arguments[1]);
     const int clients = atoi(arguments[2]);
-    fill_message();
+    fill_message(CONTENT_BYTES);
     struct peer *owner = connection();
     const amqp_field_value_t quorum = {AMQP_FIELD_KIND_UTF8, {.bytes = amqp_cstring_bytes("quorum")}};
     amqp_table_entry_t type = {amqp_cstring_bytes("x-queue-type"), quorum};

@@ -32,6 +32,6 @@ int main(int count, char **arguments) {
     if (count != 4) die("usage: redis PORT CLIENTS SECONDS");
     port = atoi(arguments[1]);
     seconds = atof(arguments[3]);
-    fill_message();
+    fill_message(MESSAGE_BYTES);
     run_clients(atoi(arguments[2]));
 }

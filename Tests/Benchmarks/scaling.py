@@ -12,7 +12,8 @@ FILL_CLIENTS = 4
 
 
 class Scaling:
-    def __init__(self, seconds: int, stored_max: int) -> None:
+    def __init__(self, seconds: int, rounds: int, stored_max: int) -> None:
+        self.rounds = rounds
         self.seconds = seconds
         self.stored_max = stored_max
         self.curves = {
@@ -31,26 +32,29 @@ class Scaling:
                 yield from curve()
                 yield ""
 
+    def measure(self, cluster: Tandem, clients: int, size: int = 100, batch: int = 1) -> loads.Speed:
+        return loads.middle(loads.tandem(cluster.url, clients, self.seconds, size, batch) for _ in range(self.rounds))
+
     def clients(self) -> Iterator[str]:
         yield "| clients, three nodes | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         with Tandem() as cluster:
             for clients in (1, 4, 16, 64, 256, 1000):
-                yield self.line(clients, loads.tandem(cluster.url, clients, self.seconds))
+                yield self.line(clients, self.measure(cluster, clients))
 
     def batches(self) -> Iterator[str]:
         yield "| batch size, 4 clients, three nodes | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         with Tandem() as cluster:
             for batch in (1, 10, 100, 1000):
-                yield self.line(batch, loads.tandem(cluster.url, 4, self.seconds, batch=batch))
+                yield self.line(batch, self.measure(cluster, 4, batch=batch))
 
     def sizes(self) -> Iterator[str]:
         yield "| message size, 16 clients, three nodes | messages/s | p50, ms | p99, ms | MB/s |"
         yield "|---|---|---|---|---|"
         for size in (100, 1000, 10_000, 100_000, 1_000_000):
             with Tandem() as cluster:
-                speed = loads.tandem(cluster.url, 16, self.seconds, size=size)
+                speed = self.measure(cluster, 16, size=size)
                 yield f"{self.line(f'{size:,}', speed)} {speed.rate * size / 1e6:,.1f} |"
 
     def nodes(self) -> Iterator[str]:
@@ -58,7 +62,7 @@ class Scaling:
         yield "|---|---|---|---|"
         for voters in (1, 2, 3, 5):
             with Tandem(voters) as cluster:
-                yield self.line(voters, loads.tandem(cluster.url, 64, self.seconds))
+                yield self.line(voters, self.measure(cluster, 64))
 
     def stored(self) -> Iterator[str]:
         """One node, as all nodes here share one disk."""
@@ -71,7 +75,7 @@ class Scaling:
                     # One second of whole batches at a time: what is beyond the wanted number is little.
                     clients = FILL_CLIENTS if missing > 100 * FILL_BATCH else 1
                     loads.tandem(node.url, clients, 1, batch=min(FILL_BATCH, max(1, missing // 100)))
-                speed = loads.tandem(node.url, 64, self.seconds)
+                speed = self.measure(node, 64)
                 memory, _ = memory_and_time(node.processes["a"])
                 yield f"{self.line(f'{wanted:,}', speed)} {self.page_time(node.url):.1f} | {memory / 1e6:,.0f} |"
                 wanted *= 10

@@ -7,6 +7,7 @@ import collections
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import statistics
 import subprocess
@@ -151,15 +152,18 @@ ROWS: dict[str, Callable[[int], float]] = {
 }
 
 
-def comparison(seconds: int, rounds: int) -> Iterator[str]:
+def comparison(wanted: list[str], seconds: int, rounds: int) -> Iterator[str]:
     # CELERY_BROKER_URL would replace the Redis of this run.
     for name in [name for name in os.environ if name.startswith(("CELERY_", "RQ_"))]:
         del os.environ[name]
     yield subprocess.check_output(["redis-server", "--version"], text=True).split(" sha")[0]
     yield "Tandem syncs each ack to disk. Redis does not sync.\n"
-    rates = [{name: measure(seconds) for name, measure in ROWS.items()} for _ in range(rounds)]
+    pattern = re.compile("|".join(wanted))
+    names = [name for name in ROWS if pattern.search(name)]
+    rates = [{name: ROWS[name](seconds) for name in names} for _ in range(rounds)]
     yield "| Worker | Jobs per second | Range |\n|---|--:|--:|"
-    for name in ROWS:
+    for name in names:
         own = [each[name] for each in rates]
         yield f"| {name} | {statistics.median(own):,.0f} | {min(own):,.0f} to {max(own):,.0f} |"
-    yield f"\n{mixed_jobs()}"
+    if pattern.search("mixed"):
+        yield f"\n{mixed_jobs()}"
