@@ -36,6 +36,31 @@
         write(bytes: UnsafeRawBufferPointer(bytes))
     }
 
+    /// Copies from `start` up to the first marked byte or the end, and returns that position. For short runs, this is
+    /// much faster than a search and a `memcpy`. The rest of the source must fit into the buffer.
+    @inline(__always)
+    mutating func copy(_ source: UnsafeBufferPointer<UInt8>, from start: Int, until marks: (UInt64) -> UInt64) -> Int {
+        precondition(start >= 0 && source.count &- start <= buffer.count &- count, "the buffer is too small")
+        var position = start
+        while position &+ 8 <= source.count {
+            let word = UnsafeRawBufferPointer(source).loadUnaligned(fromByteOffset: position, as: UInt64.self)
+            UnsafeMutableRawBufferPointer(buffer).storeBytes(of: word, toByteOffset: count, as: UInt64.self)
+            let found = marks(word.littleEndian)
+            if found != 0 {
+                let length = found.trailingZeroBitCount / 8
+                count &+= length
+                return position &+ length
+            }
+            count &+= 8
+            position &+= 8
+        }
+        while position < source.count, marks(UInt64(repeating: source[position])) == 0 {
+            write(littleEndian: source[position])
+            position &+= 1
+        }
+        return position
+    }
+
     /// Writes up to 20 digits.
     package mutating func write(decimal number: UInt64) {
         var (digits, rest) = (1, number)

@@ -66,7 +66,7 @@ package struct JSONSyntaxError: Error, Equatable, CustomStringConvertible {
     /// The 1-based column, in bytes.
     package var column: Int
 
-    init(reason: String, offset: Int, in bytes: [UInt8]) {
+    package init(reason: String, offset: Int, in bytes: [UInt8]) {
         self.reason = reason
         self.offset = offset
         let before = bytes[..<min(offset, bytes.count)]

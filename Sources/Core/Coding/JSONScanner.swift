@@ -4,8 +4,14 @@
 /// duplicate names, and does not report error positions.
 package struct JSONScanner {
     package let bytes: [UInt8]
-    private var position = 0
+    var position = 0
     private var depth = 0
+    /// The greatest depth since `compactValue` started.
+    private var deepest = 0
+    /// Set only within `compactValue`, which owns the buffer.
+    private var compacted: RunCollector?
+    /// The end of the last white space, where the source that is not yet in `compacted` starts.
+    private var uncopied = 0
 
     /// The maximum nesting depth of arrays and objects.
     static let depthMax = 64
@@ -61,7 +67,7 @@ package struct JSONScanner {
         return .object(members)
     }
 
-    private var next: UInt8? { position < bytes.count ? bytes[position] : nil }
+    var next: UInt8? { position < bytes.count ? bytes[position] : nil }
 
     /// Whether the next value starts with this character.
     package mutating func isAt(_ start: Unicode.Scalar) -> Bool {
@@ -83,10 +89,20 @@ package struct JSONScanner {
     }
 
     @inline(__always) private mutating func skipWhitespace() {
-        while let byte = next, byte.isJSONWhitespace { position += 1 }
+        if let byte = next, byte.isJSONWhitespace { skipRunOfWhitespace() }
     }
 
-    private mutating func take(_ byte: UInt8) -> Bool {
+    @inline(never) private mutating func skipRunOfWhitespace() {
+        copyToCompacted()
+        while let byte = next, byte.isJSONWhitespace { position += 1 }
+        uncopied = position
+    }
+
+    @inline(__always) private mutating func copyToCompacted() {
+        bytes.withUnsafeBufferPointer { compacted?.append($0.extracting(uncopied..<position)) }
+    }
+
+    mutating func take(_ byte: UInt8) -> Bool {
         guard next == byte else { return false }
         position += 1
         return true
@@ -109,31 +125,58 @@ package struct JSONScanner {
     /// Reads the next value. The contents of an array or object are checked, but not decoded.
     package mutating func value() throws(JSONSyntaxError) -> JSONDocument.Value {
         skipWhitespace()
-        guard let next else { throw expected("a value") }
+        if next == UInt8(ascii: "\"") { return .string(try string()) }
         let start = position
+        try skipValue()
+        switch bytes[start] {
+        case UInt8(ascii: "{"): return .object(bytes[start..<position])
+        case UInt8(ascii: "["): return .array(bytes[start..<position])
+        case UInt8(ascii: "t"): return .boolean(true)
+        case UInt8(ascii: "f"): return .boolean(false)
+        case UInt8(ascii: "n"): return .null
+        default: return .number(String(decoding: bytes[start..<position], as: UTF8.self))
+        }
+    }
+
+    /// Reads the next value, and returns its nesting depth and its source without the white space between tokens.
+    /// Numbers and escapes stay as they were written. Only a value with such white space is copied.
+    package mutating func compactValue() throws(JSONSyntaxError) -> (text: ArraySlice<UInt8>, depth: Int) {
+        skipWhitespace()
+        let start = position
+        deepest = depth
+        uncopied = start
+        let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: min(bytes.count - start, 4096))
+        compacted = RunCollector(buffer: buffer)
+        defer {
+            compacted = nil
+            buffer.deallocate()
+        }
+        try skipValue()
+        if uncopied == start { return (bytes[start..<position], deepest - depth) }
+        copyToCompacted()
+        return (compacted?.joined()[...] ?? [], deepest - depth)
+    }
+
+    /// Validates the next value without decoding it.
+    private mutating func skipValue() throws(JSONSyntaxError) {
+        skipWhitespace()
+        guard let next else { throw expected("a value") }
         switch next {
-        case UInt8(ascii: "\""):
-            return .string(try string())
+        case UInt8(ascii: "\""): try skipString()
         case UInt8(ascii: "{"):
-            try object { scanner, _ throws(JSONSyntaxError) in _ = try scanner.value() }
-            return .object(bytes[start..<position])
+            try list(from: "{", to: "}") { scanner throws(JSONSyntaxError) in
+                try scanner.requireName()
+                try scanner.skipString()
+                try scanner.colon()
+                try scanner.skipValue()
+            }
         case UInt8(ascii: "["):
-            try array { scanner throws(JSONSyntaxError) in _ = try scanner.value() }
-            return .array(bytes[start..<position])
-        case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
-            try number()
-            return .number(String(decoding: bytes[start..<position], as: UTF8.self))
-        case UInt8(ascii: "t"):
-            try word("true")
-            return .boolean(true)
-        case UInt8(ascii: "f"):
-            try word("false")
-            return .boolean(false)
-        case UInt8(ascii: "n"):
-            try word("null")
-            return .null
+            try list(from: "[", to: "]") { scanner throws(JSONSyntaxError) in try scanner.skipValue() }
+        case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): try number()
         default:
-            throw expected("a value")
+            guard take(source: "true") || take(source: "false") || take(source: "null") else {
+                throw expected("a value")
+            }
         }
     }
 
@@ -155,18 +198,26 @@ package struct JSONScanner {
 
     /// Reads a name and its colon.
     package mutating func memberName() throws(JSONSyntaxError) -> String {
-        guard next == UInt8(ascii: "\"") else { throw expected("a name in double quotes") }
+        try requireName()
         let name = try string()
+        try colon()
+        return name
+    }
+
+    @inline(__always) private func requireName() throws(JSONSyntaxError) {
+        guard next == UInt8(ascii: "\"") else { throw expected("a name in double quotes") }
+    }
+
+    @inline(__always) private mutating func colon() throws(JSONSyntaxError) {
         skipWhitespace()
         guard take(UInt8(ascii: ":")) else { throw expected("':'") }
-        return name
     }
 
     /// If the next value is an ASCII string without escapes, consumes it and returns the range of its text in `bytes`.
     package mutating func plainString() -> Range<Int>? {
         guard isAt("\"") else { return nil }
         let start = position + 1
-        let end = bytes.withUnsafeBufferPointer { $0.endOfPlainJSON(from: start) }
+        let end = endOfPlainText(from: start)
         guard end < bytes.count, bytes[end] == UInt8(ascii: "\"") else { return nil }
         position = end + 1
         return start..<end
@@ -187,6 +238,7 @@ package struct JSONScanner {
         skipWhitespace()
         guard depth < Self.depthMax else { throw error("nesting is limited to \(Self.depthMax) levels") }
         guard take(UInt8(ascii: open)) else { throw expected("'\(open)'") }
+        deepest = max(deepest, depth + 1)
         skipWhitespace()
         if take(UInt8(ascii: close)) { return }
         depth += 1
@@ -197,11 +249,6 @@ package struct JSONScanner {
         } while take(UInt8(ascii: ","))
         depth -= 1
         guard take(UInt8(ascii: close)) else { throw expected("',' or '\(close)'") }
-    }
-
-    private mutating func word(_ word: String) throws(JSONSyntaxError) {
-        guard rest.starts(with: word.utf8) else { throw expected("a value") }
-        position += word.utf8.count
     }
 
     /// RFC 8259 §6.
@@ -215,102 +262,10 @@ package struct JSONScanner {
         }
     }
 
-    private mutating func digits() throws(JSONSyntaxError) {
+    @inline(__always) private mutating func digits() throws(JSONSyntaxError) {
         let start = position
         while let byte = next, byte >= UInt8(ascii: "0"), byte <= UInt8(ascii: "9") { position += 1 }
         guard position > start else { throw error("a digit was expected") }
-    }
-}
-
-// MARK: Strings (RFC 8259 §7)
-
-extension JSONScanner {
-    private mutating func string() throws(JSONSyntaxError) -> String {
-        let start = position
-        let end = bytes.withUnsafeBufferPointer { $0.endOfPlainJSON(from: start + 1) }
-        position = end
-        guard take(UInt8(ascii: "\"")) else { return try restOfString(from: start) }
-        return bytes.withUnsafeBufferPointer {
-            String(repairing: UnsafeBufferPointer(rebasing: $0[(start + 1)..<end]))
-        }
-    }
-
-    /// Continues a string that has escape sequences or is not ASCII.
-    @inline(never) private mutating func restOfString(from start: Int) throws(JSONSyntaxError) -> String {
-        let first = start + 1
-        while let byte = next, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\"), byte >= 0x20 { position += 1 }
-        if take(UInt8(ascii: "\"")) { return try text(bytes[first..<position - 1], at: start) }
-        var unescaped = Array(bytes[first..<position])
-        while let byte = next {
-            if byte < 0x20 { throw error("a control character in a string must be escaped") }
-            position += 1
-            switch byte {
-            case UInt8(ascii: "\""): return try text(unescaped[...], at: start)
-            case UInt8(ascii: "\\"): try escape(into: &unescaped)
-            default: unescaped.append(byte)
-            }
-        }
-        throw error("unterminated string", at: start)
-    }
-
-    private func text(_ utf8: ArraySlice<UInt8>, at start: Int) throws(JSONSyntaxError) -> String {
-        guard let text = utf8.withUnsafeBufferPointer({ String(utf8: $0) }) else {
-            throw error("the string is not UTF-8", at: start)
-        }
-        return text
-    }
-
-    /// Reads what follows a backslash.
-    private mutating func escape(into text: inout [UInt8]) throws(JSONSyntaxError) {
-        let start = position - 1
-        guard let letter = next else { throw error("unterminated escape sequence", at: start) }
-        position += 1
-        switch letter {
-        case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): text.append(letter)
-        case UInt8(ascii: "b"): text.append(0x08)
-        case UInt8(ascii: "f"): text.append(0x0C)
-        case UInt8(ascii: "n"): text.append(0x0A)
-        case UInt8(ascii: "r"): text.append(0x0D)
-        case UInt8(ascii: "t"): text.append(0x09)
-        case UInt8(ascii: "u"): text.append(contentsOf: try escapedScalar(from: start).utf8)
-        default: throw error("invalid escape sequence", at: start)
-        }
-    }
-
-    private mutating func escapedScalar(from start: Int) throws(JSONSyntaxError) -> Unicode.Scalar {
-        let first = try codeUnit()
-        var value = UInt32(first)
-        if UTF16.isLeadSurrogate(first) {
-            guard take(UInt8(ascii: "\\")), take(UInt8(ascii: "u")) else {
-                throw error("half of a surrogate pair", at: start)
-            }
-            let second = try codeUnit()
-            guard UTF16.isTrailSurrogate(second) else { throw error("half of a surrogate pair", at: start) }
-            value = 0x10000 + (UInt32(first) - 0xD800) << 10 + (UInt32(second) - 0xDC00)
-        }
-        guard let scalar = Unicode.Scalar(value) else { throw error("half of a surrogate pair", at: start) }
-        return scalar
-    }
-
-    private static func hexadecimalDigit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): byte - UInt8(ascii: "0")
-        case UInt8(ascii: "a")...UInt8(ascii: "f"): byte - UInt8(ascii: "a") + 10
-        case UInt8(ascii: "A")...UInt8(ascii: "F"): byte - UInt8(ascii: "A") + 10
-        default: nil
-        }
-    }
-
-    private mutating func codeUnit() throws(JSONSyntaxError) -> UInt16 {
-        var value: UInt16 = 0
-        for _ in 0..<4 {
-            guard let byte = next, let digit = Self.hexadecimalDigit(byte) else {
-                throw error("four hexadecimal digits were expected")
-            }
-            value = value << 4 | UInt16(digit)
-            position += 1
-        }
-        return value
     }
 }
 

@@ -22,52 +22,89 @@ extension [UInt8] {
 
     /// Appends UTF-8 as the contents of a JSON string, without the quotes.
     package mutating func append(escaping text: UnsafeBufferPointer<UInt8>, onlyLineEnds: Bool = false) {
-        var (copied, position) = (0, text.endOfPlainJSON(from: 0))
+        var position = text.endOfPlainJSON(from: 0)
+        append(bytes: UnsafeBufferPointer(rebasing: text[..<position]))
         while position < text.count {
-            let byte = text[position]
-            let mayEndLine = byte == 0xC2 || byte == 0xE2
-            if mayEndLine, let end = Self.lineEnds.first(where: { text[position...].starts(with: $0.bytes) }) {
-                append(bytes: UnsafeBufferPointer(rebasing: text[copied..<position]))
-                append(end.escaped)
-                copied = position + end.bytes.count
-            } else if byte < 0x80, !onlyLineEnds {
-                append(bytes: UnsafeBufferPointer(rebasing: text[copied..<position]))
-                append(escaped: byte)
-                copied = position + 1
-            }
-            position = text.endOfPlainJSON(from: position + 1)
+            // Escape in chunks, so that the buffer for the worst case stays small.
+            let chunk = position..<Swift.min(position + 4096, text.count)
+            append(atMost: 6 * chunk.count + 2) { position = $0.write(escaping: chunk, of: text, onlyLineEnds) }
         }
-        append(bytes: UnsafeBufferPointer(rebasing: text[copied...]))
-    }
-
-    /// U+0085, U+2028 and U+2029.
-    private static let lineEnds: [(bytes: [UInt8], escaped: String)] = [
-        ([0xC2, 0x85], "\\u0085"), ([0xE2, 0x80, 0xA8], "\\u2028"), ([0xE2, 0x80, 0xA9], "\\u2029"),
-    ]
-
-    private mutating func append(escaped byte: UInt8) {
-        switch byte {
-        case UInt8(ascii: "\""): append("\\\"")
-        case UInt8(ascii: "\\"): append("\\\\")
-        case 0x0A: append("\\n")
-        case 0x0D: append("\\r")
-        case 0x09: append("\\t")
-        default: append(control: byte)
-        }
-    }
-
-    private mutating func append(control code: UInt8) {
-        append("\\u00")
-        for digit in [code >> 4, code & 0xF] { append(digit + (digit < 10 ? 0x30 : 0x57)) }
     }
 }
 
 extension ByteWriter {
-    /// Writes UTF-8 as the contents of a JSON string. Escaping can make it up to six times as long.
+    /// Writes UTF-8 as the contents of a JSON string. The buffer needs six times its length, plus two bytes.
     package mutating func write(escaping text: UnsafeBufferPointer<UInt8>) {
         if text.endOfPlainJSON(from: 0) == text.count { return write(bytes: UnsafeRawBufferPointer(text)) }
-        var escaped: [UInt8] = []
-        escaped.append(escaping: text)
-        escaped.withUnsafeBytes { write(bytes: $0) }
+        _ = write(escaping: text.indices, of: text, false)
+    }
+
+    /// Returns the position at which to continue. It is beyond the chunk if a line end crosses the chunk's end.
+    @inline(never)
+    fileprivate mutating func write(
+        escaping chunk: Range<Int>,
+        of text: UnsafeBufferPointer<UInt8>,
+        _ onlyLineEnds: Bool
+    ) -> Int {
+        let source = text.extracting(..<chunk.upperBound)
+        let escapes = Self.escapes
+        var position = chunk.lowerBound
+        // A local copy stays in registers.
+        var writer = self
+        while position < source.count {
+            position = writer.copy(source, from: position) { word in
+                // Line ends start with 0xC2 or 0xE2, which differ in one bit.
+                let lineEnds = (word | UInt64(repeating: 0x20)).marks(of: 0xE2)
+                if onlyLineEnds { return lineEnds }
+                return lineEnds | word.marks(below: 0x20) | word.marks(of: 0x22) | word.marks(of: 0x5C)
+            }
+            // A quote suggests JSON content, whose escapes are too close together for a search to pay.
+            let isDense = position < source.count && source[position] == UInt8(ascii: "\"")
+            let end = Swift.min(position + (isDense ? 64 : 1), source.count)
+            while position < end {
+                let byte = source[position]
+                if byte | 0x20 == 0xE2, let length = writer.write(lineEndAt: position, of: text) {
+                    position += length
+                } else {
+                    writer.write(packed: escapes[Int(byte)])
+                    position &+= 1
+                }
+            }
+        }
+        self = writer
+        return position
+    }
+
+    /// What each byte becomes in a JSON string: up to six bytes, little-endian, and their count in the top byte.
+    private static let escapes: [UInt64] = (UInt8.min...UInt8.max).map { byte in
+        let sequence: [UInt8] =
+            switch byte {
+            case UInt8(ascii: "\""), UInt8(ascii: "\\"): [UInt8(ascii: "\\"), byte]
+            case 0x0A: Array("\\n".utf8)
+            case 0x0D: Array("\\r".utf8)
+            case 0x09: Array("\\t".utf8)
+            case ..<0x20: Array("\\u00\(byte >> 4)\(String(byte & 0xF, radix: 16))".utf8)
+            default: [byte]
+            }
+        let packed: UInt64 = sequence.reversed().reduce(0) { $0 << 8 | UInt64($1) }
+        return packed | UInt64(sequence.count) << 56
+    }
+
+    @inline(__always) private mutating func write(packed escape: UInt64) {
+        let end = count &+ Int(escape >> 56)
+        write(littleEndian: escape)
+        count = end
+    }
+
+    /// If U+0085, U+2028 or U+2029 starts here, writes its escape sequence and returns its length in the text.
+    @inline(__always) private mutating func write(lineEndAt start: Int, of text: UnsafeBufferPointer<UInt8>) -> Int? {
+        func byte(_ offset: Int) -> UInt8 { start + offset < text.count ? text[start + offset] : 0 }
+        switch (byte(0), byte(1), byte(2)) {
+        case (0xC2, 0x85, _): write("\\u0085")
+        case (0xE2, 0x80, 0xA8): write("\\u2028")
+        case (0xE2, 0x80, 0xA9): write("\\u2029")
+        default: return nil
+        }
+        return byte(0) == 0xC2 ? 2 : 3
     }
 }

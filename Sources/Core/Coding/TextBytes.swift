@@ -83,6 +83,37 @@ extension UnsafeBufferPointer<UInt8> {
         }
         return position
     }
+
+    /// The length of the UTF-8 sequence at `start`, whose first byte is not ASCII. Nil if it is invalid (RFC 3629 §4).
+    @inline(__always) func lengthOfMultibyteScalar(at start: Int) -> Int? {
+        func continues(_ offset: Int, from lowest: UInt8 = 0x80, to highest: UInt8 = 0xBF) -> Bool {
+            start + offset < count && self[start + offset] >= lowest && self[start + offset] <= highest
+        }
+        // The narrower ranges exclude overlong forms, surrogates and values above U+10FFFF.
+        switch self[start] {
+        case 0xC2...0xDF: return continues(1) ? 2 : nil
+        case 0xE0: return continues(1, from: 0xA0) && continues(2) ? 3 : nil
+        case 0xED: return continues(1, to: 0x9F) && continues(2) ? 3 : nil
+        case 0xE1...0xEF: return continues(1) && continues(2) ? 3 : nil
+        case 0xF0: return continues(1, from: 0x90) && continues(2) && continues(3) ? 4 : nil
+        case 0xF1...0xF3: return continues(1) && continues(2) && continues(3) ? 4 : nil
+        case 0xF4: return continues(1, to: 0x8F) && continues(2) && continues(3) ? 4 : nil
+        default: return nil
+        }
+    }
+}
+
+/// Searches eight bytes at once. A mark is the top bit of a byte. Only the lowest mark is exact, because a borrow can
+/// mark later bytes.
+extension UInt64 {
+    @inline(__always) init(repeating byte: UInt8) { self = 0x0101_0101_0101_0101 &* UInt64(byte) }
+
+    /// - Parameter limit: at most 0x80.
+    @inline(__always) func marks(below limit: UInt8) -> UInt64 {
+        (self &- UInt64(repeating: limit)) & ~self & UInt64(repeating: 0x80)
+    }
+
+    @inline(__always) func marks(of byte: UInt8) -> UInt64 { (self ^ UInt64(repeating: byte)).marks(below: 1) }
 }
 
 extension [UInt8] {

@@ -1,36 +1,7 @@
 import TandemCoding
 
-/// Parsers for JSON content, times and priorities.
+/// Parsers for times and priorities.
 extension MessageFields {
-    /// The maximum nesting depth of content. Responses add a few levels, and some JSON parsers stop at 64.
-    private static let contentDepthMax = 56
-
-    /// Removes the white space between the tokens of valid JSON. Numbers and escapes stay as they were written.
-    static func compact(_ source: ArraySlice<UInt8>) throws(Invalid) -> String {
-        var text: [UInt8] = []
-        text.reserveCapacity(source.count)
-        var depth = 0
-        var isInString = false
-        var isEscaped = false
-        for byte in source where isInString || !byte.isJSONWhitespace {
-            text.append(byte)
-            switch byte {
-            case _ where isEscaped: isEscaped = false
-            case UInt8(ascii: "\\"): isEscaped = true
-            case UInt8(ascii: "\""): isInString.toggle()
-            case _ where isInString: break
-            case UInt8(ascii: "}"), UInt8(ascii: "]"): depth -= 1
-            case UInt8(ascii: "{"), UInt8(ascii: "["):
-                depth += 1
-                guard depth <= contentDepthMax else {
-                    throw .field("content", rule: "has more than \(contentDepthMax) levels; send it as a string")
-                }
-            default: break
-            }
-        }
-        return String(decoding: text, as: UTF8.self)
-    }
-
     package static func expiry(_ text: String) throws(Invalid) -> Expiry {
         guard let expiry = Expiry(lenient: text) else {
             throw .field(

@@ -6,6 +6,8 @@ package struct MessageFields: Equatable {
         /// A range of `source`, used instead of a string to avoid an allocation.
         case plain(Range<Int>)
         case decoded(String)
+        /// Valid UTF-8, which a string would validate and copy again.
+        indirect case bytes(ArraySlice<UInt8>)
     }
 
     private struct FieldSet: OptionSet {
@@ -58,6 +60,8 @@ package struct MessageFields: Equatable {
     package static let serverNames = ["id", "timestamp", "hlc", "scheduled", "recurring", "dead"]
     package static let jsonType = "application/json"
     package static let example = #"{"sender":"alice","recipient":"bob","content":"hello"}"#
+    /// The maximum nesting depth of content. Responses add a few levels, and some JSON parsers stop at 64.
+    private static let contentDepthMax = 56
 
     package indirect enum Invalid: Error, Equatable, CustomStringConvertible {
         case notAnObject(kind: String)
@@ -100,7 +104,7 @@ package struct MessageFields: Equatable {
                     try read("recipient", &json)
                 }
             } else if json.take(source: #""content":"#) {
-                if let text = plainText(in: &json, .content) { contentText = text } else { try read("content", &json) }
+                if let text = plainText(in: &json, .content) { contentText = text } else { try readContent(&json) }
             } else {
                 try read(json.memberName(), &json)
             }
@@ -113,6 +117,25 @@ package struct MessageFields: Equatable {
         guard !seen.contains(field), let range = json.plainString() else { return nil }
         seen.formUnion(field)
         return .plain(range)
+    }
+
+    /// Reads strings, arrays and objects as bytes, because they can be large.
+    private mutating func readContent(_ json: inout JSONScanner) throws(JSONSyntaxError) {
+        let isText = json.isAt("\"")
+        guard case .none = invalid, !seen.contains(.content), isText || json.isAt("{") || json.isAt("[") else {
+            return try read("content", &json)
+        }
+        seen.formUnion(.content)
+        if isText {
+            contentText = .bytes(try json.stringBytes())
+            return
+        }
+        let (text, depth) = try json.compactValue()
+        contentText = .bytes(text)
+        extras.fields.isJSON = true
+        if depth > Self.contentDepthMax {
+            invalid = .field("content", rule: "has more than \(Self.contentDepthMax) levels; send it as a string")
+        }
     }
 
     private mutating func read(_ name: String, _ json: inout JSONScanner) throws(JSONSyntaxError) {
@@ -160,7 +183,7 @@ package struct MessageFields: Equatable {
         case .null: throw .field("content", rule: "must be a string or another JSON value, not null")
         case .number(let text): content = text
         case .boolean(let flag): content = String(flag)
-        case .array(let source), .object(let source): content = try Self.compact(source)
+        case .array(let source), .object(let source): try replaceContent(parsing: source)
         }
         extras.fields.isJSON = true
     }
@@ -171,16 +194,20 @@ package struct MessageFields: Equatable {
         guard type == Self.jsonType else {
             throw .field("contentType", rule: "must be \"\(Self.jsonType)\"; omit it for text")
         }
-        guard let content, !extras.fields.isJSON else { return }
-        var scanner = JSONScanner(Array(Array(content.utf8)[...].withoutByteOrderMark))
-        let value: JSONDocument.Value
+        guard let contentText, !extras.fields.isJSON else { return }
+        try replaceContent(parsing: withBytes(contentText) { Array($0) }[...].withoutByteOrderMark)
+    }
+
+    private mutating func replaceContent(parsing source: ArraySlice<UInt8>) throws(Invalid) {
+        var scanner = JSONScanner(Array(source))
+        seen.remove(.content)
         do throws(JSONSyntaxError) {
-            value = try scanner.value()
+            try readContent(&scanner)
             try scanner.end()
         } catch {
             throw .field("content", rule: "is not valid JSON: \(error)")
         }
-        try setContent(value)
+        if let invalid { throw invalid }
     }
 
     /// - Throws: if a field is invalid or missing.
@@ -220,6 +247,7 @@ package struct MessageFields: Equatable {
         switch text {
         case .plain(let range): source.withUnsafeBufferPointer { body($0.extracting(range)) }
         case .decoded(let string): string.withBytes(body)
+        case .bytes(let bytes): bytes.withUnsafeBufferPointer(body)
         }
     }
 

@@ -77,6 +77,10 @@ final class JSONContentTests: APITestCase {
         let deep = String(repeating: "[", count: 57) + String(repeating: "]", count: 57)
         for (fields, words) in [
             (deep, "56 levels"), (#""{","contentType":"application/json""#, "not valid JSON"),
+            (#""\#(deep)","contentType":"application/json""#, "56 levels"),
+            (#""\#(deep)]","contentType":"application/json""#, "not valid JSON"),
+            (#""null","contentType":"application/json""#, "not null"),
+            (#"[],"content":"é""#, "twice"), (#""é","content":{}"#, "twice"),
             (#"1,"contentType":"text/xml""#, "omit it"), (#"1,"attributes":[]"#, "must be an object"),
             (#"1,"attributes":{"a":1}"#, "use a string"), (#"1,"attributes":{"a":"","a":""}"#, "twice"),
             (#"1,"attributes":{"":""}"#, "is empty"), (#"1,"attributes":{\#(many)}"#, "more than 32"),

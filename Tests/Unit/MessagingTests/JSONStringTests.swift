@@ -3,6 +3,23 @@ import TandemCoding
 import XCTest
 
 final class JSONStringTests: XCTestCase {
+    /// The writer escapes 4096 bytes at a time.
+    func testEscapesAcrossTheEndOfAChunk() {
+        for padding in 4070...4097 {
+            let start = "é" + String(repeating: "a", count: padding)
+            let text = start + "\u{2028}\u{85}€£\u{2029}\"\u{1F}"
+            var json: [UInt8] = []
+            json.append(json: text)
+            XCTAssertEqual(json, Array(#""\#(start)\u2028\u0085€£\u2029\"\u001f""#.utf8))
+            json = []
+            json.append(compactJSON: text)
+            XCTAssertEqual(json, Array("\(start)\\u2028\\u0085€£\\u2029\"\u{1F}".utf8))
+        }
+        var longest: [UInt8] = []
+        longest.append(json: String(repeating: "\0", count: 8191) + "\u{2028}\0")
+        XCTAssertEqual(longest.count, 6 * 8193 + 2)
+    }
+
     /// Strings are scanned eight bytes at a time, so the position of a character matters.
     func testEveryKindOfCharacterRoundTripsAtEveryPosition() throws {
         let lineEnds: [UInt32] = [0x85, 0x2028, 0x2029]
