@@ -22,6 +22,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         # It refuses a body that has these bytes, as a firewall does.
         self.forbidden: bytes | None = None
         self.requests = []
+        self.last_response = b""
         self.connections = set()
         self.lock = threading.Lock()
         threading.Thread(target=self.serve_forever, args=[0.05]).start()
@@ -58,6 +59,7 @@ class Connection(http.server.BaseHTTPRequestHandler):
         headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
         url = proxy.upstream + self.path
         response = requests.request(self.command, url, data=body, headers=headers, timeout=TIMEOUT)
+        proxy.last_response = response.content
         if proxy.losses:
             proxy.losses -= 1
             self.close_connection = True

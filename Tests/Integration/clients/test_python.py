@@ -35,6 +35,16 @@ def test_a_send_whose_response_is_lost_is_stored_once(plain, client):
     assert list(client.messages(recipient="lossy")) == [stored, repeated]
 
 
+@pytest.mark.parametrize("count", [1, 2])
+def test_enqueue_declines_the_echo(plain, client, count):
+    with Proxy(plain.url, losses=1) as proxy:
+        queue = Tandem(proxy.url).queue(f"quiet-{count}")
+        jobs = queue.enqueue_many(["large"] * count)
+        assert b"large" not in proxy.last_response
+        assert all(job.due for job in queue.enqueue_many(["later"] * count, delay="1h"))
+    assert [job.id for job in jobs] == [message["id"] for message in client.messages(recipient=queue.name)]
+
+
 def test_sends_and_a_subscription_continue_through_a_failover(sandbox):
     nodes = sandbox.cluster(3, "--not-primary=redirect", tuning=["--segment-size=16MiB"])
     primary = find_primary(nodes)

@@ -91,11 +91,12 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         if result:
             fields["attributes"] = {**(fields.get("attributes") or {}), RESULT_ATTRIBUTE: result_lifetime(result)}
         batch = [message(sender, self.name, content, **fields) for content in contents]
+        headers = {"Prefer": "return=minimal"}
         if len(batch) == 1:
             # A gateway accepts no array.
-            stored = [await self._transport.call("POST", "/messages", batch[0], key=key)]
+            stored = [await self._transport.call("POST", "/messages", batch[0], key=key, headers=headers)]
         else:
-            stored = await self._transport.call("POST", "/messages", batch, key=key) if batch else []
+            stored = await self._transport.call("POST", "/messages", batch, key=key, headers=headers) if batch else []
         return [AsyncJobHandle(self, job.get("scheduled") or job["id"], job.get("due"), bool(result)) for job in stored]
 
     def job(self, id: int, due: str | None = None) -> AsyncJobHandle:
