@@ -11,8 +11,9 @@ package enum ProcessSettings {
         // Each connection needs an open file. The usual limit of 1024 exists only for select(2).
         _ = DescriptorLimit.raise()
         // Pin these thresholds. glibc would raise them under load, and each thread would keep up to 64 MiB of freed
-        // memory.
-        mallopt(M_MMAP_THRESHOLD, 512 << 10)
+        // memory. Buffers for a message of 1 MiB come from the heap, because a new mapping faults on every page. Higher
+        // thresholds save little more time, and raise the peak with many recipients by tens of megabytes.
+        mallopt(M_MMAP_THRESHOLD, 2 << 20)
         mallopt(M_TRIM_THRESHOLD, 4 << 20)
     }
 }
