@@ -121,7 +121,9 @@ extension Command {
     package static func unstampedPayload(ofBytes draft: DraftBytes) -> [UInt8] {
         let contentStart = 17 + draft.sender.count + draft.recipient.count
         var payload: [UInt8] = []
-        payload.reserveCapacity(contentStart + draft.content.count)
+        // Leave space for the usual extensions, so that appending them does not copy the content.
+        let extensionBytes = draft.expires == nil && draft.extras.isEmpty ? 0 : 96 + draft.extras.attributeBytes
+        payload.reserveCapacity(contentStart + draft.content.count + extensionBytes)
         payload.append(atMost: contentStart) { bytes in
             bytes.write(littleEndian: messageKind)
             bytes.write(littleEndian: HybridTimestamp.zero.rawValue)

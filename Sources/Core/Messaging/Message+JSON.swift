@@ -13,18 +13,19 @@ extension [UInt8] {
 
     /// Appends the JSON of a stored message, given its payload from `Command.unstampedPayload`.
     package mutating func append(jsonOfOwn payload: [UInt8], id: UInt64, hlc: HybridTimestamp) {
-        guard let layout = try? MessageLayout(payload),
-            layout.content.upperBound == payload.count || (try? Command.hasOptionalFields(payload)) == false
-        else {
-            return append(json: Message(Command.draft(ofOwn: payload), id: id, hlc: hlc))
-        }
+        guard let layout = try? MessageLayout(payload) else { preconditionFailure("the payload is not a message") }
         payload.withUnsafeBufferPointer { bytes in
             appendStart(id: id, sender: bytes.extracting(layout.sender), recipient: bytes.extracting(layout.recipient))
             append(UInt8(ascii: "\""))
             append(escaping: bytes.extracting(layout.content))
             append(UInt8(ascii: "\""))
         }
-        appendEnd(timestamp: hlc.timestamp, hlc: hlc, expires: nil)
+        if layout.content.upperBound == payload.count || (try? Command.hasOptionalFields(payload)) == false {
+            return appendEnd(timestamp: hlc.timestamp, hlc: hlc, expires: nil)
+        }
+        let message = Message(Command.draft(ofOwn: layout.removingContent(from: payload)), id: id, hlc: hlc)
+        append(members: message.extras)
+        appendEnd(timestamp: message.timestamp, hlc: hlc, expires: message.expires)
     }
 
     private mutating func appendStart(

@@ -16,6 +16,16 @@ struct MessageLayout {
         recipient = try reader.skip(lengthBytes: 2)
         content = try reader.skip(lengthBytes: 4)
     }
+
+    /// The payload with an empty content, which is cheap to decode.
+    func removingContent(from payload: [UInt8]) -> [UInt8] {
+        var rest: [UInt8] = []
+        rest.reserveCapacity(payload.count - content.count)
+        rest += payload[..<recipient.upperBound]
+        rest.append(littleEndian: UInt32(0))
+        rest += payload[content.upperBound...]
+        return rest
+    }
 }
 
 extension Command {

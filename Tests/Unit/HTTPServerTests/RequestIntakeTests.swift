@@ -34,6 +34,12 @@ final class RequestIntakeTests: XCTestCase {
         XCTAssertEqual(intake.ended(), .refuse(.overloaded))
     }
 
+    func testBufferGrowsToTheAnnouncedLengthInOneStep() {
+        var intake = RequestIntake(announcedBytes: 3 << 20, bodyBytesMax: 4 << 20)
+        XCTAssertEqual(intake.received(repeatElement(1, count: RequestIntake.reservedBytesMax + 1)), .proceed)
+        XCTAssertEqual(intake.body.capacity >> 20, 3)
+    }
+
     func testHugeAnnouncedLengthAllocatesBoundedBuffer() {
         let intake = RequestIntake(announcedBytes: 1 << 40, bodyBytesMax: 1 << 30)
         XCTAssertLessThan(intake.body.capacity, 2 * RequestIntake.reservedBytesMax)

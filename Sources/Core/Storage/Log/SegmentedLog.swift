@@ -148,6 +148,9 @@ package final class SegmentedLog: Sendable {
     private func append(_ steps: [LogStep], _ writer: inout LogTail) throws(StorageError) {
         let size = BatchEncoder.size(of: steps)
         if !writer.fits(size) { try roll(&writer, forBatchOf: size) }
+        // Grow the buffer in one step, instead of copying a large batch at each doubling.
+        writer.buffer.removeAll(keepingCapacity: true)
+        writer.buffer.reserveCapacity(size + BatchEncoder.baseRecordSize)
         try write(&writer, .commit) { encoder throws(StorageError) in
             for step in steps { try encode(step, into: &encoder) }
         }

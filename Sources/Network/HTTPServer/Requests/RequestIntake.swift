@@ -21,26 +21,31 @@ struct RequestIntake {
     private(set) var body: [UInt8]
     private(set) var receivedBytes = 0
     private let bodyBytesMax: Int
+    private let expectedBytes: Int
     private let keepsBody: Bool
 
     /// The number of excess bytes to discard before sending the refusal. The server discards as many again after
     /// sending it, in case the client reads the refusal late.
     static let discardedBytesMax = 16 * 1024 * 1024
-    /// The maximum capacity to allocate up front for an announced length. The buffer grows for longer bodies.
+    /// The maximum capacity to allocate up front for an announced length. Once the client has filled it, the buffer
+    /// grows to that length in one step.
     static let reservedBytesMax = 256 * 1024
 
     init(announcedBytes: Int?, bodyBytesMax: Int, keepsBody: Bool = true, buffer: [UInt8] = []) {
         body = buffer
         self.keepsBody = keepsBody
         self.bodyBytesMax = bodyBytesMax
-        if let announcedBytes { body.reserveCapacity(min(announcedBytes, Self.reservedBytesMax, bodyBytesMax)) }
+        expectedBytes = min(announcedBytes ?? 0, bodyBytesMax)
+        if expectedBytes > 0 { body.reserveCapacity(min(expectedBytes, Self.reservedBytesMax)) }
     }
 
     /// Handles a chunk of the body.
     mutating func received(_ piece: some Collection<UInt8>) -> ChunkAction {
         receivedBytes += piece.count
         guard receivedBytes > bodyBytesMax else {
-            if keepsBody, refusal == nil { body.append(contentsOf: piece) }
+            guard keepsBody, refusal == nil else { return .proceed }
+            if receivedBytes > Self.reservedBytesMax { body.reserveCapacity(expectedBytes) }
+            body.append(contentsOf: piece)
             return .proceed
         }
         discard(because: .bodyTooLarge(limit: bodyBytesMax))

@@ -81,7 +81,8 @@ package struct SendResponse: Sendable {
         if let preference { headers[.preferenceApplied] = "return=\(preference.rawValue)" }
         var text: [UInt8] = []
         if preference != .minimal {
-            text.reserveCapacity(body.payloadBytes + 112 * body.payloads.count)
+            // Escaping its quotes makes JSON content about a quarter longer.
+            text.reserveCapacity(body.payloadBytes + body.payloadBytes / 4 + 112 * body.payloads.count)
         }
         if body.isBatch { text.append("[") }
         for position in 0...Int((last - first) / step) {
