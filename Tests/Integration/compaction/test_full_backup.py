@@ -3,16 +3,17 @@
 import os
 from collections.abc import Callable
 
-from disks import MIB, SEGMENT_BYTES, Disk, sizes
+from disks import MIB, SCALE, SEGMENT_BYTES, Disk, sizes
 from garbage import handle_jobs
-from harness import Sandbox, wait_for_http, wait_until
+from harness import RELAXED, Sandbox, wait_for_http, wait_until
 
 
 def test_the_healthy_nodes_keep_compacting(sandbox: Sandbox, report: Callable[[str], None]) -> None:
     # Only a primary with plenty of space waits for its backups, so the other disks must be large.
     full = Disk(sandbox.directory / "tandem-c")
     sandbox.callback(full.unmount)
-    primary, _, backup = sandbox.cluster(3, f"--segment-size={SEGMENT_BYTES // MIB}MiB")
+    tuning = () if SCALE == 1 else (*RELAXED, f"--segment-size={SEGMENT_BYTES // MIB}MiB")
+    primary, _, backup = sandbox.cluster(3, tuning=tuning)
     wait_until("the primary", lambda: primary.request("POST", "/leader", json={"to": "a"}).ok)
 
     def largest_log() -> int:
