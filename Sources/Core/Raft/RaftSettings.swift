@@ -33,7 +33,7 @@ package struct RaftSettings: Hashable, Sendable {
     package var degradeAfter: Duration
     /// How long a member that responds may hold up the others: a peer the trimming of the log, or a leader the writes.
     package var stallTimeout: Duration = .seconds(5)
-    /// How long a peer that has installed a snapshot may take to catch up before it counts as lagging again.
+    /// How long a peer that has installed a snapshot may take to gain on the leader. See `SnapshotGrace`.
     package var snapshotGrace: Duration = .seconds(60)
     /// The newest format that this node reads. Only tests lower it, to simulate an older release.
     package var reads: Format

@@ -215,6 +215,39 @@ final class LagTests: XCTestCase {
         XCTAssertEqual(isLastPeerLagging, true)
     }
 
+    func testPeerWhoseSnapshotTookTooLongGetsTwiceTheTime() {
+        installOutdatedSnapshot()
+        network.run(for: .seconds(70))
+        network.trim("a", through: 15)
+        syncLastPeer(through: 10)
+        network.run(for: .seconds(115))
+        XCTAssertEqual(isLastPeerLagging, false)
+        network.run(for: .seconds(6))
+        XCTAssertEqual(isLastPeerLagging, true)
+    }
+
+    func testTrimsWaitForAsLongAsPeerGainsAfterItsSnapshot() throws {
+        try skipUnlessExhaustive()
+        start(entriesMax: 1)
+        network.crash("c")
+        write(steps: 400)
+        network.trim("a", through: 5)
+        network.start("c")
+        func run(seconds: Int, writesPerSync: Int) {
+            for _ in 1...seconds / 3 {
+                write(steps: writesPerSync, syncing: ["c": 1000])
+                network.run(for: .seconds(3))
+                network.sync("c")
+                network.settle()
+            }
+        }
+        run(seconds: 135, writesPerSync: 1)
+        XCTAssertEqual(network.status("a").peers.last?.isCatchingUp, true)
+        XCTAssertEqual(isLastPeerLagging, false)
+        run(seconds: 120, writesPerSync: 8)
+        XCTAssertEqual(isLastPeerLagging, true)
+    }
+
     private func startDegraded() {
         start(["a", "b"], witnesses: ["w"])
         network.crash("b")

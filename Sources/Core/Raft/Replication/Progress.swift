@@ -62,8 +62,7 @@ final class Progress {
     private var extraDelay: Duration?
     /// Since when the extra delay has been below `degradeAfter` without shrinking much, and its value at that time.
     private var plateau: (since: Instant, delay: Duration)?
-    /// When the peer's latest `snapshotGrace` ends.
-    private var graceEnd = Instant.zero
+    private var grace = SnapshotGrace()
     /// The number of appends that got no response since `match` last advanced.
     var lostAppends = 0
     var diskProbe: DiskProbe?
@@ -110,6 +109,7 @@ final class Progress {
 
     func measure(goal: LogIndex, leaderDelay: Duration, _ settings: RaftSettings, now: Instant) {
         lag.update(position: match, goal: goal, now: now)
+        grace.renewIfGaining(match: match, goal: goal, period: settings.snapshotGrace, now: now)
         availableSince = isAvailable(within: settings.electionTimeout, now: now) ? availableSince ?? now : nil
         extraDelay = lag.lastRound == nil ? nil : lag.delay(at: now) - leaderDelay
         guard let extraDelay, extraDelay < settings.degradeAfter, !isRefused else {
@@ -127,11 +127,11 @@ final class Progress {
         return plateau.map { now >= $0.since + settings.stallTimeout } ?? false
     }
 
-    /// A peer that has installed a snapshot gets time to catch up. Otherwise each trim could outdate its next snapshot.
+    /// Whether the peer is too far behind for trims to wait for it.
     func isLagging(_ settings: RaftSettings, now: Instant) -> Bool {
         // A peer shows no progress while it receives a snapshot.
         let mayBeAdvancing = phase == .lacking || lag.stall(at: now) < settings.stallTimeout
-        if now < graceEnd, mayBeAdvancing { return false }
+        if grace.isRunning(at: now), mayBeAdvancing { return false }
         return lag.backlog(at: now) >= settings.stallTimeout
     }
 
@@ -190,9 +190,11 @@ final class Progress {
         }
     }
 
-    /// A grace period is never extended, so that the log stays bounded beside a peer that can't keep up.
-    func acceptedSnapshot(through index: LogIndex, _ settings: RaftSettings, now: Instant) {
-        if index > match, now >= graceEnd { graceEnd = now + settings.snapshotGrace }
+    /// - Parameter last: the end of the leader's log.
+    func acceptedSnapshot(through index: LogIndex, last: LogIndex, _ settings: RaftSettings, now: Instant) {
+        if index > match {
+            grace.start(snapshot: index, after: match, last: last, period: settings.snapshotGrace, now: now)
+        }
         accepted(index, settings, now: now)
     }
 

@@ -95,7 +95,7 @@ extension RaftNode {
             let place = leadership?.place(of: peer)
         else { return }
         leadership?.peers[place].heard(now: now)
-        leadership?.peers[place].acceptedSnapshot(through: reply.match, settings, now: now)
+        leadership?.peers[place].acceptedSnapshot(through: reply.match, last: log.lastIndex, settings, now: now)
         leadership?.copiesMayHaveGrown = true
         advanceLeaderCommit()
     }

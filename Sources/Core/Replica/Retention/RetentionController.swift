@@ -203,24 +203,25 @@ final class RetentionController: ReplicaComponent {
         // The ledger must first read the removed messages, to learn whose they were.
         let released = min(wanted, LogIndex(usage.releasedThrough(broker)))
         if released < wanted { usage.tick() }
-        guard let index = log.possibleBeginning(through: released), !isNeededByPeer(index, broker) else { return }
+        let unneeded = min(released, trimLimitForPeers(broker) ?? released)
+        guard let index = log.possibleBeginning(through: unneeded) else { return }
         schedule.isTrimming = true
         shell.begin(.trim(to: index, of: context.cluster, node.membership(at: index), state))
     }
 
-    /// Whether to delay a trim for a peer's sake. A peer that needs trimmed entries gets a snapshot, and then discards
-    /// its own copies of the carried messages.
-    private func isNeededByPeer(_ index: LogIndex, _ broker: Broker) -> Bool {
-        guard let newestBlock = broker.directory.newestIndex else { return false }
+    /// The last entry that no peer needs; nil if a trim waits for no peer. A peer that needs trimmed entries gets a
+    /// snapshot, and then discards its own copies of the carried messages.
+    private func trimLimitForPeers(_ broker: Broker) -> LogIndex? {
+        guard let newestBlock = broker.directory.newestIndex else { return nil }
         let membership = node.membership
         let isPair = membership.members.contains { $0.kind == .witness }
         // In a pair, a commit does not prove that a second copy exists. A backup can rely on its primary's copy.
-        guard node.role == .leader else { return isPair && node.leader == nil }
+        guard node.role == .leader else { return isPair && node.leader == nil ? .zero : nil }
         let peers = node.status.peers.filter { membership[$0.id]?.kind != .witness }
         let backups = peers.filter { membership[$0.id]?.kind == .voter }
-        if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return true }
-        guard !log.holdsErasedEntries(of: broker) else { return false }
+        if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return .zero }
+        guard !log.holdsErasedEntries(of: broker), disk.diskSpace.hasPlenty else { return nil }
         // Waiting for a lagging peer would let this log grow without bound. After a snapshot, it has less to copy.
-        return disk.diskSpace.hasPlenty && peers.contains { $0.isAvailable && !$0.isLagging && $0.match < index }
+        return peers.filter { $0.isAvailable && !$0.isLagging }.map(\.match).min()
     }
 }
