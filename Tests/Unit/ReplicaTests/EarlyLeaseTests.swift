@@ -118,6 +118,15 @@ final class EarlyLeaseTests: LaneTestCase {
         XCTAssertEqual(workers.map(jobs), ["-1", nil])
     }
 
+    func testMessageThatExpiresBeforeItsCommitIsNotLeased() throws {
+        let queue = try ConsumerFixture()
+        let worker = try wait(on: queue)
+        let draft = Draft(sender: "s", recipient: "q", content: "job", expires: .after(.milliseconds(200)))
+        XCTAssertFalse(propose([draft], to: queue))
+        try queue.stall(for: .milliseconds(400))
+        XCTAssertNil(jobs(worker))
+    }
+
     func testLeaseThatEndsBeforeItsCommitIsRetried() throws {
         let queue = try ConsumerFixture {
             $0.lease = .milliseconds(50)

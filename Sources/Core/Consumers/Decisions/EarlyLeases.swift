@@ -11,6 +11,9 @@ final class EarlyLeases: DispatcherPart {
         let payload: [UInt8]
     }
 
+    /// A commit can stall, so a message that expires within this time is checked after its commit.
+    private static let expiryMargin = Duration.seconds(3600)
+
     private var lastLeased: UInt64 = 0
 
     private let selector: LeaseSelector
@@ -68,8 +71,9 @@ final class EarlyLeases: DispatcherPart {
             guard selector.limits.mayLease(next.lane.group, of: consumer, planned: messages.count) else { break }
             guard case .message(let draft, let hlc)? = try? Command(payload: next.payload) else { break }
             let message = Message(draft, id: next.id, hlc: hlc)
+            let expiresSoon = message.hasExpired(at: context.latestNow.adding(Self.expiryMargin))
             // The selector must count a lost message, and must not split the batch around it.
-            guard selector.prefetcher.loss(of: message) == nil, !context.isExpiryInDoubt(message) else { return [] }
+            guard selector.prefetcher.loss(of: message) == nil, !expiresSoon else { return [] }
             messages.append(message)
         }
         return messages
