@@ -32,7 +32,8 @@ def test_a_job_that_arrives_after_its_pull_is_released(sandbox: Sandbox) -> None
     listener = socket.create_server(("127.0.0.1", 0))
     url = f"nats://127.0.0.1:{listener.getsockname()[1]}"
     threading.Thread(target=relay, args=(listener, servers.addresses["nats-0"], resumed), daemon=True).start()
-    stalled = Queue([servers.ready_gateway(f"--nats={url}", "--partitions=1")], "jobs")
+    # The stall must end within three seconds, or the gateway drops the connection.
+    stalled = Queue([servers.ready_gateway(f"--nats={url}", "--partitions=1", "--hold=1s")], "jobs")
     queue.create(lease="1h")
     queue.send(JOB)
     wait_until("the stall", lambda: stalled.request("POST", "/lease", {}).status_code == 503 and queue.show()["leased"])
