@@ -117,7 +117,7 @@ class Nats:
     def configure(self, **settings):
         """Changes the stream of the first partition."""
         config = self.request("$JS.API.STREAM.INFO.TANDEM_0", None)["config"]
-        self.request("$JS.API.STREAM.UPDATE.TANDEM_0", config | settings)
+        self.retry("$JS.API.STREAM.UPDATE.TANDEM_0", config | settings)
 
     def restart(self, name):
         kill(self.processes[name])
