@@ -142,7 +142,8 @@ struct ConsumerChecker {
         case .close(let name, let ids, let isAck): for id in ids { close(id, of: name, isAck: isAck) }
         case .pack(let name, let ids):
             for id in ids { pack(id, of: name) }
-        case .recurring, .defineHook, .removeHook, .setPeriods: break
+        case .setPeriods(let name, let periods, _): consumers[name]?.settings.filter.periods = periods
+        case .recurring, .defineHook, .removeHook: break
         case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter, .history, .moved, .requestErasure: break
         case .moveTask(let name, let task):
             require(task.moved == (moveCounts[name] ?? 0), .notStoredOnce, "\(name) miscounts in \(task)")
@@ -355,7 +356,7 @@ struct ConsumerChecker {
     }
 
     private func matches(_ id: UInt64, _ settings: ConsumerSettings) -> Bool {
-        messages[id].map { settings.filter.matches($0.envelope) } ?? false
+        messages[id].map { settings.filter.matches($0) } ?? false
     }
 
     /// A consumer may drop a message only if it was removed or deleted, has expired, or is beyond a limit.

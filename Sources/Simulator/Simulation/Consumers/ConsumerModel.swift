@@ -3,6 +3,7 @@ import Messaging
 
 /// What the `ConsumerChecker` knows about one consumer.
 struct ConsumerModel {
+    /// Its filter includes the periods before cutovers.
     var settings: ConsumerSettings
     var after: UInt64
     var open: [UInt64: OpenMessage] = [:]
@@ -28,8 +29,9 @@ struct ConsumerModel {
         let old = settings.filter
         if (new.rate, new.ratePerGroup) != (settings.rate, settings.ratePerGroup) { grants = [] }
         settings = new
-        guard new.filter != old else { return }
-        optional.formUnion(stored.filter { !old.matches($0.envelope) }.map(\.id))
+        settings.filter.periods = old.periods
+        guard settings.filter != old else { return }
+        optional.formUnion(stored.filter { !old.matches($0) }.map(\.id))
     }
 
     func isUnread(_ id: UInt64) -> Bool { id > after && !delivered.contains(id) }
@@ -43,7 +45,7 @@ struct ConsumerModel {
     func mayCollapse(_ message: Message?, among stored: some Sequence<Message>) -> Bool {
         guard settings.collapse, let message, message.group != nil else { return false }
         return stored.contains {
-            $0.id > message.id && $0.group == message.group && isUnread($0.id) && settings.filter.matches($0.envelope)
+            $0.id > message.id && $0.group == message.group && isUnread($0.id) && settings.filter.matches($0)
         }
     }
 

@@ -388,7 +388,7 @@ final class ConsumerWorkload {
                 guard entry.kind == .command, line.removedAt[entry.index.rawValue] == nil,
                     let message = Message(entry), message.expires == nil
                 else { return false }
-                return consumer.settings.filter.matches(message.envelope)
+                return consumer.filter.matches(message)
                     && snapshot.isUnread(message, by: consumer) && !snapshot.state.deleted.contains(message.id)
             }
         }?.name

@@ -63,7 +63,7 @@ struct TotalsChecker {
     }
 
     private func isUnread(_ message: Message, by consumer: Consumer) -> Bool {
-        consumer.settings.filter.matches(message.envelope) && snapshot.isUnread(message, by: consumer)
+        consumer.filter.matches(message) && snapshot.isUnread(message, by: consumer)
     }
 
     private func pending(for name: ExactText) -> Set<UInt64> {

@@ -5,6 +5,7 @@ import Raft
 /// What users have asked for and are owed, according to a committed log. It uses none of the replica's decisions.
 struct Expectations {
     struct Queue {
+        /// Its filter includes the periods before cutovers.
         var settings: ConsumerSettings
         /// The position at which it was created.
         let start: UInt64
@@ -67,6 +68,10 @@ struct Expectations {
         switch change {
         case .define(let new): define(new, at: index)
         case .remove(let name): queues[name] = nil
+        case .setPeriods(let name, let periods, _):
+            // A cutover takes no stored job from a queue, so `unread` stays as it is.
+            queues[name]?.settings.filter.periods = periods
+            if let settings = queues[name]?.settings, settings.keep { everyKeeper.append(settings.filter) }
         case .seek(let name, let after):
             guard var queue = queues[name] else { return }
             queue.unread = ids(matching: queue.settings.filter, after: after)
@@ -87,7 +92,8 @@ struct Expectations {
     }
 
     private mutating func define(_ new: Consumer, at index: UInt64) {
-        let filter = new.settings.filter
+        var filter = new.settings.filter
+        filter.periods = queues[new.name]?.settings.filter.periods ?? []
         var queue =
             queues[new.name]
             ?? Queue(
@@ -103,6 +109,7 @@ struct Expectations {
             queue.filteredAt = index
         }
         queue.settings = new.settings
+        queue.settings.filter = filter
         queue.changedAt = index
         if new.settings.keep { everyKeeper.append(filter) }
         if let age = new.settings.removeHandled {

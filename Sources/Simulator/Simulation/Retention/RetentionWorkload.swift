@@ -1,11 +1,13 @@
+import Consumers
 import Messaging
 import Raft
 import Replica
 
-/// An operator who keeps changing the retention rules and the policy until the faults end.
+/// An operator who keeps changing the retention rules, the policy and a queue until the faults end.
 final class RetentionWorkload {
     private unowned let world: World
     private var random: SplitMix64
+    private var cutovers: SplitMix64
 
     static let eraseWithin: UInt64 = 600
     private static let scopes: [(name: ExactText, recipient: ExactText, isPrefix: Bool)] = [
@@ -15,6 +17,7 @@ final class RetentionWorkload {
     init(_ world: World) {
         self.world = world
         random = world.seeds.random(.swarm, 40)
+        cutovers = world.seeds.random(.swarm, 99)
     }
 
     func start() {
@@ -22,7 +25,19 @@ final class RetentionWorkload {
         let change = world.knobs.liveFrom > 0 ? Self.steadyRule : choose()
         world.trace("the operator asks for \(change)")
         world.leader?.replica?.receive(.replica(.retain(change) { _ in }))
+        if world.knobs.liveFrom == 0, cutovers.hits(permille: 400) { cutOver("routed") }
         world.schedule(.action(start), in: .milliseconds(random.pick([5, 100, 300, 900])))
+    }
+
+    /// Gives a queue other messages from now on, or none. Sometimes the same transaction removes a rule.
+    private func cutOver(_ name: ExactText) {
+        guard let old = ConsumerSnapshot(world.prevailing.state.consumers)[name]?.settings else { return }
+        var new = old
+        new.filter = MessageFilter(recipient: cutovers.pick(["r0", "r1", "r2"]))
+        var transaction = SetupTransaction([cutovers.hits(permille: 200) ? .drain(name) : .cutOver(name, new)])
+        transaction.isCurrent = { $0[name]?.settings == old }
+        if cutovers.hits(permille: 300) { transaction.directives = [.removeRule(cutovers.pick(Self.scopes).name)] }
+        world.workers.sendInBackground(.setup(transaction))
     }
 
     /// Leaves both garbage and survivors. Trims wait for no peer during an erasure, or without survivors.
