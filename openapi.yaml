@@ -2734,7 +2734,8 @@ paths:
 
         If a consumer gains messages that another one loses, the old one keeps those that are already stored, and the
         new one gets the later ones. If the list deletes the old one, it drains instead. In a later list, `DELETE`
-        removes it if it has no unhandled messages, and `PUT` or `PATCH` gives it new messages again.
+        removes it if it has no unhandled messages, and `PUT`, or `PATCH` with `"draining":false`, gives it new
+        messages again.
 
         ```
         curl -s http://127.0.0.1:12345/changes -d '{"changes":[{"method":"PUT","path":"/retention","body":{}}]}'

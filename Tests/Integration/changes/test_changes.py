@@ -75,6 +75,8 @@ def test_a_replaced_queue_drains_and_retention_spares_its_jobs(sandbox: Sandbox,
     old = send(node, "x")
     assert "can overlap" in apply(node, {"new": settings}, "--prune")
     node.call("PUT", "/consumers/old", settings)
+    patch = {"method": "PATCH", "path": "/consumers/old", "body": {"attempts": 2}}
+    node.call("POST", "/changes", {"changes": [patch]})
     new, marker = send(node, "x"), send(node, "bob")
     node.call("PUT", "/retention", {"maxAge": "1s"})
     wait_until("retention", lambda: has_removed(marker[0]))
@@ -86,6 +88,40 @@ def test_a_replaced_queue_drains_and_retention_spares_its_jobs(sandbox: Sandbox,
     apply(node, {"new": settings}, "--prune")
     assert names(node) == ["new"]
     wait_until("the cleanup", lambda: has_removed(old[0]))
+
+
+def test_a_size_limit_counts_the_jobs_that_its_queue_has_after_a_move(node: Node) -> None:
+    def accepts(recipient: str) -> bool:
+        return node.request("POST", "/messages", json={"sender": "a", "recipient": recipient, "content": ""}).ok
+
+    def limited(queues: JSON) -> JSON:
+        return {name: settings | {"maxMessages": 3} for name, settings in queues.items()}
+
+    apply(node, limited(BEFORE))
+    send(node, "sms")
+    apply(node, limited(AFTER))
+    assert [accepts("sms") for _ in range(4)] == [True, True, True, False]
+    assert [accepts("fast") for _ in range(2)] == [True, False]
+    assert len(work(node, "fast")) == 3
+    wait_until("space", lambda: accepts("fast"))
+
+
+@pytest.mark.parametrize("is_compacted", [False, True])
+def test_a_rule_that_drops_jobs_from_before_a_move_counts_them(sandbox: Sandbox, is_compacted: bool) -> None:
+    def dropped() -> list[int]:
+        node.send("." * 60000)
+        return [node.get(f"/consumers/{name}").json()["totals"]["dropped"] for name in BEFORE]
+
+    [node] = sandbox.cluster(1, tuning=["--segment-size=64KiB"])
+    apply(node, BEFORE)
+    old = send(node, "sms", 5)
+    apply(node, AFTER)
+    new = send(node, "sms")
+    node.call("PUT", "/retention/rules/sms", {"recipient": "sms", "maxMessages": 3, "whenFull": "drop"})
+    if is_compacted:
+        node.call("PUT", "/retention", {"maxAge": "1s"})
+        wait_until("compaction", lambda: dropped() == [4, 0])
+    assert (work(node, "fast"), work(node, "slow"), dropped()) == (old[4:], new, [4, 0])
 
 
 def test_a_move_does_not_strand_the_jobs_of_a_further_recipient(node: Node) -> None:

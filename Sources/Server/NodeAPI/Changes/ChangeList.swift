@@ -25,6 +25,8 @@ struct ChangeList: Sendable {
     let directives: [Directive]
     /// The queues for which the list chooses a position. A cutover would override it.
     let positioned: Set<ExactText>
+    /// The draining queues that the list changes without making them receive again.
+    let stillDraining: Set<ExactText>
     private let resources: Set<Resource>
     private let retentionIndex: UInt64
 
@@ -53,6 +55,8 @@ struct ChangeList: Sendable {
         directives = rehearsal.directives
         let puts = changes.filter { $0.kind == .consumer && $0.method == "PUT" && snapshot[$0.name] == nil }
         positioned = Set(try puts.filter { try $0.fields.object("body")?.omittingNulls["after"] != nil }.map(\.name))
+        let patches = changes.filter { $0.kind == .consumer && $0.isPatch && snapshot[$0.name]?.isDraining == true }
+        stillDraining = Set(try patches.filter { try !$0.endsDraining() }.map(\.name))
         retentionIndex = status.appliedIndex
     }
 
@@ -82,7 +86,9 @@ struct ChangeList: Sendable {
         }
         transaction.isCurrent = { latest in
             resources.allSatisfy { isUnchanged($0, in: latest) }
-                && drained.allSatisfy { latest[$0.name]?.counts.total == 0 && latest[$0.name]?.after == $0.after }
+                && drained.allSatisfy { old in
+                    latest[old.name].map { $0.counts.total == 0 && $0.after >= old.after } == true
+                }
         }
         return transaction
     }

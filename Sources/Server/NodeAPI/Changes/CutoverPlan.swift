@@ -20,10 +20,11 @@ struct CutoverPlan {
     init(_ list: ChangeList, _ step: ConsumerAttempt) async throws {
         self.list = list
         self.step = step
-        let queues = list.difference.queues.filter { !list.positioned.contains($0.name) }
+        let exempt = list.positioned.union(list.stillDraining)
+        let queues = list.difference.queues.filter { !exempt.contains($0.name) }
         moves = Moves(queues.map { ($0.name, $0.old?.route, $0.new?.settings.filter) })
         for request in list.requests {
-            guard case .consumer(let name, _, _) = request else {
+            guard case .consumer(let name, _, _) = request, !list.stillDraining.contains(name) else {
                 steps.append(.request(request))
                 continue
             }

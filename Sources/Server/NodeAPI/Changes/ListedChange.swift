@@ -48,6 +48,12 @@ struct ListedChange {
         return body
     }
 
+    /// Whether the body sets `draining` to false or null.
+    func endsDraining() throws -> Bool {
+        guard let body = try fields.object("body"), body["draining"] != nil else { return false }
+        return try !body.omittingNulls.flag("draining")
+    }
+
     /// Adds the request's `position` to a problem that `work` throws.
     func reportingPosition(_ work: () throws -> Void) throws { try Self.reporting(position, work) }
 
