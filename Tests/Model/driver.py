@@ -178,7 +178,9 @@ class Driver(Workers):
     def seek(self) -> None:
         for consumer in self.pick():
             after = self.position()
-            consumer.rewind(self.call("GET", f"/consumers/{consumer.name}")["after"], after)
+            position = self.call("GET", f"/consumers/{consumer.name}")["after"]
+            opened = consumer.having("leased", "waiting", "dead")
+            consumer.rewind(position, min((job.message.id - 1 for job in opened), default=position), after)
             self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after})
             self.model.seek(consumer, after)
             self.reconfigured()

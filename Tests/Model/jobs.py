@@ -41,6 +41,15 @@ def covers(selector: JSON, recipient: str) -> bool:
     return recipient in selector.get("recipients", [selector.get("recipient")])
 
 
+def includes(wide: JSON, narrow: JSON) -> bool:
+    """Whether the first filter matches every message that the second one matches."""
+    recipients = narrow.get("recipients") or [narrow.get("recipient") or narrow["recipientPrefix"] + "*"]
+    has_sender = wide.get("sender") in (None, narrow.get("sender"))
+    kinds = narrow.get("match", {}).get("kind", ["*"])
+    has_kinds = "match" not in wide or set(kinds) <= set(wide["match"]["kind"])
+    return has_sender and has_kinds and all(covers(wide, each) for each in recipients)
+
+
 @dataclass(eq=False)
 class Message:
     id: int
@@ -123,9 +132,16 @@ class Consumer:
         has_kind = "match" not in selector or message.kind in selector["match"]["kind"]
         return covers(selector, message.recipient) and has_sender and has_kind
 
-    def rewind(self, position: int, target: int) -> None:
+    def rewind(self, position: int, handled: float, target: int) -> None:
         """A backward seek applies the current filter to the periods that the consumer has finished."""
-        passed = list(takewhile(lambda each: each[0] < (position if each[1] else math.inf), self.periods))
+
+        def is_finished(period: tuple[float, JSON]) -> bool:
+            last, earlier = period
+            if not earlier:
+                return last < math.inf
+            return last < position and (last < handled or includes(self.settings, earlier))
+
+        passed = list(takewhile(is_finished, self.periods))
         if passed and target <= passed[-1][0] and target < position:
             pending = self.periods[len(passed) :]
             self.periods = [(passed[-1][0], self.settings), *pending] if pending else []

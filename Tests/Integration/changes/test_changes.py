@@ -131,6 +131,16 @@ def test_a_move_does_not_strand_the_jobs_of_a_further_recipient(node: Node) -> N
     assert "would not deliver 2" in errors
 
 
+def test_a_backward_seek_keeps_the_open_jobs_from_before_a_move(node: Node) -> None:
+    apply(node, BEFORE)
+    old = send(node, "sms")
+    work(node, "fast", "nack", dead=True)
+    apply(node, AFTER)
+    assert (own := send(node, "fast")) == work(node, "fast")
+    queue(node, "seek", "fast", "0")
+    assert work(node, "fast") == old + own
+
+
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
     message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
     bodies: JSON = {

@@ -38,10 +38,16 @@ extension ConsumerAdmin {
         startCleanup(of: name, after: .max)
     }
 
-    /// Makes a backward seek replay messages with the current filter. The periods that have unread messages stay.
+    /// Makes a backward seek replay messages with the current filter. A period stays if its jobs need it.
     func reopenPeriods(of consumer: Consumer, after target: UInt64) {
         let position = context.unreadAfter(consumer)
-        let passed = consumer.periods.prefix { $0.through <= position || ($0.filter == nil && $0.through < .max) }
+        let handled = context.state.retentionHold(of: consumer.name)
+        let passed = consumer.periods.prefix { period in
+            guard let filter = period.filter else { return period.through < .max }
+            // The seek makes open jobs unread, so a narrower filter would lose them.
+            let isCovered = filter.subtracting(consumer.settings.filter) == nil
+            return period.through <= (isCovered ? position : handled)
+        }
         guard let last = passed.last?.through, target < min(last, position) else { return }
         let pending = Array(consumer.periods.dropFirst(passed.count))
         let periods = pending.isEmpty ? [] : [.init(consumer.settings.filter, through: last)] + pending

@@ -1,3 +1,4 @@
+import Consumers
 package import Messaging
 
 /// The queues between which a list of changes moves messages.
