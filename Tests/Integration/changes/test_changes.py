@@ -141,6 +141,21 @@ def test_a_backward_seek_keeps_the_open_jobs_from_before_a_move(node: Node) -> N
     assert work(node, "fast") == old + own
 
 
+@pytest.mark.parametrize("is_move", [True, False])
+def test_a_filter_changes_more_than_100_times(node: Node, is_move: bool) -> None:
+    apply(node, BEFORE)
+    for number in range(104):
+        if not is_move:
+            send(node, "fast", 1)
+            work(node, "fast", "nack", dead=True)
+        changes = [
+            {"method": "PATCH", "path": f"/consumers/{name}", "body": settings or {"recipient": name}}
+            for name, settings in [AFTER, BEFORE][number % 2].items()
+        ]
+        node.call("POST", "/changes", {"changes": changes if is_move else changes[:1]})
+    assert send(node, "sms") == work(node, "fast")
+
+
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
     message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
     bodies: JSON = {

@@ -23,7 +23,7 @@ extension ConsumerAdmin {
         let hasHistory = context.state.history.exits.lists[name] != nil
         // Lanes can have unread messages before the last passed one, which must go if they count as skipped.
         let last = unread.isEmpty ? context.state.lastPassed(by: consumer) : position
-        if hasHistory, last > consumer.lastCutover { try endPeriod(of: consumer, through: last) }
+        if hasHistory, last > consumer.lastCutover, canAddPeriod(to: consumer) { try endPeriod(of: consumer, through: last) }
         _ = try change(existing(name), to: settings, unread: unread)
     }
 
@@ -59,12 +59,21 @@ extension ConsumerAdmin {
         return consumer
     }
 
+    /// At the limit, the oldest period must go, so it must have no unhandled message.
+    private func canAddPeriod(to consumer: Consumer) -> Bool {
+        guard consumer.periods.count(where: { $0.through < .max }) >= ConsumerLimits.periodsMax else { return true }
+        let end = consumer.periods[0].through
+        // No position advances beyond the last message.
+        let lastMessage = end <= context.log.applied ? min(end, context.log.lastMessage) : end
+        return lastMessage <= context.state.retentionHold(of: consumer.name)
+    }
+
     private func endPeriod(of consumer: Consumer, through last: UInt64) throws(ConsumerError) {
         var periods = consumer.periods.filter { $0.through < .max }
         assert(consumer.lastCutover <= last, "periods ascend")
         periods.append(.init(consumer.isDraining ? nil : consumer.settings.filter, through: last))
         let forgotten = periods.count > ConsumerLimits.periodsMax ? periods.removeFirst().through : 0
-        guard forgotten <= context.state.retentionHold(of: consumer.name) else {
+        guard canAddPeriod(to: consumer) else {
             let cause = "has changed \(ConsumerLimits.periodsMax) times since the queue's oldest unhandled job"
             throw .invalid(field: "recipient", rule: "\(cause); finish its jobs, or seek past message \(forgotten)")
         }
