@@ -156,6 +156,14 @@ def test_a_filter_changes_more_than_100_times(node: Node, is_move: bool) -> None
     assert send(node, "sms") == work(node, "fast")
 
 
+def test_a_queue_does_not_redrive_the_dead_letters_of_a_removed_sibling(node: Node) -> None:
+    apply(node, {name: {"recipient": "x", "deadTo": "failed"} for name in "ab"})
+    assert send(node, "x") == work(node, "a", "nack", dead=True) == work(node, "b")
+    node.wait_for(2, "failed")
+    queue(node, "remove", "a")
+    assert queue(node, "redrive", "b", "--moved") == "0"
+
+
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
     message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
     bodies: JSON = {

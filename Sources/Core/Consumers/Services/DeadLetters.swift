@@ -221,6 +221,9 @@ extension Consumer {
         guard !hasMoved(copy) else { return true }
         var job = copy.envelope
         job.recipient = origin.recipient
+        // With fan-out, this consumer has had its own job for the original.
+        let isAfterStart = filter.period(of: origin.id) != nil || origin.id > start ?? 0
+        if isAfterStart, filter.matches(job, id: origin.id) { return false }
         let isOrphan = state.table[ExactText(origin.consumer)]?.filter.matches(job, id: .max) != true
         return isOrphan && settings.deadTo == ExactText(copy.recipient) && filter.matches(job, id: .max)
     }
