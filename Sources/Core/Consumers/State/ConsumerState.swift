@@ -97,7 +97,7 @@ package struct ConsumerState: Sendable {
     }
 
     /// The id through which a `keep` consumer has handled all its messages.
-    func retentionHold(of name: ExactText) -> UInt64 {
+    package func retentionHold(of name: ExactText) -> UInt64 {
         let firstOpen = open[name]?.firstID ?? .max
         return min(unreadAfter(name, at: table.position(of: name)), max(firstOpen, 1) - 1)
     }

@@ -7,6 +7,12 @@ extension Caller {
     /// Whether the caller may use a consumer with this filter. Its scopes must cover all of the filter's recipients.
     package func mayConsume(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter) == nil }
 
+    /// Requires the scopes for every filter that the consumer has had since this id.
+    package func requireEarlierFilters(of consumer: Consumer, after id: UInt64) throws(Problem) {
+        guard consumer.filter.segments(after: id).contains(where: { !mayView($0.filter) }) else { return }
+        throw Problem(.scopeMissing, "The token must also cover the recipients that the consumer had before.")
+    }
+
     /// Whether the caller may see a consumer with this filter, and its jobs.
     package func mayView(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter, onlyReads: true) == nil }
 

@@ -57,10 +57,7 @@ extension ClientHandler {
         let consumer = try found.get()
         try consumer.settings.filter.requireFitsInURL()
         let position = max(consumer.after, replica.status.forgottenThrough, try call.afterNumber())
-        let earlier = consumer.filter.segments(after: read.resumed?.message ?? position)
-        guard earlier.allSatisfy({ call.caller.mayView($0.filter) }) else {
-            throw Problem(.scopeMissing, "The token must also cover the recipients that the consumer had before.")
-        }
+        try call.caller.requireEarlierFilters(of: consumer, after: read.resumed?.message ?? position)
         read.selection.filter = consumer.filter
         read.selection.consumer = name.text
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))

@@ -128,6 +128,11 @@ struct WorkHandler: RouteHandler {
         let last: UInt64 = if case .after(let id) = position { id } else { .max }
         try node.serve(call) { step in
             let snapshot = try await step.snapshotOnPrimary()
+            // The consumer replays its unfinished periods with their own filters.
+            if let consumer = try? call.caller.viewedConsumer(name, in: snapshot) {
+                let handled = snapshot.state.retentionHold(of: name)
+                try call.caller.requireEarlierFilters(of: consumer, after: max(last, handled))
+            }
             let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
             let target = await step.skipped.skippingHidden(from: position, of: name, in: snapshot)
             let seek = ConsumerOperation.seek(target, unread: unread)

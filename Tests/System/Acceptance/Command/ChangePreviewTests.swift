@@ -15,7 +15,6 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         }
         apply() { echo "$1" | try apply -f - "${@:2}"; }
 
-
         """#
 
     private func expect(_ script: String, prints lines: String..., line: UInt = #line) async throws {
@@ -39,6 +38,19 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             prints: "also gets 7",
             "8 runs of 8 jobs",
             "1"
+        )
+    }
+
+    func testATokenCannotReplayTheJobsOfAnEarlierFilter() async throws {
+        try await expect(
+            #"""
+            apply 'queues: {q: {recipients: [mail, pay]}}'
+            send 2 pay; work q
+            apply 'queues: {q: {recipient: mail}, r: {recipient: pay}}'
+            TANDEM_TOKEN=$(tandem token new app --scope receive:mail) tandem queue seek q 0 2>errors || true
+            grep -o 'must also cover' errors
+            """#,
+            prints: "must also cover"
         )
     }
 

@@ -55,7 +55,7 @@ extension ProblemType {
             + "`--insecure` until all nodes have the secret."
     )
 
-    package static let scopeMissing = ProblemType(
+    static let scopeMissing = ProblemType(
         "scope-missing",
         .forbidden,
         "Insufficient scope",

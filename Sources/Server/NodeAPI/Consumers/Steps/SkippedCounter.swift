@@ -70,8 +70,8 @@ package struct SkippedCounter: AttemptPart {
         guard case .after(let target) = position, let consumer = snapshot[name] else { return position }
         let passed = min(snapshot.position(of: consumer), snapshot.log.applied)
         let mayRepeatDrops = target < passed && consumer.isWatched && snapshot.isLimited(consumer)
-        // Until the queue has passed its cutovers, a seek may replay the messages of another filter.
-        let hasOneFilter = consumer.filter.periods.allSatisfy { $0.through <= passed }
+        // Until the queue has finished its periods, a seek may replay the messages of another filter.
+        let hasOneFilter = consumer.filter.periods.allSatisfy { $0.through <= snapshot.state.retentionHold(of: name) }
         guard mayRepeatDrops, hasOneFilter, caller.mayConsume(consumer.settings.filter) else { return position }
         do {
             var visible = MessageQuery(consumer.settings.filter, after: target, through: passed, limit: 1)
