@@ -125,7 +125,7 @@ def test_a_rule_that_drops_jobs_from_before_a_move_counts_them(sandbox: Sandbox,
 
 
 def test_a_move_does_not_strand_the_jobs_of_a_further_recipient(node: Node) -> None:
-    apply(node, BEFORE)
+    apply(node, BEFORE | {"audit": {"recipientPrefix": "m"}})
     send(node, "more")
     errors = apply(node, {"fast": {}, "slow": {"recipients": ["slow", "sms", "more"]}}, status=1)
     assert "would not deliver 2" in errors
@@ -162,6 +162,13 @@ def test_a_queue_does_not_redrive_the_dead_letters_of_a_removed_sibling(node: No
     node.wait_for(2, "failed")
     queue(node, "remove", "a")
     assert queue(node, "redrive", "b", "--moved") == "0"
+
+
+def test_pruning_an_observer_is_no_move(node: Node) -> None:
+    node.call("PUT", "/consumers/debug", {})
+    jobs = send(node, "mail")
+    apply(node, {"mail": {}}, "--prune")
+    assert (names(node), work(node, "mail")) == (["mail"], jobs)
 
 
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:

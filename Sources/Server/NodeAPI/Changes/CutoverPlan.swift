@@ -21,7 +21,7 @@ struct CutoverPlan {
         self.list = list
         self.step = step
         let exempt = list.positioned.union(list.stillDraining)
-        let queues = list.difference.queues.filter { !exempt.contains($0.name) }
+        let queues = list.difference.queues.filter { !exempt.contains($0.name) && !$0.removesObserver }
         moves = Moves(queues.map { ($0.name, $0.old?.route, $0.new?.settings.filter) })
         for request in list.requests {
             guard case .consumer(let name, _, _) = request, !list.stillDraining.contains(name) else {
@@ -102,6 +102,13 @@ struct CutoverPlan {
             "An ordered group can overlap: its later jobs may start before \(sources) finishes the earlier ones. "
             + "To prevent that, pause the receiving queue until then."
         return [.init("cutover", workers)] + (hasOrder ? [.init("ordered-overlap", overlap)] : [])
+    }
+}
+
+extension QueueChange {
+    /// A consumer of all messages that has no workers would never drain, and no queue replaces it.
+    fileprivate var removesObserver: Bool {
+        new == nil && old?.isWatched == false && old?.settings.filter.restrictsRecipients == false
     }
 }
 

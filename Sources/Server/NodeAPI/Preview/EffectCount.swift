@@ -187,7 +187,7 @@ extension MessageEffect {
         case .fannedOut(let queue):
             return "The queue \(queue.text) also gets \(some("stored message")) that another queue has already had."
         case .stranded(let queue):
-            return "The queue \(queue.text) would not deliver \(some("unhandled job")) that no queue has now, "
+            return "The queue \(queue.text) would not deliver \(some("unhandled job")) of its wider filter, "
                 + "because a move gives it only later jobs. Widen its filter in a separate change first."
         case .collapsed(let queue):
             return "With collapse, \(queue.text) drops \(some("unread job")), and runs only the latest of each group."

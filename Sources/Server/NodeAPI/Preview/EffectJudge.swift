@@ -92,7 +92,7 @@ struct EffectJudge {
         let (lost, destinations) = handover(of: message.id, envelope)
         findReceivers(of: ExactText(message.recipient))
         var effects = lost + repetitions(of: message, by: destinations)
-        if destinations.isEmpty, !hadQueue(message) {
+        if destinations.isEmpty {
             effects += receivers.after.compactMap { missed(message, by: $0) }
         }
         effects += collapses(of: message)
@@ -131,21 +131,25 @@ struct EffectJudge {
         receivers = (recipient, lists[0], lists[1])
     }
 
-    private func hadQueue(_ message: Message) -> Bool {
+    /// - Parameter inCutover: whether to ignore the queues that are not part of a cutover.
+    private func hadQueue(_ message: Message, inCutover: Bool = false) -> Bool {
         receivers.before.contains { consumer in
+            if inCutover, changes[consumer.name]?.isCutover != true { return false }
             let isStandIn = consumer.settings.labels[ResourceKind.standInLabel] != nil
             return !isStandIn && (consumer.filter.matches(message) || consumer.settings.filter.matches(message))
         }
     }
 
-    /// The effect on a message that no queue has had or will get.
+    /// The effect on a message that no changed queue takes over.
     private func missed(_ message: Message, by consumer: Consumer) -> MessageEffect? {
         guard let change = changes[consumer.name], consumer.settings.filter.matches(message) else { return nil }
         let wasAhead = change.old.map {
             message.id > $0.lastCutover && difference.before.consumers.isUnread(message, by: $0)
         }
-        if change.isCutover, wasAhead != false { return .stranded(by: consumer.name) }
-        return change.old == nil ? nil : .passed(by: consumer.name)
+        if change.isCutover, wasAhead != false {
+            return hadQueue(message, inCutover: true) ? nil : .stranded(by: consumer.name)
+        }
+        return change.old == nil || hadQueue(message) ? nil : .passed(by: consumer.name)
     }
 
     private mutating func collapses(of message: Message) -> [MessageEffect] {
