@@ -171,6 +171,17 @@ def test_pruning_an_observer_is_no_move(node: Node) -> None:
     assert (names(node), work(node, "mail")) == (["mail"], jobs)
 
 
+def test_a_rollback_by_hand_warns_that_the_old_queue_still_drains(node: Node) -> None:
+    apply(node, {"x": {}})
+    send(node, "x")
+    apply(node, {"new": {"recipient": "x"}}, "--prune")
+    for command in ("remove", "new"), ("create", "x"):
+        assert "x is draining" in node.sandbox.attempt(TANDEM, "queue", *command, f"--url={node.url}")[1]
+    apply(node, {"x": {}})
+    send(node, "x")
+    assert len(work(node, "x")) == 4
+
+
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
     message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
     bodies: JSON = {

@@ -5,7 +5,9 @@ import TandemClient
 /// Previews each write of a command, and prints what it would do to jobs. On a terminal, it asks before a harmful one.
 struct ChangeCheck: ParsableArguments, WriteCheck {
     /// These notices usually mean a mistake.
-    private static let seriousNotices: Set<String> = ["no-filter", "dead-to-covered", "outdated-content", "collapse"]
+    private static let seriousNotices: Set<String> = [
+        "no-filter", "dead-to-covered", "outdated-content", "collapse", "draining",
+    ]
 
     @Flag(help: "On a terminal, don't ask before a change that loses or repeats jobs.")
     var yes = false

@@ -23,7 +23,9 @@ extension ConsumerAdmin {
         let hasHistory = context.state.history.exits.lists[name] != nil
         // Lanes can have unread messages before the last passed one, which must go if they count as skipped.
         let last = unread.isEmpty ? context.state.lastPassed(by: consumer) : position
-        if hasHistory, last > consumer.lastCutover, canAddPeriod(to: consumer) { try endPeriod(of: consumer, through: last) }
+        if hasHistory, last > consumer.lastCutover, canAddPeriod(to: consumer) {
+            try endPeriod(of: consumer, through: last)
+        }
         _ = try change(existing(name), to: settings, unread: unread)
     }
 

@@ -47,7 +47,7 @@ struct SetupNotices {
             }
         }
         for queue in difference.queues where queue.losesKeep { exposed[.keepOff, default: []].append(queue.name) }
-        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) } + movedDeadLetters
+        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) } + movedDeadLetters + stillDraining
         return Array(notices.sorted { ($0.name, $0.detail) < ($1.name, $1.detail) }.prefix(Self.noticesMax)) + partial
     }
 
@@ -58,16 +58,35 @@ struct SetupNotices {
         }
         let counts = leaving.isEmpty ? [:] : difference.before.consumers.movedCounts
         return leaving.flatMap { queue in
-            (counts[queue.name] ?? [:]).filter { $0.key != queue.new?.settings.deadTo || queue.isCutover }.map {
-                recipient,
-                count in
-                let owner =
-                    queue.new?.route == nil
-                    ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
-                let detail =
-                    "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now)."
+            let left = counts[queue.name, default: [:]].filter {
+                $0.key != queue.new?.settings.deadTo || queue.isCutover
+            }
+            let isEnding = queue.new?.route == nil
+            let owner = isEnding ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
+            return left.map { recipient, count in
+                let detail = "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now)."
                 return SetupPreview.Notice("moved-dead-letters", "\(detail) \(owner) redrive them.")
             }
+        }
+    }
+
+    /// A rollback that only removes the new queue, or creates the old one again, leaves new jobs without a queue.
+    private var stillDraining: [SetupPreview.Notice] {
+        let routes = difference.queues.filter { $0.new == nil }.prefix(Self.checkedMin).compactMap { $0.old?.route }
+        let recipients = routes.flatMap { $0.recipientNames.isEmpty ? [$0.recipientPrefix ?? ""] : $0.recipientNames }
+        let replaced = recipients.flatMap {
+            difference.after.consumers.consumers(receiving: $0, limit: Self.checkedMin)
+        }
+        let changed = difference.queues.filter { $0.old?.isDraining == true && !$0.isReset }.compactMap(\.new)
+        let draining = (replaced + changed).filter {
+            $0.isDraining && caller.mayUse(name: $0.name) && caller.mayView($0.settings.filter)
+        }
+        return Set(draining.map(\.name)).map { name in
+            let remedy = "To change that, apply a file that lists it, with tandem 0.6.0 or later."
+            return SetupPreview.Notice(
+                "draining",
+                "The queue \(name.text) is draining, and gets no new jobs. \(remedy)"
+            )
         }
     }
 
