@@ -182,6 +182,18 @@ def test_a_rollback_by_hand_warns_that_the_old_queue_still_drains(node: Node) ->
     assert len(work(node, "x")) == 4
 
 
+def test_a_move_ends_the_streams_of_its_queues(node: Node) -> None:
+    apply(node, BEFORE)
+    streams = [node.request("GET", f"/messages?consumer={name}&follow=true", stream=True) for name in BEFORE]
+    apply(node, AFTER)
+    jobs = send(node, "sms") + send(node, "slow")
+    assert [next(each.iter_lines(), None) for each in streams] == [None, None]
+    with node.request("GET", "/messages?consumer=slow&follow=true", stream=True) as stream:
+        jobs += send(node, "sms")
+        lines = stream.iter_lines()
+        assert [json.loads(next(lines))["id"] for _ in jobs] == jobs
+
+
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
     message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
     bodies: JSON = {

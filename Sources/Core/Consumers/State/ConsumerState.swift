@@ -30,6 +30,8 @@ package struct ConsumerState: Sendable {
     package private(set) var deleted = IDSet()
     /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
     package private(set) var protectionVersion = 0
+    /// Changes with every cutover. It is not stored.
+    package private(set) var cutoverVersion = 0
     var history = JobHistory()
     private var variableBytes = 0
 
@@ -206,6 +208,7 @@ package struct ConsumerState: Sendable {
         if unknownThrough > 0 { forgetOutcomes(of: name, through: unknownThrough) }
         consumer.periods = periods
         protectionVersion += 1
+        cutoverVersion += 1
         set(name, consumer)
     }
 

@@ -12,6 +12,7 @@ package final class LogApplier: ReplicaComponent {
     package private(set) var state: ReplicatedState
     /// As last published.
     private(set) var limits: RuleLimits?
+    private var cutoverVersion = 0
     /// The snapshots that arrived in this turn. The Raft node may decide to install one.
     var receivedSnapshots: [DecodedSnapshot] = []
     /// The last index that may be applied.
@@ -63,6 +64,12 @@ package final class LogApplier: ReplicaComponent {
             if !deleted.isEmpty { messages?.removeAll { deleted.contains($0.id) } }
         }
         if let limits, limits.protectionVersion != consumers.protectionVersion { publishLimits() }
+        if cutoverVersion != consumers.cutoverVersion {
+            // A consumer's streams must learn of its cutover before any later message. Without messages, all wake up.
+            cutoverVersion = consumers.cutoverVersion
+            shell.publish(ConsumerSnapshot(consumers, log: LogExtent(broker)))
+            messages = nil
+        }
         shell.advance(to: appliedIndex, messages)
     }
 
@@ -208,6 +215,8 @@ package final class LogApplier: ReplicaComponent {
         retention.usage.discardOffered()
         clock.merge(broker.latestStamp)
         enforceRetention()
+        // The new state counts its cutovers from zero.
+        cutoverVersion = 0
         publish(nil)
         context.observer?.restoredSnapshot()
     }

@@ -83,6 +83,7 @@ extension ClientHandler {
             source: replica,
             memory: configuration.server.memory,
             filter: read.selection.filter,
+            until: read.filterEnd,
             after: start.after.message,
             pageLimit: configuration.listLimitMax
         ) { follower, event in

@@ -57,7 +57,13 @@ extension ClientHandler {
         let consumer = try found.get()
         try consumer.settings.filter.requireFitsInURL()
         let position = max(consumer.after, replica.status.forgottenThrough, try call.afterNumber())
-        try call.caller.requireEarlierFilters(of: consumer, after: read.resumed?.message ?? position)
+        let start = read.resumed?.message ?? position
+        try call.caller.requireEarlierFilters(of: consumer, after: start)
+        read.filterEnd = { [replica, created = consumer.created, known = consumer.lastCutover] in
+            guard let latest = replica.recentConsumers[name], latest.created == created else { return nil }
+            let ended = latest.periods.first { $0.through > known && $0.through < .max }
+            return ended.map { max($0.through, start) }
+        }
         read.selection.filter = consumer.filter
         read.selection.consumer = name.text
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))

@@ -68,6 +68,7 @@ extension MessageHandler {
             source: source,
             memory: configuration.server.memory,
             filter: read.selection.filter,
+            until: read.filterEnd,
             after: start.after.message,
             skipsHidden: start.ignoresGapsThrough != nil,
             pageLimit: configuration.listLimitMax

@@ -6,13 +6,9 @@ import TandemThreads
 /// Long polls: `GET /messages?wait=20s` returns an empty page on timeout, or when the node can no longer learn of new
 /// messages.
 extension MessageHandler {
-    func wait(
-        _ selection: MessageSelection,
-        after page: QueryResult,
-        _ consistency: ConsistencyReport,
-        until deadline: MonotonicInstant,
-        for exchange: any Responder
-    ) {
+    func wait(_ read: MessageRead, after page: QueryResult, _ consistency: ConsistencyReport) {
+        let (selection, exchange) = (read.selection, read.exchange)
+        let deadline = read.begun + read.wait
         let limit = selection.limit ?? configuration.listLimit
         let emptyPage: @Sendable (UInt64) -> Response = { position in
             MessageList(QueryResult(messages: [], more: false, scannedThrough: position), of: selection).response(
@@ -23,6 +19,7 @@ extension MessageHandler {
             source: source,
             memory: configuration.server.memory,
             filter: selection.filter,
+            until: read.filterEnd,
             after: page.scannedThrough,
             pageLimit: limit
         ) { follower, event in

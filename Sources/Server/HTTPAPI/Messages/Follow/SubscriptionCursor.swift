@@ -14,7 +14,7 @@ package final class SubscriptionCursor: Sendable {
         case passed(through: UInt64)
         /// Messages up to this id were deleted.
         case forgotten(through: UInt64)
-        /// This node has lost its primary or can't read its log. The client should resume on another node.
+        /// This node has lost its primary or can't read its log, or the filter has ended. The client should resume.
         case ended
     }
 
@@ -32,6 +32,9 @@ package final class SubscriptionCursor: Sendable {
         /// The memory reserved for the body. Nil only if the body is small and memory is short.
         package let reservation: MemoryReservation?
     }
+
+    /// Returns the last id for which a filter holds, or nil while it holds for all. It must not block.
+    package typealias FilterEnd = @Sendable () -> UInt64?
 
     private struct State {
         /// Everything up to here was offered to the receiver.
@@ -70,6 +73,7 @@ package final class SubscriptionCursor: Sendable {
     private let source: any MessageSource
     private let memory: MemoryBudget
     private let filter: MessageFilter
+    private let filterEnd: FilterEnd?
     private let pageLimit: Int
     private let state: Mutex<State>
     private let receive: @Sendable (SubscriptionCursor, Event) -> Reply
@@ -86,6 +90,7 @@ package final class SubscriptionCursor: Sendable {
         source: any MessageSource,
         memory: MemoryBudget,
         filter: MessageFilter,
+        until filterEnd: FilterEnd? = nil,
         after position: UInt64,
         skipsHidden: Bool = false,
         pageLimit: Int,
@@ -94,6 +99,7 @@ package final class SubscriptionCursor: Sendable {
         self.source = source
         self.memory = memory
         self.filter = filter
+        self.filterEnd = filterEnd
         self.pageLimit = pageLimit
         self.receive = receive
         state = Mutex(State(position: position, delivered: position, announced: position, skipsHidden: skipsHidden))
@@ -118,7 +124,7 @@ package final class SubscriptionCursor: Sendable {
             return (state.subscription.take(), state.delivered)
         }
         subscription?.cancel()
-        return delivered
+        return min(delivered, filterEnd?() ?? .max)
     }
 
     /// Encodes the first `count` messages within the memory budget, once for all receivers with the same `key`.
@@ -205,7 +211,7 @@ package final class SubscriptionCursor: Sendable {
         if case .messages(let batch, _) = event, let last = batch.messages.last {
             state.withLock { $0.announced = last.id }
         }
-        switch receive(self, event) {
+        switch receive(self, filterEnd?() == nil ? event : .ended) {
         case .proceed: resume()
         case .pause: break
         case .stop: stop()
@@ -239,6 +245,7 @@ package final class SubscriptionCursor: Sendable {
     }
 
     private func deliver(_ result: Result<QueryResult, ReadFailure>) {
+        guard filterEnd?() == nil else { return offer(.ended) }
         switch result {
         case .success(let page):
             state.withLock {

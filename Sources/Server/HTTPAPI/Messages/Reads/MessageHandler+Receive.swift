@@ -13,6 +13,8 @@ package struct MessageRead: Sendable {
     package var exchange: any Responder
     let caller: Caller
     let begun = MonotonicInstant.now
+    /// Set if the filter is a consumer's, which a cutover can end.
+    package var filterEnd: SubscriptionCursor.FilterEnd?
 
     package var wait: Duration { selection.effectiveWait ?? .zero }
     package var staysOpen: Bool { format != nil || selection.wait != nil }
@@ -94,7 +96,8 @@ extension MessageHandler {
 
     private func page(_ read: MessageRead, in view: LogView, granted: MemoryReservation?, turn: ReadTurns?) {
         let (selection, exchange) = (read.selection, read.exchange)
-        var query = selection.query(through: view.through, listLimit: configuration.listLimit)
+        let last = min(view.through, read.filterEnd?() ?? .max)
+        var query = selection.query(through: last, listLimit: configuration.listLimit)
         query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
         let bytesMax = query.bytesMax
         let isProbe = granted == nil && isAwaitingMemory(read.caller)
@@ -113,7 +116,7 @@ extension MessageHandler {
                     return exchange.refuse(.noLongerKept(detail, firstID: view.firstID.map { max($0, last + 1) }))
                 }
                 if selection.wait != nil, page.firstID == nil, !page.more {
-                    return wait(selection, after: page, view.consistency, until: read.begun + read.wait, for: exchange)
+                    return wait(read, after: page, view.consistency)
                 }
                 respond(to: exchange, of: read.caller, size: page.approximateBytes, granted: granted) {
                     MessageList(page, of: selection).response(view.consistency)
