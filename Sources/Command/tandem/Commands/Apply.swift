@@ -69,7 +69,7 @@ struct Apply: AsyncParsableCommand {
             draining += try await apply(plan, using: client)
         }
         for name in draining {
-            let advice = "Keep its workers running. Once it has no jobs or dead letters, --prune removes it."
+            let advice = "Once it has no jobs or dead letters, stop its workers, and --prune removes it."
             StandardError.write("The queue \(PlainText.line(name)) is draining. \(advice)")
         }
         if !dryRun { try await InterruptedRun.clear(current.standIns, of: setup, using: client) }

@@ -26,17 +26,11 @@ struct AtomicApply {
 
     /// Returns the queues that drain.
     func run() async throws -> [String] {
-        let draining: [String]
         do throws(TandemError) {
-            draining = try await safety.client.commit(Self.writes(of: steps))
+            return try await safety.client.commit(Self.writes(of: steps))
         } catch {
             throw safety.failure(error, among: steps)
         }
-        guard !draining.isEmpty else { return [] }
-        // An idle queue has drained already. If its removal fails, the next run with --prune repeats it.
-        var removals = steps.filter { $0.removesQueue && draining.contains($0.name) }
-        for index in removals.indices { removals[index].current?["draining"] = SetupValue(.literal("true")) }
-        return (try? await safety.client.commit(Self.writes(of: removals))) ?? draining
     }
 
     private static func writes(of steps: [SetupPlan.Step]) -> [PlannedWrite] {

@@ -33,6 +33,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             apply "$renamed" --prune
             tandem send --from a --to x late >log
             work new; runs
+            apply "$renamed" --prune
             tandem queue list --json | wc -l
             """#,
             prints: "also gets 7",
