@@ -194,6 +194,20 @@ def test_a_move_ends_the_streams_of_its_queues(node: Node) -> None:
         assert [json.loads(next(lines))["id"] for _ in jobs] == jobs
 
 
+def test_dead_letters_keep_their_state_through_renames(node: Node) -> None:
+    settings = {"recipient": "x", "deadTo": "failed"}
+    apply(node, {"a": settings, "failed": {}})
+    send(node, "x")
+    work(node, "a", "nack", dead=True)
+    node.wait_for(2, "failed")
+    apply(node, {"b": settings, "failed": {}}, "--prune")
+    assert "stay in failed (2 now)" in apply(node, {"b": settings | {"deadTo": "other"}}, "--dry-run")
+    assert len(work(node, "failed")) == 2
+    for expected in ["b", "dead", "failed"], ["b", "dead"]:
+        apply(node, {"b": settings, "dead": {"recipient": "failed"}}, "--prune")
+        assert (names(node), queue(node, "redrive", "b", "--moved")) == (expected, "0")
+
+
 def test_a_list_is_committed_whole_or_not_at_all(node: Node) -> None:
     message = {"sender": "a", "recipient": "b", "content": {"é": [1, {"x": None}]}}
     bodies: JSON = {

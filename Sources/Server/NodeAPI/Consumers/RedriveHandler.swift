@@ -86,8 +86,10 @@ private struct MovedRedrive: Sendable {
     }
 
     private func run(in recipient: ExactText) async throws -> Int {
-        // Skip dead letters that the dead-letter queue's own consumer has acknowledged.
-        let queue = snapshot[recipient].flatMap { $0.settings.recipient == recipient ? $0 : nil }
+        // Skip dead letters that the dead-letter queue's own consumer, or one that replaces it, has acknowledged.
+        var queues = snapshot.consumers(receiving: recipient, limit: 100).filter { !$0.periods.isEmpty }
+        if let own = snapshot[recipient] { queues.append(own) }
+        queues.removeAll { $0.settings.recipient != recipient }
         var after: UInt64 = 0
         var count = 0
         while true {
@@ -97,14 +99,19 @@ private struct MovedRedrive: Sendable {
                 after: after,
                 in: snapshot
             )
-            let unresolved = page.messages.filter { copy in
-                guard let queue, queue.periods.isEmpty || queue.filter.matches(copy) else { return true }
-                return !snapshot.isHandled(copy, by: queue)
-            }
+            let unresolved = page.messages.filter { !isResolved($0, by: queues) }
             count += try await redrive(unresolved, readAt: readAt)
             guard page.more else { return count }
             after = page.scannedThrough
         }
+    }
+
+    private func isResolved(_ copy: Message, by queues: [Consumer]) -> Bool {
+        let owners = queues.filter { $0.periods.isEmpty || $0.filter.matches(copy) }
+        guard owners.isEmpty else { return owners.contains { snapshot.isHandled(copy, by: $0) } }
+        // Before a queue's first cutover, the copy belonged to the queue that it replaced.
+        let isInherited = queues.compactMap(\.periods.first).contains { $0.filter == nil && copy.id <= $0.through }
+        return isInherited && KeepingConsumers(snapshot.state).watchedAwaiting(copy.id, copy.envelope).isEmpty
     }
 
     private func redrive(_ messages: [Message], readAt: UInt64) async throws -> Int {
