@@ -177,9 +177,18 @@ def test_a_rollback_by_hand_warns_that_the_old_queue_still_drains(node: Node) ->
     apply(node, {"new": {"recipient": "x"}}, "--prune")
     for command in ("remove", "new"), ("create", "x"):
         assert "x is draining" in node.sandbox.attempt(TANDEM, "queue", *command, f"--url={node.url}")[1]
-    apply(node, {"x": {}})
-    send(node, "x")
+    missed = send(node, "x", 3)
+    assert "already past 3" in apply(node, {"x": {}})
+    later = send(node, "x")
     assert len(work(node, "x")) == 4
+    queue(node, "seek", "x", str(missed[0] - 1))
+    assert work(node, "x") == missed + later
+
+
+def test_a_move_warns_about_a_pause_and_about_collapse(node: Node) -> None:
+    queue(node, "create", "x", "--paused=true")
+    errors = apply(node, {"new": {"recipient": "x", "collapse": True}}, "--prune")
+    assert "The pause of x" in errors and "can overlap" in errors
 
 
 def test_a_move_ends_the_streams_of_its_queues(node: Node) -> None:

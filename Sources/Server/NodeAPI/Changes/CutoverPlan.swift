@@ -96,12 +96,18 @@ struct CutoverPlan {
             "The jobs that are already stored stay in \(sources), so keep those workers running until they are done. "
             + "Later jobs need the workers of \(SetupNotices.text(of: moves.destinations.sorted()))."
         let hasOrder = list.difference.queues.contains { queue in
-            cutOver.contains(queue.name) && [queue.old, queue.new].contains { $0?.settings.ordered == true }
+            cutOver.contains(queue.name)
+                && [queue.old, queue.new].contains { $0?.settings.ordered == true || $0?.settings.collapse == true }
         }
         let overlap =
             "An ordered group can overlap: its later jobs may start before \(sources) finishes the earlier ones. "
             + "To prevent that, pause the receiving queue until then."
-        return [.init("cutover", workers)] + (hasOrder ? [.init("ordered-overlap", overlap)] : [])
+        var notices = [SetupPreview.Notice("cutover", workers)]
+        if hasOrder { notices.append(.init("ordered-overlap", overlap)) }
+        let paused = moves.sources.filter { snapshot[$0]?.settings.paused == true }.sorted()
+        guard !paused.isEmpty else { return notices }
+        let pause = "The pause of \(SetupNotices.text(of: paused)) holds back the stored jobs, but not the later ones."
+        return notices + [.init("paused-source", pause)]
     }
 }
 

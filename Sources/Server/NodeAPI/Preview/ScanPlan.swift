@@ -50,7 +50,8 @@ struct ScanPlan {
         let (before, after) = (queues.compactMap { $0.old?.route }, queues.compactMap { $0.new?.route })
         for queue in queues {
             if let added = before.reduce(queue.new?.route, { $0?.subtracting($1) }) {
-                scans.append(.stored(added, after: queue.old?.after ?? 0, through: .max))
+                let start = queue.old.map { $0.isDraining ? $0.lastCutover : $0.after }
+                scans.append(.stored(added, after: start ?? 0, through: .max))
             }
             if let lost = after.reduce(queue.old?.route, { $0?.subtracting($1) }) { addScheduled(lost) }
         }
