@@ -1,5 +1,4 @@
 import Consumers
-import Dispatch
 import HTTPAPI
 import Messaging
 import Node
@@ -30,17 +29,7 @@ struct ChangeList: Sendable {
     private let resources: Set<Resource>
     private let retentionIndex: UInt64
 
-    /// - Parameter body: parses the request on a thread that may block.
-    static func rehearse(isAtomic: Bool, _ step: ConsumerAttempt, body: @escaping @Sendable () throws -> JSONFields)
-        async throws -> ChangeList
-    {
-        let snapshot = try await step.snapshotOnPrimary()
-        return try await awaiting { done in
-            DispatchQueue.global().async { done(Result { try ChangeList(body(), isAtomic: isAtomic, snapshot, step) }) }
-        }.get()
-    }
-
-    private init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) throws {
+    init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) throws {
         let status = step.replica.status
         if isAtomic, status.format?.allows(.atomicChanges) == false { throw Problem(.notKnownToAll(.atomicChanges)) }
         let limit = isAtomic ? SetupTransaction.changesMax : Self.previewedMax

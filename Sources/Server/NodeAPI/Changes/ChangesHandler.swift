@@ -16,9 +16,9 @@ struct ChangesHandler: RouteHandler {
 
     private func commit(_ call: RoutedRequest, _ step: ConsumerAttempt, attempt: Int) {
         step.respondAsync {
-            let list = try await ChangeList.rehearse(isAtomic: true, step) {
-                try messages.fields(of: call, ["changes"], example: ListedChange.example)
-            }
+            let snapshot = try await step.snapshotOnPrimary()
+            let body = try messages.fields(of: call, ["changes"], example: ListedChange.example)
+            let list = try ChangeList(body, isAtomic: true, snapshot, step)
             let plan = try await CutoverPlan(list, step)
             let done = try await step.commit(.setup(plan.transaction)) { error in
                 guard error == .outdatedRead else { throw Problem(error) }

@@ -8,8 +8,10 @@ struct PreviewHandler: RouteHandler {
 
     func preview(_ call: RoutedRequest) throws(Problem) {
         try node.serve(call, isRepeatable: true) { step in
-            let isAtomic = try body(of: call).flag("atomic")
-            let list = try await ChangeList.rehearse(isAtomic: isAtomic, step) { try body(of: call) }
+            let snapshot = try await step.snapshotOnPrimary()
+            let body = try messages.fields(of: call, ["changes", "atomic"], example: ListedChange.example)
+            let isAtomic = try body.flag("atomic")
+            let list = try ChangeList(body, isAtomic: isAtomic, snapshot, step)
             let plan = isAtomic ? try await CutoverPlan(list, step) : nil
             let difference = try plan?.difference() ?? list.difference
             let risks = SetupNotices(difference: difference, caller: call.caller).all()
@@ -18,9 +20,5 @@ struct PreviewHandler: RouteHandler {
             preview.notices = (plan?.notices ?? list.notices) + risks + preview.notices
             return .json(preview)
         }
-    }
-
-    private func body(of call: RoutedRequest) throws(Problem) -> JSONFields {
-        try messages.fields(of: call, ["changes", "atomic"], example: ListedChange.example)
     }
 }

@@ -5,7 +5,7 @@ import Replica
 import Security
 import TandemAPI
 
-/// Applies requests to a copy of the set-up, with the parsers, scopes and decisions of the real routes. It may block.
+/// Applies requests to a copy of the set-up, with the parsers, scopes and decisions of the real routes.
 final class Rehearsal {
     /// What the requests do besides changing the set-up.
     private(set) var notices: [SetupPreview.Notice] = []
