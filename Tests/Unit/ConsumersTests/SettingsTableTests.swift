@@ -7,7 +7,7 @@ final class SettingsTableTests: XCTestCase {
         let labels: [String] = [ConsumerSettings() as Any, ConsumerSettings().filter].flatMap {
             Mirror(reflecting: $0).children.compactMap(\.label)
         }
-        let properties: [String] = labels.filter { !["filter", "since", "participants"].contains($0) }
+        let properties: [String] = labels.filter { !["filter", "since", "participants", "periods"].contains($0) }
         XCTAssertEqual(ConsumerSettings.table.map(\.name).sorted(), properties.sorted())
     }
 
