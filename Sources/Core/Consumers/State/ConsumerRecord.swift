@@ -210,8 +210,7 @@ package struct ConsumerRecord: Hashable, Sendable {
             begin(.open, name)
             bytes.append(list: messages) { $0.append(open: $1) }
         case .close(let name, let ids, let isAck):
-            begin(.close, name)
-            bytes.append(ids: ids)
+            begin(.close, name, ids: ids)
             bytes.append(flag: isAck)
         case .schedule(let schedule, let isLogged):
             begin(isLogged ? .loggedSchedule : .schedule)
