@@ -118,6 +118,7 @@ def test_a_rule_that_drops_jobs_from_before_a_move_counts_them(sandbox: Sandbox,
     apply(node, AFTER)
     new = send(node, "sms")
     node.call("PUT", "/retention/rules/sms", {"recipient": "sms", "maxMessages": 3, "whenFull": "drop"})
+    wait_until("the limit", lambda: len(list(node.messages("sms"))) == 3)
     if is_compacted:
         node.call("PUT", "/retention", {"maxAge": "1s"})
         wait_until("compaction", lambda: dropped() == [4, 0])
