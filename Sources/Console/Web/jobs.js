@@ -182,7 +182,10 @@ function bulkCommands(list) {
     button(`Redrive ${which}`, redriveAll)]
 }
 
-/** The commands for all leased or waiting jobs that match the search. @param {List} list */
+/**
+ * The commands for all leased or waiting jobs that match the search.
+ * @param {List} list
+ */
 function openCommands(list) {
   const { view, consumer, state, search } = list
   const condition = conditionText(list)
