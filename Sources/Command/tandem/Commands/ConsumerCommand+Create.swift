@@ -37,6 +37,10 @@ extension ConsumerCommand {
             try await target.withConsumer(check: check) { consumer in
                 let (status, isNew) = try await create(consumer)
                 if !isNew { StandardError.write(notice(forExisting: status.settings)) }
+                if status.draining == true {
+                    let remedy = "To give it new jobs, apply a file that lists it."
+                    StandardError.write("Warning: \(PlainText.line(target.name)) is draining. \(remedy)")
+                }
                 try StandardOutput.print(text(of: status))
             }
         }
