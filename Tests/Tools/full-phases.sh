@@ -10,10 +10,12 @@ phase_runtimes() { check_clients --oldest && check_clients --newest; }
 phase_django() { check_clients --django; }
 
 phase_integrations() {
-    local released
+    local released without_preview
+    without_preview=$(Tests/Tools/phases/upgrade 46670da) || return 1
     # The example workers must also work with 025dcf9, which can't lease in an ack.
     build mixed && released=$(Tests/Tools/phases/upgrade 025dcf9) &&
-        RELEASED_TANDEM=$released check Tests/Tools/phases/integrations "$scratch/mixed/tandem"
+        RELEASED_TANDEM=$released NO_PREVIEW_TANDEM=$without_preview \
+            check Tests/Tools/phases/integrations "$scratch/mixed/tandem"
 }
 
 phase_overload() { build release tandem && check Tests/Tools/phases/pytest overload "$scratch/release/tandem"; }

@@ -6,7 +6,7 @@ from harness import TANDEM, Sandbox
 
 
 def test_apply_refuses_a_move_and_prune_spares_a_backlog(sandbox: Sandbox) -> None:
-    [node] = sandbox.cluster(1, program=os.environ["RELEASED_TANDEM"])
+    [node] = sandbox.cluster(1, program=os.environ["NO_PREVIEW_TANDEM"])
 
     def apply(queues: str, expected: int) -> str:
         file = sandbox.write("tandem.yaml", f"queues: {{{queues}}}")
