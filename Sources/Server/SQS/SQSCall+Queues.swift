@@ -86,7 +86,7 @@ extension SQSCall {
                 return (page.drafts.filter { mayCancel($0.draft) }.map(\.number), page.last, page.more)
             }
             let unread = counting ? await call.skipped.countSkipped(of: name, in: snapshot) : Departures()
-            try await call.commit(request(.purge(cancelling: numbers, unread: unread), on: name))
+            try await call.commit(request(.purge(cancelling: numbers, unread: unread, countedIn: snapshot), on: name))
             guard more else { return }
             after = last
         }

@@ -8,6 +8,17 @@ import XCTest
 
 /// The totals of messages that leave a consumer without an ack, and changes of its filter.
 final class DepartureTests: XCTestCase {
+    func testSeekCountsAJobOnceThatIsLeasedAfterTheCountOfUnreadJobs() throws {
+        let queue = try ConsumerFixture { $0.keep = true }
+        try queue.send(3)
+        XCTAssertEqual(try queue.lease(1).count, 1)
+        let basis = queue.replica.core.consumers.snapshot
+        try queue.send(1)
+        XCTAssertEqual(try queue.lease().count, 3)
+        try queue.run(.seek(.latest, unread: Departures(skipped: 2), countedIn: basis))
+        XCTAssertEqual(totals(queue).skipped, 4)
+    }
+
     private func totals(_ fixture: ConsumerFixture) -> Departures {
         var totals = fixture.replica.core.consumers.snapshot.departures(of: "q")
         (totals.lastDropped, totals.lastDeadExpired) = (nil, nil)

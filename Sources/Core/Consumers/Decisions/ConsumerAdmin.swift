@@ -149,14 +149,27 @@ final class ConsumerAdmin: DispatcherPart {
         endFilter(of: consumer, through: context.lastIndex, cleanup: consumer.cleanup)
     }
 
-    func seek(_ name: ExactText, after id: UInt64, unread: Departures) {
+    /// - Parameter basis: the state in which the caller has counted `unread`.
+    func seek(_ name: ExactText, after id: UInt64, unread: Departures, _ basis: ConsumerSnapshot?) {
         var passed = unread
         // Later open messages become unread again.
-        if id > 0 { passed.skipped += UInt64(context.state.open[name]?.ids(in: 1...id).count ?? 0) }
+        if id > 0 { passed.skipped += UInt64(countOpen(of: name, in: 1...id, exceptUnreadIn: basis)) }
         context.count(passed, for: name)
         context.beginHistory(of: name)
         if let consumer = context[name] { reopenPeriods(of: consumer, after: id) }
         reset(name, by: .seek(name, after: id))
+    }
+
+    /// A message that was leased after the caller's count must not be counted again.
+    private func countOpen(of name: ExactText, in ids: ClosedRange<UInt64>, exceptUnreadIn basis: ConsumerSnapshot?)
+        -> Int
+    {
+        guard let open = context.state.open[name] else { return 0 }
+        let total = open.ids(in: ids).count
+        guard let basis, let earlier = basis[name] else { return total }
+        let last = min(ids.upperBound, basis.log.lastMessage)
+        let recent = open.detailed.elements(after: earlier.after)
+        return total - recent.count { $0.key <= last && $0.key > basis.state.unreadAfter(earlier, in: $0.value.lane) }
     }
 
     /// Writes a change that drops the consumer's position and all its open messages.

@@ -340,13 +340,13 @@ package final class ConsumerDispatcher {
             return try admin.change(consumer, to: update(consumer.settings).get(), unread: unread)
         case .remove: admin.remove(name)
         case .retire: admin.retire(consumer)
-        case .seek(.latest, let unread) where early.isPending(consumer.after):
-            admin.seek(name, after: consumer.after, unread: unread)
-        case .seek(let position, let unread):
-            admin.seek(name, after: try admin.resolve(position, for: consumer.settings), unread: unread)
-        case .purge(let numbers, let unread):
+        case .seek(.latest, let unread, let basis) where early.isPending(consumer.after):
+            admin.seek(name, after: consumer.after, unread: unread, basis)
+        case .seek(let position, let unread, let basis):
+            admin.seek(name, after: try admin.resolve(position, for: consumer.settings), unread: unread, basis)
+        case .purge(let numbers, let unread, let basis):
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
-            admin.seek(name, after: context.lastIndex, unread: unread)
+            admin.seek(name, after: context.lastIndex, unread: unread, basis)
             let cancelled = scheduler.cancel(numbers) { _ in nil }
             context.count(Departures(deleted: UInt64(cancelled)), for: name)
         case .lease(let max, let duration, let wait, let worker):

@@ -135,7 +135,7 @@ struct WorkHandler: RouteHandler {
             }
             let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
             let target = await step.skipped.skippingHidden(from: position, of: name, in: snapshot)
-            let seek = ConsumerOperation.seek(target, unread: unread)
+            let seek = ConsumerOperation.seek(target, unread: unread, countedIn: snapshot)
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.visibleFilters)).copies
             return .noContent.stored(copies: copies)
         }
