@@ -27,13 +27,13 @@ extension [UInt8] {
         while position < text.count {
             // Escape in chunks, so that the buffer for the worst case stays small.
             let chunk = position..<Swift.min(position + 4096, text.count)
-            append(atMost: 6 * chunk.count + 2) { position = $0.write(escaping: chunk, of: text, onlyLineEnds) }
+            append(atMost: 6 * chunk.count) { position = $0.write(escaping: chunk, of: text, onlyLineEnds) }
         }
     }
 }
 
 extension ByteWriter {
-    /// Writes UTF-8 as the contents of a JSON string. The buffer needs six times its length, plus two bytes.
+    /// Writes UTF-8 as the contents of a JSON string. Escaping can make it up to six times as long.
     package mutating func write(escaping text: UnsafeBufferPointer<UInt8>) {
         if text.endOfPlainJSON(from: 0) == text.count { return write(bytes: UnsafeRawBufferPointer(text)) }
         _ = write(escaping: text.indices, of: text, false)
@@ -47,64 +47,39 @@ extension ByteWriter {
         _ onlyLineEnds: Bool
     ) -> Int {
         let source = text.extracting(..<chunk.upperBound)
-        let escapes = Self.escapes
         var position = chunk.lowerBound
-        // A local copy stays in registers.
-        var writer = self
-        while position < source.count {
-            position = writer.copy(source, from: position) { word in
+        while true {
+            position = copy(source, from: position) { word in
                 // Line ends start with 0xC2 or 0xE2, which differ in one bit.
                 let lineEnds = (word | UInt64(repeating: 0x20)).marks(of: 0xE2)
                 if onlyLineEnds { return lineEnds }
                 return lineEnds | word.marks(below: 0x20) | word.marks(of: 0x22) | word.marks(of: 0x5C)
             }
-            // A quote suggests JSON content, whose escapes are too close together for a search to pay.
-            let isDense = position < source.count && source[position] == UInt8(ascii: "\"")
-            let end = Swift.min(position + (isDense ? 64 : 1), source.count)
-            while position < end {
-                let byte = source[position]
-                if byte | 0x20 == 0xE2, let length = writer.write(lineEndAt: position, of: text) {
-                    position += length
-                } else {
-                    writer.write(packed: escapes[Int(byte)])
-                    position &+= 1
-                }
-            }
+            guard position < source.count else { return position }
+            position += write(markedAt: position, of: text)
         }
-        self = writer
-        return position
     }
 
-    /// What each byte becomes in a JSON string: up to six bytes, little-endian, and their count in the top byte.
-    private static let escapes: [UInt64] = (UInt8.min...UInt8.max).map { byte in
-        let sequence: [UInt8] =
-            switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"): [UInt8(ascii: "\\"), byte]
-            case 0x0A: Array("\\n".utf8)
-            case 0x0D: Array("\\r".utf8)
-            case 0x09: Array("\\t".utf8)
-            case ..<0x20: Array("\\u00\(byte >> 4)\(String(byte & 0xF, radix: 16))".utf8)
-            default: [byte]
-            }
-        let packed: UInt64 = sequence.reversed().reduce(0) { $0 << 8 | UInt64($1) }
-        return packed | UInt64(sequence.count) << 56
-    }
-
-    @inline(__always) private mutating func write(packed escape: UInt64) {
-        let end = count &+ Int(escape >> 56)
-        write(littleEndian: escape)
-        count = end
-    }
-
-    /// If U+0085, U+2028 or U+2029 starts here, writes its escape sequence and returns its length in the text.
-    @inline(__always) private mutating func write(lineEndAt start: Int, of text: UnsafeBufferPointer<UInt8>) -> Int? {
+    /// Writes a byte or the escape sequence of its character, and returns the number of bytes that it consumed.
+    @inline(__always) private mutating func write(markedAt start: Int, of text: UnsafeBufferPointer<UInt8>) -> Int {
         func byte(_ offset: Int) -> UInt8 { start + offset < text.count ? text[start + offset] : 0 }
-        switch (byte(0), byte(1), byte(2)) {
-        case (0xC2, 0x85, _): write("\\u0085")
-        case (0xE2, 0x80, 0xA8): write("\\u2028")
-        case (0xE2, 0x80, 0xA9): write("\\u2029")
-        default: return nil
+        switch text[start] {
+        case UInt8(ascii: "\""): write("\\\"")
+        case UInt8(ascii: "\\"): write("\\\\")
+        case 0x0A: write("\\n")
+        case 0x0D: write("\\r")
+        case 0x09: write("\\t")
+        case ..<0x20:
+            write("\\u00")
+            write(UInt64(text[start]), digits: 2, radix: 16)
+        case 0xC2 where byte(1) == 0x85:
+            write("\\u0085")
+            return 2
+        case 0xE2 where byte(1) == 0x80 && (byte(2) == 0xA8 || byte(2) == 0xA9):
+            write(byte(2) == 0xA8 ? "\\u2028" : "\\u2029")
+            return 3
+        default: write(littleEndian: text[start])
         }
-        return byte(0) == 0xC2 ? 2 : 3
+        return 1
     }
 }
