@@ -388,6 +388,7 @@ final class ConsumerWorkload {
                 guard entry.kind == .command, line.removedAt[entry.index.rawValue] == nil,
                     let message = Message(entry), message.expires == nil
                 else { return false }
+                if !consumer.settings.keep, world.isPastMaxAge(message) { return false }
                 return consumer.filter.matches(message)
                     && snapshot.isUnread(message, by: consumer) && !snapshot.state.deleted.contains(message.id)
             }

@@ -181,6 +181,13 @@ extension World {
         }
     }
 
+    /// Whether all clocks agree that the message has outlived its rule. It may stay stored, but is no longer owed.
+    func isPastMaxAge(_ message: Message) -> Bool {
+        let rule = prevailing.state.broker.compaction.rules.rule(for: message.recipient)
+        guard let rule, !rule.isPaused, let age = rule.limits.maxAge else { return false }
+        return message.timestamp.millisecondsSinceEpoch + age < timeBounds.earliestTime(at: now).millisecondsSinceEpoch
+    }
+
     func inspect() {
         guard let probe else { return }
         let isHealthy = probe.isAcknowledged && hasConverged(probe) && workers.isDrained
