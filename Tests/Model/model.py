@@ -85,6 +85,7 @@ class Model:
     def change_filter(self, consumer: Consumer, settings: JSON) -> list[Job]:
         """Returns the jobs of stored messages that only the new filter matches. The node may deliver them or not."""
         unmatched = [message for message in self.stored() if not consumer.matches(message)]
+        excluded = [job.message for job in consumer.having("skipped") if not consumer.matches(job.message)]
         for message in self.stored():
             if "removeHandled" in settings and covers(consumer.settings, message.recipient):
                 message.former_ages.add(settings["removeHandled"])
@@ -94,6 +95,10 @@ class Model:
         for job in consumer.having("unread"):
             if not consumer.matches(job.message):
                 job.state = "skipped"
+        for message in excluded:
+            if not message.is_stored and consumer.matches(message):
+                # It would be a job again, so the queue may report why it can't deliver the message.
+                consumer.open_job(message, set()).state = "absent"
         taken = {job.message for job in consumer.having("acked", "moved", "discarded", *PENDING)}
         return [consumer.open_job(m, {"absent"}) for m in unmatched if consumer.matches(m) and m not in taken]
 
