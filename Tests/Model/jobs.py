@@ -73,6 +73,8 @@ class Message:
     within_limits_at: float = 0
     # Whether it has been certainly beyond a limit ever since a listing omitted it, without a restart or a new rule.
     stays_hidden: bool = False
+    # Whether it may be beyond a limit in which it takes no space, because it is handled.
+    is_handled_excess: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)
 

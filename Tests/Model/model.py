@@ -222,7 +222,12 @@ class Model:
             message.is_at_risk = message.is_at_risk or is_droppable or self.is_finished(message, certain=False)
             if is_droppable and self.rule(message.recipient):
                 message.limited_at = ended
-            if not (is_droppable and self.is_beyond_limit(message, True, counted.get(message.recipient))):
+            is_cleaned = is_droppable and self.is_cleaned(message, certain=False)
+            # Without its `keep` consumer, a handled message counts towards the size limit, which then applies anew.
+            counts_again = message.is_handled_excess and not is_cleaned
+            message.is_handled_excess = is_cleaned and message.was_excess and not self.is_protected(message)
+            is_beyond = is_droppable and self.is_beyond_limit(message, True, counted.get(message.recipient))
+            if counts_again or not is_beyond:
                 message.within_limits_at = ended
                 message.stays_hidden = False
             if is_droppable:
