@@ -98,6 +98,10 @@ final class RetentionRuleTests: APITestCase {
         var steps: [[String]] = []
         create("plain", keep: false) { $0.recipient = "jobs.a" }
         create("elsewhere") { $0.recipientPrefix = "mail." }
+        var former = MessageFilter()
+        former.recipient = "jobs.a"
+        let beforeCutover = MessageFilter.Period(former, through: 1)
+        replica.update { $0.consumers.apply(.setPeriods("elsewhere", [beforeCutover])) }
         steps.append(try await uncovered())
         create("first") { $0.recipients = ["jobs.a", "other"] }
         steps.append(try await uncovered())

@@ -120,7 +120,9 @@ struct SetupNotices {
     private func risks(of settings: ConsumerSettings, in setup: Setup, _ rules: [RetentionRule]) -> Set<Risk> {
         var risks: Set<Risk> = settings.filter == MessageFilter() ? [.noFilter] : []
         if let deadTo = settings.deadTo {
-            let receivers = setup.consumers.consumers(receiving: deadTo, limit: Self.checkedMin).filter(isVisible)
+            let receivers = setup.consumers.consumers(receiving: deadTo, limit: Self.checkedMin).filter {
+                isVisible($0) && $0.settings.filter.includes(recipient: deadTo.text)
+            }
             if settings.keep, !receivers.contains(where: \.settings.keep) { risks.insert(.deadToUnkept(deadTo)) }
             for other in receivers where other.settings.filter.recipientPrefix != nil {
                 if other.settings.removeHandled != nil { risks.insert(.deadToCovered(deadTo, by: other.name)) }

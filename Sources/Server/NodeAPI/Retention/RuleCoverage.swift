@@ -15,7 +15,10 @@ final class RuleCoverage {
 
     func covers(_ rule: RetentionRule) -> Bool {
         guard rule.isPrefix else {
-            return snapshot.consumers(receiving: rule.recipient, limit: 1).first?.settings.keep == true
+            // The list also has the consumers that received the recipient only before a cutover.
+            return snapshot.consumers(receiving: rule.recipient, limit: .max).contains {
+                $0.settings.keep && $0.settings.filter.includes(recipient: rule.recipient.text)
+            }
         }
         return keeping.rules.contains(rule.name)
             || keeping.prefixes.contains { rule.recipient.hasPrefix($0) || $0.hasPrefix(rule.recipient) }
