@@ -181,11 +181,11 @@ extension World {
         }
     }
 
-    /// Whether all clocks agree that the message has outlived its rule. It may stay stored, but is no longer owed.
+    /// Whether the message has outlived its rule in true time. It may stay stored, but is no longer owed.
     func isPastMaxAge(_ message: Message) -> Bool {
         let rule = prevailing.state.broker.compaction.rules.rule(for: message.recipient)
         guard let rule, !rule.isPaused, let age = rule.limits.maxAge else { return false }
-        return message.timestamp.millisecondsSinceEpoch + age < timeBounds.earliestTime(at: now).millisecondsSinceEpoch
+        return message.timestamp.millisecondsSinceEpoch + age < UInt64(MachineClock.trueMicroseconds(at: now) / 1000)
     }
 
     func inspect() {
