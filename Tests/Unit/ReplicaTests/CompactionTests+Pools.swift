@@ -97,6 +97,41 @@ extension CompactionTests {
         try assertLedgerIsExact()
     }
 
+    func testDeletionDuringARecountIsLeftToTheScan() throws {
+        try send(2, to: "chat")
+        try run(for: 4)
+        var earlier = try ledger
+        earlier.reset(["chat"])
+        try perform(.deleteMessage(stored("chat")[0].id))
+        XCTAssertNil(try advanced(earlier).tallies["chat"])
+    }
+
+    func testUsageFollowsALongMaxAgeWithinSeconds() throws {
+        let age = 7 * 86_400
+        for talliesMax in [0, 100] {
+            try start(format: .latest) { $0.talliesMax = talliesMax }
+            try setRule("user.") { ($0.isPrefix, $0.limits.maxAge) = (true, UInt64(age) * 1000) }
+            try setRule("chat") { ($0.limits.maxMessages, $0.limits.maxAge) = (100, UInt64(age) * 1000 + 1) }
+            // With this much live data, compaction does not pay.
+            try send(100, to: "other")
+            for _ in 0..<8 {
+                try send(to: "user.1")
+                try send(to: "chat")
+                try run(for: 20)
+            }
+            try run(for: age - 174, step: age - 174)
+            for left in (0..<8).reversed() {
+                try run(for: 20)
+                XCTAssertEqual(replica.core.cleaning.usage?.total.messages, 100 + 2 * left)
+                let saved = try UsageLedger(decoding: ledger.encoded)
+                XCTAssertEqual(saved.agedThrough, try ledger.agedThrough)
+                XCTAssertNil(try saved.differenceFromScan(of: replica.directory.log))
+            }
+            try setRule("user.") { $0.isPrefix = true }
+            try assertLedgerIsExact()
+        }
+    }
+
     func testScheduledMessageLeavesThePoolWithItsRecipient() throws {
         try start(format: .latest) { $0.talliesMax = 0 }
         hasSearch = true

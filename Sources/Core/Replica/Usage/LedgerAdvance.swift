@@ -96,15 +96,6 @@ struct LedgerAdvance {
     /// Bounds the time of one advance, because it can't be interrupted.
     private var bytesMax: Int { 16 * tuning.readBytes }
 
-    /// Replaces the posting of an item that the ledger's state has.
-    private mutating func replace(_ before: Posting?, with after: Posting?, of id: UInt64) {
-        if let before { ledger.postSubtotals(before, of: id, sign: -1, to: &changes) }
-        if let after { ledger.postSubtotals(after, of: id, sign: 1, to: &changes) }
-        guard let recipient = (before ?? after)?.recipient, ledger.recount.isCounted(id, of: recipient) else { return }
-        if let before { ledger.reverse(before, of: id, in: &changes) }
-        if let after { ledger.post(after, of: id, by: newRules, to: &changes) }
-    }
-
     /// Posts an item of the new entries, or cancels its posting.
     private mutating func postNew(_ id: UInt64, _ payload: [UInt8], sign: Int) throws {
         guard let posting = try newRules.posting(of: id, payload) else { return }
@@ -223,7 +214,7 @@ struct LedgerAdvance {
             try reader.visit(removal.ids) { id, payload in
                 guard removal.contains(id), !earlier.contains(where: { $0.contains(id) }) else { return }
                 if id > old.broker.appliedIndex { return try postNew(id, payload, sign: -1) }
-                replace(try oldRules.posting(of: id, payload), with: nil, of: id)
+                ledger.replace(try oldRules.posting(of: id, payload), with: nil, of: id, by: newRules, in: &changes)
             }
         }
     }
@@ -238,7 +229,7 @@ struct LedgerAdvance {
                 let after = try newRules.posting(of: id, payload)
                 // A revised message may belong in another tally, even with the same posting.
                 guard before != after || revised.contains(id) else { return }
-                replace(before, with: after, of: id)
+                ledger.replace(before, with: after, of: id, by: newRules, in: &changes)
                 guard firstReleased == nil, let before, before.category == .unhandled || revised.contains(id) else {
                     return
                 }

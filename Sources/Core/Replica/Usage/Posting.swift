@@ -8,6 +8,8 @@ struct Posting: Equatable {
     var bytes: Int
     /// When the message becomes `finished` without any further entry, in milliseconds since 1970.
     var deadline: UInt64?
+    /// The deadline before rounding, if it is that of a long `maxAge`. See `Aging`.
+    var exactDeadline: UInt64?
     /// The keys of the subtotals of the queues that await the message.
     var queues: [ExactText] = []
 }
@@ -56,7 +58,9 @@ final class PostingRules {
         // Under a rule, the message stays `handled`, so that a change of `untilHandled` needs no recount.
         if terms.category == .handled, terms.cleanupAge != nil { end = min(end, terms.releasedAt ?? .max) }
         guard end < .max else { return posting }
-        posting.deadline = roundedUp(end, lifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
+        let step = step(forLifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
+        posting.deadline = (end + step - 1) / step * step
+        if step > Aging.toleratedStep, end == terms.tooOldAt { posting.exactDeadline = end }
         return posting
     }
 
@@ -76,10 +80,9 @@ final class PostingRules {
         return Pool.key(of: recipient, under: rule)
     }
 
-    /// Rounds to a power of two, so that messages with similar deadlines share one entry in the ledger.
-    private func roundedUp(_ deadline: UInt64, lifetime: UInt64) -> UInt64 {
+    /// Deadlines are rounded up to this power of two, so that similar ones share one entry in the ledger.
+    func step(forLifetime lifetime: UInt64) -> UInt64 {
         let limit = min(max(lifetime >> precision, Self.stepMin), stepMax)
-        let step = UInt64(1) << (63 - limit.leadingZeroBitCount)
-        return (deadline + step - 1) / step * step
+        return 1 << (63 - limit.leadingZeroBitCount)
     }
 }

@@ -52,7 +52,7 @@ extension UsageLedger {
         let rules = PostingRules(state, precision: precision)
         var reader = ItemReader(LogContents(state.broker), in: log)
         try reader.visit(1...basis) { id, payload in
-            guard let posting = try rules.posting(of: id, payload), (posting.deadline ?? .max) > time else { return }
+            guard let posting = try rules.posting(of: id, payload), !hasEnded(posting) else { return }
             guard posting.category != .finished, posting.category != .scheduled else { return }
             var keys = windowKeys(of: posting.recipient).filter { id > (windows[$0]?.after ?? .max) }
             keys += queues(counting: posting, of: id)

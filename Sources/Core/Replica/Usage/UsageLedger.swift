@@ -80,6 +80,10 @@ struct UsageLedger: Sendable {
     var state: ReplicatedState
     /// The deadlines up to this time have passed.
     private(set) var time: UInt64 = 0
+    /// The same for `Posting.exactDeadline`.
+    var agedThrough: UInt64 = 0
+    /// No exact deadline passes before this time. It is not stored.
+    var nextAging = UInt64.max
     /// Deadlines are rounded up by at most `2^-precision` of the message's lifetime, which bounds their number.
     let precision: Int
     /// No tally is empty.
@@ -163,9 +167,14 @@ struct UsageLedger: Sendable {
         add(posting, of: id, sign: sign, to: &changes, in: changes.slot(for: key))
     }
 
-    /// Adds the reversal of a posting that the ledger has counted.
-    func reverse(_ posting: Posting, of id: UInt64, in changes: inout Changes) {
-        add(posting, of: id, sign: -1, to: &changes, under: key(of: posting.recipient))
+    /// Replaces the posting of an item that the ledger's state has.
+    func replace(_ old: Posting?, with new: Posting?, of id: UInt64, by rules: PostingRules, in changes: inout Changes)
+    {
+        if let old { postSubtotals(old, of: id, sign: -1, to: &changes) }
+        if let new { postSubtotals(new, of: id, sign: 1, to: &changes) }
+        guard let recipient = (old ?? new)?.recipient, recount.isCounted(id, of: recipient) else { return }
+        if let old { add(old, of: id, sign: -1, to: &changes, under: key(of: recipient)) }
+        if let new { post(new, of: id, by: rules, to: &changes) }
     }
 
     private func slot(for recipient: ExactText, _ rules: PostingRules, _ changes: inout Changes) -> Int {
@@ -187,7 +196,7 @@ struct UsageLedger: Sendable {
     private func add(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes, in slot: Int) {
         let amount = Amount(messages: sign, bytes: sign * posting.bytes)
         var category = posting.category
-        if let deadline = posting.deadline, deadline <= time {
+        if hasEnded(posting) {
             category = .finished
         } else if let deadline = posting.deadline {
             let entry = Deadline(time: deadline, key: changes.tallies[slot].key, category: category)
@@ -272,7 +281,7 @@ struct UsageLedger: Sendable {
 /// The encoding of a complete ledger. It is derived data, so a release may change it together with the first byte.
 ///
 /// ```
-/// 4 │ precision (1) │ time (8) │ lastErasableRecord (8)
+/// 5 │ precision (1) │ agedThrough (8) │ time (8) │ lastErasableRecord (8)
 /// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each category (1), their amounts
 /// deadlines   count (8), each: time (8), key, category (1), amount
 /// windows     count (8), each: key, after (8)
@@ -280,7 +289,7 @@ struct UsageLedger: Sendable {
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
-    private static let encodingVersion: UInt8 = 4
+    private static let encodingVersion: UInt8 = 5
     /// Version 0.5.0 had no windows, wrote every category, and let a cleanup finish the results of jobs.
     private static let versionWithoutWindows: UInt8 = 3
     /// Version 0.4.0 wrote a flag after the precision, had a single pool, and counted rejected messages as unclaimed.
@@ -289,7 +298,9 @@ extension UsageLedger {
     var encoded: [UInt8] {
         assert(recount.isIdle, "a recount is not saved")
         var bytes = [Self.encodingVersion, UInt8(precision)]
-        for number in [time, lastErasableRecord, UInt64(tallies.count)] { bytes.append(littleEndian: number) }
+        for number in [agedThrough, time, lastErasableRecord, UInt64(tallies.count)] {
+            bytes.append(littleEndian: number)
+        }
         for (key, tally) in tallies {
             bytes.append(key.text, lengthBytes: 2)
             bytes.append(littleEndian: tally.firstID)
@@ -325,6 +336,7 @@ extension UsageLedger {
         }
         precision = Int(try reader.number(bytes: 1))
         if isEarlier { _ = try reader.number(bytes: 1) }
+        if encoding == Self.encodingVersion { agedThrough = try reader.number(bytes: 8) }
         time = try reader.number(bytes: 8)
         lastErasableRecord = try reader.number(bytes: 8)
         for _ in 0..<(try reader.number(bytes: 8)) {

@@ -155,7 +155,8 @@ final class UsageTracker: ReplicaComponent {
         let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
         let canSave = snapshot?.needsSaving == true && now >= nextSave && !disk.isShortOfSpace
         let canMove = movesWindows && ledger?.dirtyRecipients.isEmpty == false
-        guard tracks(state.broker), isBehind(state.broker) || canRecount || canSave || canMove else { return }
+        let canAge = (ledger?.nextAging ?? .max) <= (clock.retentionTime?.millisecondsSinceEpoch ?? 0)
+        guard tracks(state.broker), isBehind(state.broker) || canRecount || canSave || canMove || canAge else { return }
         isUpdating = true
         let update = UsageUpdate(
             snapshot: snapshot,

@@ -79,6 +79,7 @@ package struct UsageUpdate: Sendable {
         let earlier = previous?.ledger.recount
         let isRestarted = earlier?.isInProgress == true && !snapshot.ledger.recount.isInProgress
         let recountedBytes = try isRestarted ? earlier?.scan?.bytesRead : continueRecount(of: &snapshot.ledger, in: log)
+        try Aging(of: snapshot.ledger, in: log).advance(&snapshot.ledger, bytesMax: 16 * tuning.readBytes)
         let hasMovingWindow = try moveWindows(of: &snapshot.ledger, search: search ?? ScanningSearch(log))
         let savedBytes = save(&snapshot, in: directory)
         // A recount does not tell which messages have changed.

@@ -119,8 +119,8 @@ struct WindowUpdate {
             return abs(Int(clamping: fitting) - amount.messages)
         }
 
-        mutating func add(_ posting: Posting, sign: Int, at time: UInt64) {
-            guard posting.category != .finished, (posting.deadline ?? .max) > time else { return }
+        mutating func add(_ posting: Posting, sign: Int, in ledger: UsageLedger) {
+            guard posting.category != .finished, !ledger.hasEnded(posting) else { return }
             tally[posting.category] += Amount(messages: sign, bytes: sign * posting.bytes)
         }
     }
@@ -131,7 +131,7 @@ struct WindowUpdate {
         guard let (postings, checked) = try read(1...edge.after, at: edge, newestFirst: true) else { return false }
         for (id, posting) in postings {
             ledger.add(posting, of: id, sign: 1, to: &changes, under: edge.kind.key(edge.recipient))
-            edge.add(posting, sign: 1, at: ledger.time)
+            edge.add(posting, sign: 1, in: ledger)
             edge.after = id - 1
             if edge.isFull { return true }
         }
@@ -147,7 +147,7 @@ struct WindowUpdate {
         else { return false }
         for (id, posting) in postings {
             var shorter = edge
-            shorter.add(posting, sign: -1, at: ledger.time)
+            shorter.add(posting, sign: -1, in: ledger)
             shorter.after = id
             guard shorter.isFull else { return true }
             ledger.add(posting, of: id, sign: -1, to: &changes, under: edge.kind.key(edge.recipient))

@@ -1,0 +1,82 @@
+import Consumers
+import Messaging
+import Storage
+
+/// Finishes messages in the ledger when they pass a long `maxAge`, because their rounded deadlines are minutes later.
+///
+/// Timestamps ascend, so the messages that have reached one age since the last update are one range of the log.
+struct Aging {
+    /// A rounding of up to this many milliseconds needs no correction.
+    static let toleratedStep: UInt64 = 2048
+
+    private let rules: PostingRules
+    private let log: SegmentedLog
+    private let contents: LogContents
+    private let lifetimes: [UInt64]
+
+    init(of ledger: UsageLedger, in log: SegmentedLog) {
+        let rules = PostingRules(ledger.state, precision: ledger.precision)
+        let ages = Set(
+            ledger.state.broker.compaction.rules.rules(overlapping: MessageFilter()).compactMap(\.activeMaxAge)
+        )
+        self.rules = rules
+        self.log = log
+        contents = LogContents(ledger.state.broker)
+        lifetimes = ages.map { $0 + 1 }.filter { rules.step(forLifetime: $0) > Self.toleratedStep }.sorted()
+    }
+
+    /// Advances `agedThrough` towards the ledger's time, as far as that reads about `bytesMax`.
+    func advance(_ ledger: inout UsageLedger, bytesMax: Int) throws {
+        var reader = ItemReader(contents, in: log)
+        var target = ledger.time
+        var due = try ranges(of: ledger, through: target)
+        while target > ledger.agedThrough + 1, due.contains(where: { reader.bytes(of: $0, limit: bytesMax) > bytesMax })
+        {
+            target = (ledger.agedThrough + target) / 2
+            due = try ranges(of: ledger, through: target)
+        }
+        var changes = UsageLedger.Changes(talliesMax: 0)
+        // The ranges of similar ages can overlap.
+        var seen: Set<UInt64> = []
+        for ids in due {
+            try reader.visit(ids) { id, payload in
+                guard let posting = try rules.posting(of: id, payload), !ledger.hasEnded(posting) else { return }
+                guard (posting.exactDeadline ?? .max) <= target, seen.insert(id).inserted else { return }
+                var ended = posting
+                ended.deadline = 0
+                ledger.replace(posting, with: ended, of: id, by: rules, in: &changes)
+            }
+        }
+        ledger.apply(changes)
+        ledger.agedThrough = target
+        let lead = lifetimes.last.map(rules.step)
+        ledger.nextAging = lead.flatMap { lead in ledger.deadlines.first.map { max($0.key.time, lead) - lead } } ?? .max
+    }
+
+    /// The ids that may pass a `maxAge` by this time, and whose rounded deadlines are still ahead.
+    private func ranges(of ledger: UsageLedger, through target: UInt64) throws -> [ClosedRange<UInt64>] {
+        try lifetimes.compactMap { lifetime in
+            let step = rules.step(forLifetime: lifetime)
+            let passed = ledger.time / step * step
+            let start = max(ledger.agedThrough, passed)
+            guard start < target, ledger.hasDeadline(at: passed + step) else { return nil }
+            let places = try [start, target].map { time in
+                let sent = Timestamp(millisecondsSinceEpoch: max(time + 1, lifetime) - lifetime)
+                return try contents.place(before: sent, through: ledger.basis, in: log)
+            }
+            return places[0] < places[1] ? places[0] + 1...places[1] : nil
+        }
+    }
+}
+
+extension UsageLedger {
+    /// Whether the message counts as `finished` because its time is over.
+    func hasEnded(_ posting: Posting) -> Bool {
+        (posting.deadline ?? .max) <= time || (posting.exactDeadline ?? .max) <= agedThrough
+    }
+
+    fileprivate func hasDeadline(at time: UInt64) -> Bool {
+        var later = deadlines.elements(after: Deadline(time: time, key: "", category: .finished))
+        return later.next()?.key.time == time
+    }
+}
