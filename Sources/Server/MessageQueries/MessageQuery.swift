@@ -14,6 +14,8 @@ package struct MessageQuery: Hashable, Sendable {
         case included, hidden
         /// They are hidden, and count as removed.
         case reportedAsGap
+        /// A page has no other messages.
+        case only
     }
 
     package var filter: MessageFilter

@@ -125,6 +125,41 @@ def test_a_rule_that_drops_jobs_from_before_a_move_counts_them(sandbox: Sandbox,
     assert (work(node, "fast"), work(node, "slow"), dropped()) == (old[4:], new, [4, 0])
 
 
+@pytest.mark.parametrize("ending", ["lease", "through", "compaction", "move"])
+def test_a_backward_seek_counts_no_hidden_job_twice(sandbox: Sandbox, ending: str) -> None:
+    def dropped() -> int:
+        return node.get("/consumers/fast").json()["totals"]["dropped"]
+
+    def is_compacted() -> bool:
+        node.send("." * 60000)
+        return node.get("/consumers/fast").json()["unread"] == len(readable)
+
+    [node] = sandbox.cluster(1, tuning=["--segment-size=64KiB"] if ending == "compaction" else [])
+    apply(node, BEFORE)
+    node.call("PUT", "/retention/rules/sms", {"recipient": "sms", "maxMessages": 1, "whenFull": "drop"})
+    own = send(node, "fast")
+    send(node, "sms", 5)
+    wait_until("the limit", lambda: len(list(node.messages("sms"))) == 1)
+    assert (len(work(node, "fast")), dropped()) == (3, 4)
+    # These hide the handled job, and the first one is a new loss.
+    readable = own + send(node, "sms")[1:]
+    wait_until("the limit", lambda: len(list(node.messages("sms"))) == 1)
+    if ending == "move":
+        apply(node, AFTER)
+    for _ in range(2):
+        node.call("POST", "/consumers/fast/seek", {"after": 0})
+    if ending == "compaction":
+        node.call("PUT", "/retention", {"maxAge": "1s"})
+        wait_until("compaction", is_compacted)
+    node.restart()
+    wait_until("the limit", lambda: len(list(node.messages("sms"))) == 1)
+    if ending == "through":
+        node.call("POST", "/consumers/fast/ack", {"through": readable[-1]})
+    else:
+        assert work(node, "fast") == readable
+    assert dropped() == 5
+
+
 def test_a_move_does_not_strand_the_jobs_of_a_further_recipient(node: Node) -> None:
     apply(node, BEFORE | {"audit": {"recipientPrefix": "m"}})
     send(node, "more")

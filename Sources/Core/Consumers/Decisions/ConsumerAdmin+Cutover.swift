@@ -40,19 +40,8 @@ extension ConsumerAdmin {
         startCleanup(of: name, after: .max)
     }
 
-    /// Makes a backward seek replay messages with the current filter. A period stays if its jobs need it.
     func reopenPeriods(of consumer: Consumer, after target: UInt64) {
-        let position = context.unreadAfter(consumer)
-        let handled = context.state.retentionHold(of: consumer.name)
-        let passed = consumer.periods.prefix { period in
-            guard let filter = period.filter else { return period.through < .max }
-            // The seek makes open jobs unread, so a narrower filter would lose them.
-            let isCovered = filter.subtracting(consumer.settings.filter) == nil
-            return period.through <= (isCovered ? position : handled)
-        }
-        guard let last = passed.last?.through, target < min(last, position) else { return }
-        let pending = Array(consumer.periods.dropFirst(passed.count))
-        let periods = pending.isEmpty ? [] : [.init(consumer.settings.filter, through: last)] + pending
+        guard let periods = context.state.periods(of: consumer, afterSeekTo: target) else { return }
         setPeriods(periods, of: consumer.name, unknownThrough: target)
     }
 

@@ -160,6 +160,12 @@ final class ConsumerAdmin: DispatcherPart {
         reset(name, by: .seek(name, after: id))
     }
 
+    func recordHiddenReplays(_ ids: [UInt64], of name: ExactText) {
+        assert(ids.count <= HiddenReplays.countMax && ids == ids.sorted(), "hidden replays are bounded and ascend")
+        let hasSpace = context.state.hasSpaceForHistory && context.state.hiddenReplays.hasSpace
+        if !ids.isEmpty, hasSpace, context.allows(.queueLimits) { context.remember(.hide(name, ids)) }
+    }
+
     /// A message that was leased after the caller's count must not be counted again.
     private func countOpen(of name: ExactText, in ids: ClosedRange<UInt64>, exceptUnreadIn basis: ConsumerSnapshot?)
         -> Int

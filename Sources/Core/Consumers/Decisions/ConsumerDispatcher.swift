@@ -340,10 +340,11 @@ package final class ConsumerDispatcher {
             return try admin.change(consumer, to: update(consumer.settings).get(), unread: unread)
         case .remove: admin.remove(name)
         case .retire: admin.retire(consumer)
-        case .seek(.latest, let unread, let basis) where early.isPending(consumer.after):
+        case .seek(.latest, let unread, _, let basis) where early.isPending(consumer.after):
             admin.seek(name, after: consumer.after, unread: unread, basis)
-        case .seek(let position, let unread, let basis):
+        case .seek(let position, let unread, let hidden, let basis):
             admin.seek(name, after: try admin.resolve(position, for: consumer.settings), unread: unread, basis)
+            admin.recordHiddenReplays(hidden, of: name)
         case .purge(let numbers, let unread, let basis):
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
             admin.seek(name, after: context.lastIndex, unread: unread, basis)

@@ -56,7 +56,8 @@ final class DispatchContext {
     func recordDrop(of ids: [UInt64], from name: ExactText) {
         guard !ids.isEmpty, let consumer = self[name] else { return }
         recordExit(of: ids, from: name, as: .beyondLimit)
-        count(Departures(dropped: UInt64(ids.count)), for: name)
+        let settled = state.hiddenReplays
+        count(Departures(dropped: UInt64(ids.count { !settled.contains($0, of: name) })), for: name)
         write(.advance(name, to: consumer.after, gap: true))
     }
 

@@ -12,6 +12,8 @@ package enum HistoryChange: Hashable, Sendable {
     case detail(ExactText, [UInt64], String)
     case watchCopy(MovedCopy)
     case forgetCopy(UInt64)
+    /// Sets the consumer's `HiddenReplays`. Requires format 7.
+    case hide(ExactText, [UInt64])
 
     /// The numbers are stored on disk: never change or reuse one.
     fileprivate enum Tag: UInt8 {
@@ -21,6 +23,7 @@ package enum HistoryChange: Hashable, Sendable {
         case detail = 4
         case watchCopy = 5
         case forgetCopy = 6
+        case hide = 7
     }
 }
 
@@ -46,6 +49,9 @@ extension [UInt8] {
             begin(.watchCopy)
             append(moved: moved)
         case .forgetCopy(let id): begin(.forgetCopy, numbers: [id])
+        case .hide(let name, let ids):
+            begin(.hide, name)
+            append(ids: ids)
         }
     }
 }
@@ -59,6 +65,7 @@ extension ByteReader {
         case .detail: try .detail(name(), ids(), text(lengthBytes: 2))
         case .watchCopy: try .watchCopy(movedCopy())
         case .forgetCopy: try .forgetCopy(id())
+        case .hide: try .hide(name(), ids())
         }
     }
 }

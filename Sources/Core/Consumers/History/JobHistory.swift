@@ -7,11 +7,18 @@ struct JobHistory: Sendable {
     var links = JobLinks()
     var details = DetailTable()
     var copies = MovedCopies()
+    /// Requires format 7, so the state encodes it separately.
+    var hidden = HiddenReplays()
 
     private var entryBytes: Int { exits.encodedSize + links.encodedSize + details.encodedSize + copies.encodedSize }
 
     var isEmpty: Bool { !links.hasBegun && entryBytes == 0 }
-    var encodedSize: Int { isEmpty ? 0 : 24 + entryBytes }
+    var encodedSize: Int { (isEmpty ? 0 : 24 + entryBytes) + hidden.encodedSize }
+
+    mutating func remove(_ name: ExactText) {
+        exits.set(nil, of: name)
+        hidden.set([], of: name)
+    }
 
     func encode(into bytes: inout [UInt8]) {
         exits.encode(into: &bytes)
@@ -48,6 +55,7 @@ extension ConsumerState {
             for id in ids where open[name]?.detailed[id] != nil { history.details.add(index, for: id, of: name) }
         case .watchCopy(let moved): history.copies.add(moved, mayGrow: mayGrow)
         case .forgetCopy(let id): history.copies.remove(id)
+        case .hide(let name, let ids): if table.contains(name) { history.hidden.set(ids, of: name) }
         }
     }
 
@@ -78,6 +86,8 @@ extension ConsumerState {
 
     mutating func recordSeek(of name: ExactText, to target: UInt64) {
         recordHandled(through: target, by: name)
+        history.hidden.set([], of: name)
+        forgetFinishedReplays()
         guard let consumer = table[name] else { return }
         let position = unreadAfter(consumer)
         let passed = min(lastPassed(by: consumer), target)

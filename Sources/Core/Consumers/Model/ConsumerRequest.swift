@@ -56,8 +56,14 @@ package enum ConsumerOperation: Sendable {
     case remove
     /// Like `remove`, but the consumer's `removeHandled` then removes all messages that were stored until now.
     case retire
-    /// Moves the position and drops all open messages. The caller counts the `unread` messages that this passes.
-    indirect case seek(Position, unread: Departures = Departures(), countedIn: ConsumerSnapshot? = nil)
+    /// Moves the position and drops all open messages. The caller counts the `unread` messages that this passes, and
+    /// finds the `HiddenReplays`.
+    indirect case seek(
+        Position,
+        unread: Departures = Departures(),
+        hidden: [UInt64] = [],
+        countedIn: ConsumerSnapshot? = nil
+    )
     /// Seeks to the latest message, and cancels these scheduled messages. The caller checks that it may cancel them.
     indirect case purge(cancelling: [UInt64], unread: Departures = Departures(), countedIn: ConsumerSnapshot? = nil)
     /// Returns `.leased`, which is empty if no message became available within `wait`.

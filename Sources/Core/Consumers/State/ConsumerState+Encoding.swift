@@ -4,7 +4,7 @@ import TandemCoding
 extension ConsumerState {
     /// The oldest encoding version that can hold this state, so that a cluster in format 3 never writes version 2.
     private var version: UInt8 {
-        guard table.periods.isEmpty else { return 5 }
+        guard table.periods.isEmpty, history.hidden.byConsumer.isEmpty else { return 5 }
         guard history.isEmpty else { return 4 }
         guard departures.isEmpty, receivers.formers.isEmpty else { return 3 }
         guard recurring.isEmpty, hooks.isEmpty, lanes.isEmpty else { return 2 }
@@ -14,8 +14,8 @@ extension ConsumerState {
 
     /// A version byte and five lists: consumers, monitored consumers, open messages, schedules and deleted ids.
     /// Version 2 adds moved messages, packed messages, logged schedules, lanes, recurring messages, hooks, sent keys
-    /// and move tasks. Version 3 adds totals and former filters, version 4 the history, and version 5 the periods.
-    /// Equal states have equal bytes.
+    /// and move tasks. Version 3 adds totals and former filters, version 4 the history, and version 5 the periods and
+    /// the hidden replays. Equal states have equal bytes.
     package var encoded: [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)
@@ -69,6 +69,10 @@ extension ConsumerState {
         bytes.append(list: table.periods) {
             $0.append(name: $1.key)
             $0.append(periods: $1.value)
+        }
+        bytes.append(list: history.hidden.byConsumer) {
+            $0.append(name: $1.key)
+            $0.append(ids: $1.value)
         }
     }
 }

@@ -129,7 +129,7 @@ package struct ConsumerState: Sendable {
             updateLanes(name) { $0 = LaneCursors() }
             set(name, nil)
             setDepartures(nil, of: name)
-            history.exits.set(nil, of: name)
+            history.remove(name)
             setMoved([], of: name)
             sentKeys.remove(name)
             moveTasks.remove(name)
@@ -228,6 +228,7 @@ package struct ConsumerState: Sendable {
         let inRange = deleted.ids(after: removal.ids.lowerBound - 1).prefix { $0 <= removal.ids.upperBound }
         for id in inRange where removal.contains(id) { deleted.remove(id) }
         history.copies.markRemoved(removal)
+        forgetFinishedReplays()
         for (name, ids) in openIDs(in: removal) {
             let timeOfLoss = removal.totals?.dropped[name] == nil ? nil : removal.totals?.time
             recordRemoval(of: ids, from: name, at: timeOfLoss ?? .latest)
@@ -390,6 +391,7 @@ package struct ConsumerState: Sendable {
         if version >= 4 { try history.decode(from: &reader) }
         if version >= 5 {
             for _ in try reader.items() { apply(try .setPeriods(reader.name(), reader.periods()), at: 0) }
+            for _ in try reader.items() { apply(try .history(.hide(reader.name(), reader.ids())), at: 0) }
         }
         guard reader.isAtEnd else { throw ByteCodingError("the consumer state has trailing bytes") }
     }

@@ -156,7 +156,7 @@ struct ConsumerTable: Sendable {
     private mutating func setPeriods(_ new: [MessageFilter.Period], of name: ExactText) {
         // The size includes the counts of the lists that the state's version 5 adds.
         func size(_ list: [MessageFilter.Period]) -> Int {
-            list.isEmpty ? 0 : 30 + name.text.utf8.count + list.encodedSize
+            list.isEmpty ? 0 : 34 + name.text.utf8.count + list.encodedSize
         }
         let old = new.isEmpty ? periods.remove(name) : periods.set(name, new)
         periodBytes += size(new) - size(old ?? [])

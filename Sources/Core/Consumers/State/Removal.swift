@@ -72,7 +72,7 @@ extension ConsumerState {
             let isReceived = filters[name]?.matches(lost.envelope, id: lost.id) == true || open[name]?[lost.id] != nil
             guard isReceived, isUnhandled(lost.id, in: lost.envelope.lane, by: name) else { continue }
             guard lost.hasExpired else {
-                totals.dropped[name, default: 0] += 1
+                if !hiddenReplays.contains(lost.id, of: name) { totals.dropped[name, default: 0] += 1 }
                 continue
             }
             totals.expired[name, default: 0] += 1

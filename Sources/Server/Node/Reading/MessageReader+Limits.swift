@@ -50,6 +50,18 @@ extension MessageReader {
         return result
     }
 
+    func pageOfExcess(_ query: MessageQuery) throws -> QueryResult {
+        let empty = QueryResult(messages: [], more: false, scannedThrough: query.through)
+        guard let limits = limits(for: query) else { return empty }
+        let now = time.now
+        var stored = query
+        stored.excess = .included
+        stored.through = try extent(of: query, limits, at: now).someThrough
+        var result = try page(stored)
+        result.messages.removeAll { limits.fate(of: $0, at: now) == .kept }
+        return result
+    }
+
     /// Reads only the messages that may or may not be hidden. The index counts the later ones.
     func count(_ query: MessageQuery, within limits: RuleLimits) throws -> MessageCount {
         var doubtful = query

@@ -154,6 +154,7 @@ package final class MessageReader: Sendable {
 
     func page(_ query: MessageQuery) throws -> QueryResult {
         guard query.filter.periods.isEmpty else { return try pageAcrossPeriods(query) }
+        guard query.excess != .only else { return try pageOfExcess(query) }
         guard let limits = limits(for: query) else { return try page(query, snapshots: snapshot) }
         return try page(query, within: limits)
     }

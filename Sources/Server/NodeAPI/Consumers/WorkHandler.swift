@@ -134,8 +134,11 @@ struct WorkHandler: RouteHandler {
                 try call.caller.requireEarlierFilters(of: consumer, after: max(last, handled))
             }
             let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
-            let target = await step.skipped.skippingHidden(from: position, of: name, in: snapshot)
-            let seek = ConsumerOperation.seek(target, unread: unread, countedIn: snapshot)
+            var seek = ConsumerOperation.seek(position, unread: unread, countedIn: snapshot)
+            if position != .latest, let consumer = snapshot[name] {
+                let (after, hidden) = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
+                seek = .seek(.after(after), unread: unread, hidden: hidden, countedIn: snapshot)
+            }
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.visibleFilters)).copies
             return .noContent.stored(copies: copies)
         }

@@ -8,6 +8,7 @@ extension ConsumerChange {
         case .rememberKeys, .advanceLanes, .releaseHolds, .pack, .moved, .moveTask: .fourth
         case .schedule(_, isLogged: true): .fourth
         case .count, .noteWorkers, .addFormerFilter, .removeFormerFilter: .fifth
+        case .history(.hide): .seventh
         case .history: .sixth
         case .open(_, let messages) where messages.contains { $0.storedExpiry != nil }: .seventh
         case .requestErasure, .setPeriods: .seventh

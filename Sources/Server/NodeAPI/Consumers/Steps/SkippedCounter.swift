@@ -62,39 +62,6 @@ package struct SkippedCounter: AttemptPart {
         }
     }
 
-    /// Ends a queue's seek back at its oldest readable message, as after compaction. The queue has handled or counted
-    /// the hidden ones before it, and would count them as dropped again. A failed read never prevents the seek.
-    func skippingHidden(from position: ConsumerOperation.Position, of name: ExactText, in snapshot: ConsumerSnapshot)
-        async -> ConsumerOperation.Position
-    {
-        guard case .after(let target) = position, let consumer = snapshot[name] else { return position }
-        let passed = min(snapshot.position(of: consumer), snapshot.log.applied)
-        let mayRepeatDrops = target < passed && consumer.isWatched && snapshot.isLimited(consumer)
-        // Until the queue has finished its periods, a seek may replay the messages of another filter.
-        let hasOneFilter = consumer.filter.periods.allSatisfy { $0.through <= snapshot.state.retentionHold(of: name) }
-        guard mayRepeatDrops, hasOneFilter, caller.mayConsume(consumer.settings.filter) else { return position }
-        do {
-            var visible = MessageQuery(consumer.settings.filter, after: target, through: passed, limit: 1)
-            visible.excess = .hidden
-            let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 2
-            var page = try await replica.page(visible)
-            while page.messages.isEmpty, page.more, .now < deadline {
-                visible.after = page.scannedThrough
-                page = try await replica.page(visible)
-            }
-            let end = page.messages.first.map { $0.id - 1 } ?? (page.more ? page.scannedThrough : passed)
-            guard end > target else { return position }
-            let hidden = MessageQuery(visible.filter, after: target, through: end, order: .descending, limit: 1)
-            return .after(try await replica.page(hidden).messages.first?.id ?? target)
-        } catch {
-            node.logger.warning(
-                "failed to find the hidden messages for a seek, so the queue may count them as dropped again",
-                metadata: ["consumer": "\(name.text)", "reason": "\(error)"]
-            )
-            return position
-        }
-    }
-
     /// Counts the expired and hidden messages that an ack with `through` will pass. Other acks continue at once.
     func countLost(of name: ExactText, through: UInt64?, then next: @escaping @Sendable (Departures) -> Void) {
         guard let through else { return next(Departures()) }
@@ -116,7 +83,8 @@ package struct SkippedCounter: AttemptPart {
         let stored = await count(consumer, in: snapshot, through: last).departures
         var lost = Departures(expired: stored.expired)
         if let visible, visible.isExact {
-            lost.dropped = stored.skipped - min(stored.skipped, visible.departures.skipped)
+            let replays = await HiddenJobs(of: consumer, in: snapshot, step).countReplays(through: last)
+            lost.dropped = stored.skipped - min(stored.skipped, visible.departures.skipped + replays)
         }
         return lost
     }
