@@ -207,18 +207,46 @@ def test_pruning_an_observer_is_no_move(node: Node) -> None:
     assert (names(node), work(node, "mail")) == (["mail"], jobs)
 
 
-def test_a_rollback_by_hand_warns_that_the_old_queue_still_drains(node: Node) -> None:
-    apply(node, {"x": {}})
-    send(node, "x")
-    apply(node, {"new": {"recipient": "x"}}, "--prune")
-    for command in ("remove", "new"), ("create", "x"):
-        assert "x is draining" in node.sandbox.attempt(TANDEM, "queue", *command, f"--url={node.url}")[1]
-    missed = send(node, "x", 3)
-    assert "already past 3" in apply(node, {"x": {}})
-    later = send(node, "x")
-    assert len(work(node, "x")) == 4
-    queue(node, "seek", "x", str(missed[0] - 1))
-    assert work(node, "x") == missed + later
+@pytest.mark.parametrize("has_sibling", [False, True])
+def test_a_draining_queue_takes_back_the_jobs_of_a_removed_replacement(node: Node, has_sibling: bool) -> None:
+    others = {"audit": {"recipient": "x"}} if has_sibling else {}
+    apply(node, {"x": {}} | others)
+    old = send(node, "x")
+    apply(node, {"new": {"recipient": "x"}} | others, "--prune")
+    assert node.request("PATCH", "/consumers/x", json={"draining": False}).status_code == 422
+    queue(node, "create", "debug", "--to=x", "--after=latest")
+    queue(node, "remove", "debug")
+    assert send(node, "x") == work(node, "new")
+    unread = send(node, "x")
+    assert work(node, "x") == old
+    warnings = node.sandbox.attempt(TANDEM, "queue", "remove", "new", f"--url={node.url}")[1]
+    assert "x takes back" in warnings and "deliver" not in warnings
+    assert unread + send(node, "x") == work(node, "x")
+    assert "draining" not in queue(node, "list")
+
+
+def test_a_split_is_rolled_back_with_single_requests(node: Node) -> None:
+    apply(node, {"all": {"recipients": ["a", "b"]}, "c": {}})
+    apply(node, {"a": {}, "c": {"recipients": ["b", "c"]}}, "--prune")
+    jobs = send(node, "a")
+    node.call("DELETE", "/consumers/a")
+    jobs += send(node, "a")
+    assert send(node, "b") == work(node, "c")
+    jobs += send(node, "b")
+    node.call("PATCH", "/consumers/c", {"recipient": "c"})
+    node.restart()
+    assert jobs + send(node, "a") + send(node, "b") == work(node, "all")
+
+
+def test_only_the_latest_of_several_draining_queues_takes_jobs_back(node: Node) -> None:
+    jobs = {}
+    for name in "abc":
+        apply(node, {name: {"recipient": "x"}}, "--prune")
+        jobs[name] = send(node, "x")
+    queue(node, "remove", "c")
+    assert (work(node, "a"), work(node, "b")) == (jobs["a"], jobs["b"] + jobs["c"])
+    queue(node, "remove", "b")
+    assert send(node, "x") == work(node, "a")
 
 
 def test_a_move_warns_about_a_pause_and_about_collapse(node: Node) -> None:

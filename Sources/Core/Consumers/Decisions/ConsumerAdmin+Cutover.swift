@@ -26,18 +26,41 @@ extension ConsumerAdmin {
         if hasHistory, last > consumer.lastCutover, canAddPeriod(to: consumer) {
             try endPeriod(of: consumer, through: last)
         }
-        _ = try change(existing(name), to: settings, unread: unread)
+        try handingBack(from: consumer) { () throws(ConsumerError) in
+            _ = try change(existing(name), to: settings, unread: unread)
+        }
     }
 
     /// Gives the consumer no message that is stored from now on.
     func drain(_ name: ExactText) throws(ConsumerError) {
         let consumer = try existing(name)
-        guard !consumer.isDraining else { return }
+        guard consumer.route != nil else { return }
         try endPeriod(of: consumer, through: context.lastIndex)
         setPeriods(try existing(name).periods + [.init(nil, through: .max)], of: name)
         // Its cleanup must not remove the later messages, which it never delivers.
         endFilter(of: consumer, through: context.lastIndex, cleanup: consumer.cleanup)
         startCleanup(of: name, after: .max)
+    }
+
+    /// Removes a consumer or changes its filter without a cutover. A draining consumer that it has replaced takes back
+    /// the messages that it gives up, so that a rollback with single requests leaves no job without a queue.
+    func handingBack<Value>(from consumer: Consumer, _ change: () throws(ConsumerError) -> Value) throws(ConsumerError)
+        -> Value
+    {
+        let passed = max(context.state.lastPassed(by: consumer), consumer.lastCutover)
+        let result = try change()
+        guard let lost = consumer.route?.subtracting(context[consumer.name]?.route) else { return result }
+        for (draining, route) in context.state.takeovers(of: lost, from: consumer) {
+            // It gets the unread messages too, unless another consumer may have run some of those.
+            let takesUnread = route.subtracting(draining.route)?.subtracting(lost) == nil
+            let own = max(context.state.lastPassed(by: draining), draining.lastCutover)
+            let last = takesUnread ? max(passed, own) : context.lastIndex
+            let ended = Array(draining.periods.dropLast()) + [MessageFilter.Period(draining.route, through: last)]
+            let resumes = route == draining.settings.filter
+            setPeriods(ended + (resumes ? [] : [.init(route, through: .max)]), of: draining.name)
+            if resumes { startCleanup(of: draining.name, after: last) }
+        }
+        return result
     }
 
     func reopenPeriods(of consumer: Consumer, after target: UInt64) {
@@ -62,7 +85,7 @@ extension ConsumerAdmin {
     private func endPeriod(of consumer: Consumer, through last: UInt64) throws(ConsumerError) {
         var periods = consumer.periods.filter { $0.through < .max }
         assert(consumer.lastCutover <= last, "periods ascend")
-        periods.append(.init(consumer.isDraining ? nil : consumer.settings.filter, through: last))
+        periods.append(.init(consumer.route, through: last))
         let forgotten = periods.count > ConsumerLimits.periodsMax ? periods.removeFirst().through : 0
         guard canAddPeriod(to: consumer) else {
             let cause = "has changed \(ConsumerLimits.periodsMax) times since the queue's oldest unhandled job"

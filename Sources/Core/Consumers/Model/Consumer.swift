@@ -26,8 +26,11 @@ package struct Consumer: Hashable, Sendable {
         return filter
     }
 
-    /// Whether other consumers have replaced this one, so that it gets no new messages.
+    /// Whether other consumers have replaced this one.
     package var isDraining: Bool { periods.last?.through == .max }
+
+    /// The filter for new messages. A draining consumer has none, unless one of its successors has given some up.
+    package var route: MessageFilter? { isDraining ? periods.last?.filter : settings.filter }
 
     /// The last id before the latest cutover; 0 if there was none.
     package var lastCutover: UInt64 { periods.last { $0.through < .max }?.through ?? 0 }

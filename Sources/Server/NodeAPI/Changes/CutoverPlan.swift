@@ -117,8 +117,3 @@ extension QueueChange {
         new == nil && old?.isWatched == false && old?.settings.filter.restrictsRecipients == false
     }
 }
-
-extension Consumer {
-    /// The filter for new messages; nil if the consumer gets none.
-    var route: MessageFilter? { isDraining ? nil : settings.filter }
-}

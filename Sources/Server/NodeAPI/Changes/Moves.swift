@@ -29,12 +29,3 @@ package struct Moves: Sendable {
         }
     }
 }
-
-extension MessageFilter {
-    fileprivate func overlaps(_ other: MessageFilter) -> Bool {
-        let sharesValues = match.allSatisfy { name, values in
-            other.match[name]?.contains(where: values.contains) ?? true
-        }
-        return sharesValues && intersection(other) != nil
-    }
-}

@@ -17,6 +17,9 @@ struct ConsumerHandler: RouteHandler {
         let name = try call.consumerName()
         let isPatch = call.exchange.request.method == .patch
         let fields = try messages.settingsFields(of: call)
+        if fields["draining"] == .boolean(false) {
+            throw .invalidField("draining", "needs POST /changes; or remove the queue that replaced this one")
+        }
         let body = try SettingsChange(fields, isPatch: isPatch, by: call.caller, pushOrigins: configuration.pushOrigins)
         let change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
             let settings = try body.applied(to: current)

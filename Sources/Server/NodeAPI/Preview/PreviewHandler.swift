@@ -13,7 +13,7 @@ struct PreviewHandler: RouteHandler {
             let isAtomic = try body.flag("atomic")
             let list = try ChangeList(body, isAtomic: isAtomic, snapshot, step)
             let plan = isAtomic ? try await CutoverPlan(list, step) : nil
-            let difference = try plan?.difference() ?? list.difference
+            let difference = try (plan?.difference() ?? list.difference).withTakeovers
             let risks = SetupNotices(difference: difference, caller: call.caller).all()
             var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()

@@ -52,6 +52,15 @@ struct SetupDifference: Sendable {
         before.policy != after.policy || before.limits(of: nil, isKept: true) != after.limits(of: nil, isKept: true)
     }
 
+    /// Adds the draining queues that take messages back, although no request names them.
+    var withTakeovers: SetupDifference {
+        let others = Set(before.consumers.state.drainingNames).subtracting(queues.map(\.name))
+        let taking = others.map {
+            QueueChange(name: $0, old: before.consumers[$0], new: after.consumers[$0], isReset: false)
+        }.filter(\.changesJobs)
+        return SetupDifference(before: before, after: after, queues: (queues + taking).sorted { $0.name < $1.name })
+    }
+
     /// Whether the rule is removed, or now has other recipients.
     func withdraws(_ rule: RetentionRule) -> Bool {
         let new = after.rules[rule.name]

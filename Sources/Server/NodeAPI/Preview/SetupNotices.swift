@@ -47,7 +47,7 @@ struct SetupNotices {
             }
         }
         for queue in difference.queues where queue.losesKeep { exposed[.keepOff, default: []].append(queue.name) }
-        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) } + movedDeadLetters + stillDraining
+        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) } + movedDeadLetters + draining
         return Array(notices.sorted { ($0.name, $0.detail) < ($1.name, $1.detail) }.prefix(Self.noticesMax)) + partial
     }
 
@@ -77,23 +77,18 @@ struct SetupNotices {
         }
     }
 
-    /// A rollback that only removes the new queue, or creates the old one again, leaves new jobs without a queue.
-    private var stillDraining: [SetupPreview.Notice] {
-        let routes = difference.queues.filter { $0.new == nil }.prefix(Self.checkedMin).compactMap { $0.old?.route }
-        let recipients = routes.flatMap { $0.recipientNames.isEmpty ? [$0.recipientPrefix ?? ""] : $0.recipientNames }
-        let replaced = recipients.flatMap {
-            difference.after.consumers.consumers(receiving: $0, limit: Self.checkedMin)
-        }
-        let changed = difference.queues.filter { $0.old?.isDraining == true && !$0.isReset }.compactMap(\.new)
-        let draining = (replaced + changed).filter {
-            $0.isDraining && caller.mayUse(name: $0.name) && caller.mayView($0.settings.filter)
-        }
-        return Set(draining.map(\.name)).map { name in
-            let remedy = "To change that, apply a file that lists it, with tandem 0.6.0 or later."
-            return SetupPreview.Notice(
-                "draining",
-                "The queue \(name.text) is draining, and gets no new jobs. \(remedy)"
-            )
+    /// Says whether the draining queues that the changes concern get new jobs.
+    private var draining: [SetupPreview.Notice] {
+        difference.queues.compactMap { queue in
+            guard queue.old?.isDraining == true, !queue.isReset, !queue.isCutover else { return nil }
+            guard let new = queue.new, isVisible(new) else { return nil }
+            let name = queue.name.text
+            guard queue.old?.route == new.route else {
+                let remedy = "Keep its workers running, or remove it too."
+                return .init("resumed", "The queue \(name) takes back the jobs that its replacement gives up. \(remedy)")
+            }
+            let remedy = "To change that, remove the queue that replaced it."
+            return .init("draining", "The queue \(name) is draining, and gets no new jobs. \(remedy)")
         }
     }
 

@@ -58,6 +58,8 @@ struct TotalsChecker {
         switch change {
         case .define(let new): snapshot[new.name]?.settings.filter == new.settings.filter ? nil : new.name
         case .seek(let name, _), .remove(let name), .noteWorkers(let name): name
+        // A draining consumer can take back stored messages.
+        case .setPeriods(let name, _, _) where snapshot[name]?.isDraining == true: name
         default: nil
         }
     }

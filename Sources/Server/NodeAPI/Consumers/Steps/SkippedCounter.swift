@@ -181,26 +181,6 @@ private struct SkippedCount {
     }
 }
 
-extension MessageFilter {
-    /// The recipients and the sender that both filters accept; nil if there are none.
-    func intersection(_ other: MessageFilter) -> MessageFilter? {
-        if let sender, let otherSender = other.sender, sender != otherSender { return nil }
-        var shared = MessageFilter()
-        shared.sender = sender ?? other.sender
-        let names = Set(recipientNames + other.recipientNames)
-        guard names.isEmpty else {
-            shared.recipients = names.sorted().filter {
-                includes(recipient: $0.text) && other.includes(recipient: $0.text)
-            }
-            return shared.recipients.isEmpty ? nil : shared
-        }
-        // If one prefix starts with the other, the longer one sorts last.
-        let prefixes = [recipientPrefix, other.recipientPrefix].compactMap { $0 }.sorted()
-        shared.recipientPrefix = prefixes.last
-        return prefixes.allSatisfy { shared.recipientPrefix?.hasPrefix($0) == true } ? shared : nil
-    }
-}
-
 extension ReplicaStatus {
     /// False during an upgrade to the format that stores the totals of consumers.
     var countsDepartures: Bool { format?.allows(.safeQueues) ?? true }

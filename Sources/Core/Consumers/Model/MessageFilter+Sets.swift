@@ -1,0 +1,46 @@
+package import Messaging
+
+extension MessageFilter {
+    /// A filter for at least the messages that match this one but not `other`; nil if there can't be any.
+    package func subtracting(_ other: MessageFilter?) -> MessageFilter? {
+        guard let other, other.sender == nil || other.sender == sender else { return self }
+        let allowsAttributes = other.match.allSatisfy { name, values in
+            match[name]?.allSatisfy { values.contains($0) } ?? false
+        }
+        guard allowsAttributes else { return self }
+        guard !recipientNames.isEmpty else {
+            let isCovered = other.recipientNames.isEmpty && other.includes(recipient: recipientPrefix?.text ?? "")
+            return isCovered ? nil : self
+        }
+        let names = recipientNames.filter { !other.includes(recipient: $0.text) }
+        guard !names.isEmpty else { return nil }
+        var rest = self
+        if recipient == nil { rest.recipients = names }
+        return rest
+    }
+
+    /// The recipients and the sender that both filters accept; nil if there are none.
+    package func intersection(_ other: MessageFilter) -> MessageFilter? {
+        if let sender, let otherSender = other.sender, sender != otherSender { return nil }
+        var shared = MessageFilter()
+        shared.sender = sender ?? other.sender
+        let names = Set(recipientNames + other.recipientNames)
+        guard names.isEmpty else {
+            shared.recipients = names.sorted().filter {
+                includes(recipient: $0.text) && other.includes(recipient: $0.text)
+            }
+            return shared.recipients.isEmpty ? nil : shared
+        }
+        // If one prefix starts with the other, the longer one sorts last.
+        let prefixes = [recipientPrefix, other.recipientPrefix].compactMap { $0 }.sorted()
+        shared.recipientPrefix = prefixes.last
+        return prefixes.allSatisfy { shared.recipientPrefix?.hasPrefix($0) == true } ? shared : nil
+    }
+
+    package func overlaps(_ other: MessageFilter) -> Bool {
+        let sharesValues = match.allSatisfy { name, values in
+            other.match[name]?.contains(where: values.contains) ?? true
+        }
+        return sharesValues && intersection(other) != nil
+    }
+}
