@@ -249,6 +249,19 @@ def test_only_the_latest_of_several_draining_queues_takes_jobs_back(node: Node) 
     assert send(node, "x") == work(node, "a")
 
 
+@pytest.mark.parametrize("rest", ["fast", "renamed"])
+def test_a_rollback_without_prune_is_refused(node: Node, rest: str) -> None:
+    whole = {"fast": BEFORE["fast"]}
+    parts = {rest: {"recipient": "fast"}, "sms": {}}
+    apply(node, whole)
+    apply(node, parts, "--prune")
+    assert send(node, "sms") == work(node, "sms")
+    assert "add --prune" in apply(node, whole, status=1)
+    apply(node, parts | whole, "--dry-run")
+    apply(node, whole, "--prune")
+    assert (send(node, "sms"), []) == (work(node, "fast"), work(node, "sms"))
+
+
 def test_a_move_warns_about_a_pause_and_about_collapse(node: Node) -> None:
     queue(node, "create", "x", "--paused=true")
     errors = apply(node, {"new": {"recipient": "x", "collapse": True}}, "--prune")

@@ -14,7 +14,9 @@ struct SetupGuard {
     /// Prints what the plan would do to messages, and refuses a harmful one.
     func review(_ preview: SetupPreview) async throws {
         preview.writeWarnings()
-        if preview.undelivered > 0 {
+        if preview.notices.contains(where: { $0.name == "incomplete-rollback" }) {
+            try refuse("To roll back, add --prune. To run the jobs in both queues, list both in the file.")
+        } else if preview.undelivered > 0 {
             try refuse("Keep a queue for those jobs in the file, or let workers finish them first.")
         } else if preview.repeated > 0 {
             try refuse("Move the receiving queue past those jobs with tandem queue seek, or create it with --after.")

@@ -49,6 +49,8 @@ struct ChangeList: Sendable {
         retentionIndex = status.appliedIndex
     }
 
+    func mentions(queue name: ExactText) -> Bool { resources.contains(Resource(kind: .consumer, name: name)) }
+
     private static func verify(_ changes: [ListedChange], _ expectation: Expectation) throws -> Set<Resource> {
         var resources: Set<Resource> = []
         for change in changes {

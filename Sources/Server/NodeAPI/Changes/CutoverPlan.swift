@@ -89,7 +89,23 @@ struct CutoverPlan {
         return SetupDifference(before: list.difference.before, after: after, queues: queues)
     }
 
-    var notices: [SetupPreview.Notice] {
+    var notices: [SetupPreview.Notice] { noticesOfMoves + incompleteRollbacks }
+
+    /// The queues that get messages back from a successor that the list does not mention, and that keeps them too.
+    private var incompleteRollbacks: [SetupPreview.Notice] {
+        list.difference.queues.compactMap { queue in
+            guard let old = queue.old, !list.stillDraining.contains(queue.name) else { return nil }
+            guard let regained = queue.new?.settings.filter.subtracting(old.route) else { return nil }
+            let forgotten = snapshot.state.successors(of: old, for: regained).map(\.name).filter {
+                !list.mentions(queue: $0) && (try? step.caller.viewedConsumer($0, in: snapshot)) != nil
+            }
+            guard !forgotten.isEmpty else { return nil }
+            let detail = "The jobs that \(old.name.text) gets back would also run in \(SetupNotices.text(of: forgotten))."
+            return SetupPreview.Notice("incomplete-rollback", detail)
+        }
+    }
+
+    private var noticesOfMoves: [SetupPreview.Notice] {
         guard !moves.sources.isEmpty else { return [] }
         let sources = SetupNotices.text(of: moves.sources.sorted())
         let workers =
