@@ -308,6 +308,7 @@ paths:
         - $ref: '#/components/parameters/sender'
         - $ref: '#/components/parameters/participant'
         - $ref: '#/components/parameters/consumer'
+        - $ref: '#/components/parameters/via'
         - $ref: '#/components/parameters/after'
         - $ref: '#/components/parameters/since'
         - $ref: '#/components/parameters/before'
@@ -3700,6 +3701,11 @@ components:
       name: consumer
       in: query
       description: Use this consumer's filter, and start at its position. The position does not move.
+      schema: { $ref: '#/components/schemas/Party' }
+    via:
+      name: via
+      in: query
+      description: Set in the links of a consumer's page. Once that consumer has a cutover, its filter applies instead.
       schema: { $ref: '#/components/schemas/Party' }
     scheduledRecipient:
       name: recipient

@@ -280,6 +280,16 @@ def test_a_move_ends_the_streams_of_its_queues(node: Node) -> None:
         assert [json.loads(next(lines))["id"] for _ in jobs] == jobs
 
 
+def test_a_link_from_before_a_move_follows_it(node: Node) -> None:
+    apply(node, BEFORE)
+    old = send(node, "sms", 3)
+    links = [node.get(f"/messages?consumer={name}&limit=1").json()["next"] for name in BEFORE]
+    links = [node.get(link).json()["next"] for link in links]
+    apply(node, AFTER)
+    new = send(node, "sms")
+    assert [[each["id"] for each in node.pages(link, "messages")] for link in links] == [old[2:], new]
+
+
 def test_dead_letters_keep_their_state_through_renames(node: Node) -> None:
     settings = {"recipient": "x", "deadTo": "failed"}
     apply(node, {"a": settings, "failed": {}})

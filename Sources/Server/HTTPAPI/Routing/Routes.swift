@@ -23,10 +23,9 @@ package enum Routes {
                 needs: .receive,
                 query: MessageFilter.parameterNames
                     + [
-                        "consumer", "after", "since", "before", "order", "limit", "consistency", "min_id", "skip_gaps",
-                        "wait",
-                        "follow",
-                        "positions", "lastEventId", "content", "preview", Request.tokenParameter,
+                        "consumer", "via", "after", "since", "before", "order", "limit", "consistency", "min_id",
+                        "skip_gaps", "wait", "follow", "positions", "lastEventId", "content", "preview",
+                        Request.tokenParameter,
                     ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],

@@ -46,7 +46,7 @@ enum UnsupportedFeatures {
 
     static func check(_ query: Query) throws(Problem) {
         guard !query.isEmpty else { return }
-        for name in ["copies", "consumer", "min_id", "recipientPrefix"] where !query.all(name).isEmpty {
+        for name in ["copies", "consumer", "via", "min_id", "recipientPrefix"] where !query.all(name).isEmpty {
             throw .notOnThisEngine("The parameter \(name)", .init(parameter: name))
         }
         guard query.all("participant").isEmpty else {

@@ -10,8 +10,33 @@ import TandemHTTPTransport
 
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {
+    /// The consumer whose filter applies. A link with `via` has its own filter, until that consumer has a cutover.
+    func consumer(of read: inout MessageRead, for call: RoutedRequest) throws(Problem) -> String? {
+        if let name = try MessageFilter.party("consumer", call.query) {
+            try Self.refuse(MessageFilter.parameterNames + ["since", "via"], in: call)
+            return name
+        }
+        guard let name = try MessageFilter.party("via", call.query) else { return nil }
+        read.selection.via = name
+        guard let found = try? call.caller.viewedConsumer(ExactText(name), in: replica.recentConsumers) else {
+            return nil
+        }
+        guard found.periods.isEmpty else { return name }
+        let after: UInt64 = if case .after(let id) = read.selection.start { id } else { 0 }
+        read.filterEnd = filterEnd(of: found, notBefore: read.resumed?.message ?? after)
+        return nil
+    }
+
+    private func filterEnd(of consumer: Consumer, notBefore start: UInt64) -> SubscriptionCursor.FilterEnd {
+        let later = consumer.lastCutover..<UInt64.max
+        return { [replica, name = consumer.name, created = consumer.created, known = consumer.periods] in
+            guard let latest = replica.recentConsumers[name], latest.created == created else { return nil }
+            let ended = latest.periods.first { later.contains($0.through) && !known.contains($0) }
+            return ended.map { max($0.through, start) }
+        }
+    }
+
     func receive(_ read: MessageRead, of name: String, for call: RoutedRequest) throws(Problem) {
-        try Self.refuse(MessageFilter.parameterNames + ["since"], in: call)
         let stream = read.format
         let resumed = read.resumed
         let wait = read.wait
@@ -59,11 +84,9 @@ extension ClientHandler {
         let position = max(consumer.after, replica.status.forgottenThrough, try call.afterNumber())
         let start = read.resumed?.message ?? position
         try call.caller.requireEarlierFilters(of: consumer, after: start)
-        read.filterEnd = { [replica, created = consumer.created, known = consumer.lastCutover] in
-            guard let latest = replica.recentConsumers[name], latest.created == created else { return nil }
-            let ended = latest.periods.first { $0.through > known && $0.through < .max }
-            return ended.map { max($0.through, start) }
-        }
+        read.filterEnd = filterEnd(of: consumer, notBefore: start)
+        // An older node would reject the parameter.
+        if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
         read.selection.filter = consumer.filter
         read.selection.consumer = name.text
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))

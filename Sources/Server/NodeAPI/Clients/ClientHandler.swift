@@ -18,7 +18,7 @@ struct ClientHandler: RouteHandler {
         let request = call.exchange.request
         // Stream to a forwarding witness only if it supports chunks. Earlier releases can only relay a page.
         var read = try messages.parse(call, mayStream: !request.isForwarded || request.header(.acceptsChunks) != nil)
-        if let name = try MessageFilter.party("consumer", call.query) { return try receive(read, of: name, for: call) }
+        if let name = try consumer(of: &read, for: call) { return try receive(read, of: name, for: call) }
         try messages.authorize(&read, of: call)
         guard let format = read.format else { return serve(read) }
         let status = replica.status

@@ -35,6 +35,8 @@ package struct MessageSelection: Hashable, Sendable {
     var comesAsLines = false
     /// The consumer at whose position the read starts. It reports any gap.
     package var consumer: String?
+    /// The consumer whose filter this is. Links name it, so that they follow its first cutover.
+    package var via: String?
     /// Whether gaps go unreported, because the client began at the oldest message or at a time.
     var skipsGaps: Bool
     package var embedsJSON: Bool
@@ -202,6 +204,7 @@ package struct MessageSelection: Hashable, Sendable {
             target.append(contentsOf: "consumer=\(consumer.percentEncoded())&".utf8)
         } else {
             filter.appendQuery(to: &target)
+            if let via { target.append(contentsOf: "via=\(via.percentEncoded())&".utf8) }
         }
         switch start {
         case .after(0) where order == .descending: break
