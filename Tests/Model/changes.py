@@ -5,6 +5,7 @@ These are promises to users, and not copies of the node's rules:
 - A change loses, repeats and exposes the jobs that the command has counted.
 - `tandem apply` does none of that without `--force`.
 - A move leaves every stored job in its queue, and a replaced queue stays until it has none.
+- A draining queue takes back the jobs of its replacement if that is removed.
 - A queue without open jobs accepts one.
 - A rule's limits hold for readers without compaction.
 """
@@ -110,7 +111,13 @@ class Changes(Driver):
 
     def remove(self) -> None:
         for consumer in self.pick(lambda each: each.name != FAILED):
+            self.remove_draining(besides=consumer)
             self.remove_queue(consumer.name)
+
+    def remove_draining(self, besides: Consumer) -> None:
+        """The model does not track which queue has replaced which, so only `undo_rename` causes a takeover."""
+        for each in [each for each in self.model.consumers.values() if each.is_draining and each is not besides]:
+            self.remove_queue(each.name)
 
     def remove_queue(self, name: str) -> None:
         def follow() -> None:
@@ -120,6 +127,7 @@ class Changes(Driver):
 
     def change_filter(self) -> None:
         for consumer in self.pick(lambda each: each.name != FAILED):
+            self.remove_draining(besides=consumer)
             fields = self.draw_filter()
             self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
             for job in self.model.change_filter(consumer, with_filter(consumer.settings, fields)):
@@ -176,6 +184,21 @@ class Changes(Driver):
             if self.random.random() < 0.4:
                 self.send_to(old)
                 self.cut_over({name: None, old.name: old.settings})
+            elif self.random.random() < 0.5:
+                self.undo_rename(old, name)
+
+    def undo_rename(self, old: Consumer, name: str) -> None:
+        """Rolls back by removing the new queue, which has unread jobs."""
+
+        def follow() -> None:
+            old.periods[-1] = (old.periods[-2][0], {})
+            for job in self.model.consumers.pop(name).jobs.values():
+                is_racing = job.doubts or job.state != "unread"
+                old.open_job(job.message, job.doubts | {"absent"} if is_racing else set()).state = job.state
+
+        self.remove_draining(besides=old)
+        self.send_to(old)
+        self.verify(lambda: self.command("queue", "remove", name)[2], follow)
 
     def split(self) -> None:
         """Divides a queue by an attribute. Sometimes merges the parts again, while both have jobs."""
