@@ -2736,7 +2736,7 @@ paths:
         If a consumer gains messages that another one loses, the old one keeps those that are already stored, and the
         new one gets the later ones. If the list deletes the old one, it drains instead. In a later list, `DELETE`
         removes it if it has no unhandled messages, and `PUT`, or `PATCH` with `"draining":false`, gives it new
-        messages again.
+        messages again. It also takes back the messages that its replacement gives up without a move.
 
         ```
         curl -s http://127.0.0.1:12345/changes -d '{"changes":[{"method":"PUT","path":"/retention","body":{}}]}'
@@ -5418,7 +5418,8 @@ components:
                 type: string
                 x-extensible-enum: [fan-out, no-filter, keep-off, limit-without-keep, limit-drops, cleanup-overridden,
                   dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
-                  already-passed]
+                  already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
+                  resumed, incomplete-rollback]
               detail: { type: string }
     RetentionUsage:
       type: object

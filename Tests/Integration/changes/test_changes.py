@@ -238,6 +238,16 @@ def test_a_split_is_rolled_back_with_single_requests(node: Node) -> None:
     assert jobs + send(node, "a") + send(node, "b") == work(node, "all")
 
 
+def test_a_takeover_repeats_no_job_of_an_earlier_replacement(node: Node) -> None:
+    apply(node, {"x": {}})
+    apply(node, {name: {"recipient": "x"} for name in "ab"}, "--prune")
+    assert send(node, "x") == work(node, "a")
+    unread = send(node, "x")
+    assert "x is draining" in node.sandbox.attempt(TANDEM, "queue", "remove", "a", f"--url={node.url}")[1]
+    queue(node, "remove", "b")
+    assert work(node, "x") == unread
+
+
 def test_only_the_latest_of_several_draining_queues_takes_jobs_back(node: Node) -> None:
     jobs = {}
     for name in "abc":

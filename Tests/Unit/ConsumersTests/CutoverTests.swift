@@ -37,6 +37,27 @@ final class CutoverTests: XCTestCase {
         XCTAssertEqual([30, 31].map { keeping.removalAge(of: $0, job, stamp: .zero) }, [.zero, nil])
     }
 
+    func testADrainingQueueResumesAtThePositionOfItsRemovedSuccessor() {
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        commit(.drain("a"), .cutOver("b", queue("x")), after: 10)
+        commit(.request(.consumer("b", .ackThrough(15))), .request(.consumer("b", .remove)), after: 20)
+        let (keeping, job) = (KeepingConsumers(dispatcher.state), Envelope(sender: "s", recipient: "x"))
+        XCTAssertEqual([10, 11, 15, 16, 30].map { keeping.awaiting($0, job) }, [["a"], [], [], ["a"], ["a"]])
+        XCTAssertEqual(keeping.removalAge(of: 16, job, stamp: .zero), .zero)
+    }
+
+    func testHiddenReplaysSurviveASnapshotUntilTheQueuePassesThem() throws {
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        commit(.request(.consumer("a", .seek(.after(0), hidden: [3, 5]))), after: 10)
+        var restored = try ConsumerState(decoding: dispatcher.state.encoded[...])
+        XCTAssertLessThanOrEqual(restored.encoded.count, restored.encodedSize)
+        for (position, left): (UInt64, [UInt64]) in [(4, [3, 5]), (5, [])] {
+            restored.apply(.advance("a", to: position, gap: false), at: 12)
+            restored.remove(Removal(Carry(ids: 1...1)))
+            XCTAssertEqual((1...6).filter { restored.hiddenReplays.contains($0, of: "a") }, left)
+        }
+    }
+
     func testAnInvalidOrOutdatedTransactionChangesNothing() {
         XCTAssertFalse(commit(.cutOver("a", queue("x")), .drain("missing"), after: 1))
         XCTAssertFalse(commit(.cutOver("a", queue("x")), after: 1, isCurrent: false))

@@ -52,10 +52,13 @@ extension ConsumerAdmin {
         guard let lost = consumer.route?.subtracting(context[consumer.name]?.route) else { return result }
         for (draining, route) in context.state.takeovers(of: lost, from: consumer) {
             // It gets the unread messages too, unless another consumer may have run some of those.
-            let takesUnread = route.subtracting(draining.route)?.subtracting(lost) == nil
+            let takesUnread = route?.subtracting(draining.route)?.subtracting(lost) == nil
             let own = max(context.state.lastPassed(by: draining), draining.lastCutover)
             let last = takesUnread ? max(passed, own) : context.lastIndex
-            let ended = Array(draining.periods.dropLast()) + [MessageFilter.Period(draining.route, through: last)]
+            // The period ends even if the route stays, so that a later takeover repeats no job of this consumer.
+            var ended = Array(draining.periods.dropLast())
+            if ended.last?.filter == draining.route { _ = ended.popLast() }
+            ended.append(.init(draining.route, through: last))
             let resumes = route == draining.settings.filter
             setPeriods(ended + (resumes ? [] : [.init(route, through: .max)]), of: draining.name)
             if resumes { startCleanup(of: draining.name, after: last) }

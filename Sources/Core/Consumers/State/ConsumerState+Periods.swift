@@ -8,7 +8,8 @@ extension ConsumerState {
         let position = unreadAfter(consumer)
         let handled = retentionHold(of: consumer.name)
         let passed = consumer.periods.prefix { period in
-            guard let filter = period.filter else { return period.through < .max }
+            if consumer.isDraining, period.through > consumer.routedAfter { return false }
+            guard let filter = period.filter else { return true }
             // The seek makes open jobs unread, so a narrower filter would lose them.
             let isCovered = filter.subtracting(consumer.settings.filter) == nil
             return period.through <= (isCovered ? position : handled)
@@ -18,24 +19,26 @@ extension ConsumerState {
         return pending.isEmpty ? [] : [.init(consumer.settings.filter, through: last)] + pending
     }
 
-    /// The draining consumers that take messages back, because a successor has given them up, with their new routes.
-    func takeovers(of lost: MessageFilter, from successor: Consumer) -> [(consumer: Consumer, route: MessageFilter)] {
-        guard !table.periods.isEmpty, successor.routedAfter > 0 else { return [] }
+    /// The draining consumers whose messages a successor has given up, with the routes that they now need.
+    func takeovers(of lost: MessageFilter, from successor: Consumer) -> [(consumer: Consumer, route: MessageFilter?)] {
+        guard successor.routedAfter > 0 else { return [] }
         return drainingNames.compactMap { table[$0] }.compactMap { consumer in
             let filter = consumer.settings.filter
             guard successor.succeeds(consumer), filter.overlaps(lost) else { return nil }
             let taken = consumers(overlapping: filter).filter { $0.succeeds(consumer) }.map(\.settings.filter)
-            // No filter may be able to express the rest, and a wider one would repeat jobs.
+            // If no filter can express the rest, a wider one would repeat jobs.
             guard let rest = taken.reduce(filter, { $0?.subtracting($1) }), !taken.contains(where: rest.overlaps) else {
-                return nil
+                return (consumer, consumer.route)
             }
-            return rest == consumer.route ? nil : (consumer, rest)
+            return (consumer, rest)
         }
     }
 
     /// The consumers that took over some of these messages from this one in a cutover, and still get them.
     package func successors(of consumer: Consumer, for filter: MessageFilter) -> [Consumer] {
-        guard let end = consumer.periods.last(where: { $0.filter?.overlaps(filter) == true })?.through else { return [] }
+        guard let end = consumer.periods.last(where: { $0.filter?.overlaps(filter) == true })?.through else {
+            return []
+        }
         return consumers(overlapping: filter).filter { other in
             let wasInCutover = other.start == end || other.periods.contains { $0.through == end }
             return wasInCutover && !other.isDraining && other.name != consumer.name

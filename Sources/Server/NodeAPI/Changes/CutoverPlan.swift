@@ -9,12 +9,15 @@ struct CutoverPlan {
     private(set) var draining: [ExactText] = []
     private var drained: [Consumer] = []
     private var cutOver: Set<ExactText> = []
-    private var steps: [SetupTransaction.Step] = []
+    private var cutovers: [SetupTransaction.Step] = []
+    private var others: [SetupTransaction.Step] = []
     private let list: ChangeList
     private let moves: Moves
     private let step: ConsumerAttempt
 
     private var snapshot: ConsumerSnapshot { list.difference.before.consumers }
+    /// The cutovers go first, so that no draining queue takes back messages that are about to get a queue.
+    private var steps: [SetupTransaction.Step] { cutovers + others }
     var transaction: SetupTransaction { list.transaction(of: steps, drained: drained) }
 
     init(_ list: ChangeList, _ step: ConsumerAttempt) async throws {
@@ -25,7 +28,7 @@ struct CutoverPlan {
         moves = Moves(queues.map { ($0.name, $0.old?.route, $0.new?.settings.filter) })
         for request in list.requests {
             guard case .consumer(let name, _, _) = request, !list.stillDraining.contains(name) else {
-                steps.append(.request(request))
+                others.append(.request(request))
                 continue
             }
             if let settings = list.difference.after.consumers[name]?.settings {
@@ -42,12 +45,12 @@ struct CutoverPlan {
         let old = snapshot[name]
         if moves.sources.contains(name) || moves.destinations.contains(name) || old?.isDraining == true {
             cutOver.insert(name)
-            steps.append(.cutOver(name, settings))
+            cutovers.append(.cutOver(name, settings))
         } else if let old, old.settings.filter != settings.filter {
             let unread = await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings)
-            steps.append(.refilter(name, settings, unread: unread))
+            others.append(.refilter(name, settings, unread: unread))
         } else {
-            return steps.append(.request(request))
+            return others.append(.request(request))
         }
         // The queue stores its earlier filter too.
         if step.caller.isTenant { try step.caller.requireShareOfDefinitions(in: snapshot) }
@@ -57,7 +60,7 @@ struct CutoverPlan {
         if moves.sources.contains(old.name) {
             cutOver.insert(old.name)
             draining.append(old.name)
-            return steps.append(.drain(old.name))
+            return cutovers.append(.drain(old.name))
         }
         if old.isDraining {
             let reader = BacklogReader(replica: step.replica, snapshot: snapshot)
@@ -66,7 +69,7 @@ struct CutoverPlan {
             }
             drained.append(old)
         }
-        steps.append(.request(request))
+        others.append(.request(request))
     }
 
     // MARK: The preview
@@ -100,7 +103,8 @@ struct CutoverPlan {
                 !list.mentions(queue: $0) && (try? step.caller.viewedConsumer($0, in: snapshot)) != nil
             }
             guard !forgotten.isEmpty else { return nil }
-            let detail = "The jobs that \(old.name.text) gets back would also run in \(SetupNotices.text(of: forgotten))."
+            let detail =
+                "The jobs that \(old.name.text) gets back would also run in \(SetupNotices.text(of: forgotten))."
             return SetupPreview.Notice("incomplete-rollback", detail)
         }
     }

@@ -85,9 +85,12 @@ struct SetupNotices {
             let name = queue.name.text
             guard queue.old?.route == new.route else {
                 let remedy = "Keep its workers running, or remove it too."
-                return .init("resumed", "The queue \(name) takes back the jobs that its replacement gives up. \(remedy)")
+                return .init(
+                    "resumed",
+                    "The queue \(name) takes back the jobs that its replacement gives up. \(remedy)"
+                )
             }
-            let remedy = "To change that, remove the queue that replaced it."
+            let remedy = "To change that, remove every queue that replaced it."
             return .init("draining", "The queue \(name) is draining, and gets no new jobs. \(remedy)")
         }
     }
