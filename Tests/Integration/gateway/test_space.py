@@ -186,3 +186,19 @@ def test_expired_messages_free_their_space(sandbox: Sandbox, count: int, fields:
     queue.post("nack", leases=[job["lease"]], dead=True)
     assert handle(queue, 5) == ["kept"] and not queue.show()["gap"]
     wait_until("an empty queue", queue.is_empty)
+
+
+def test_without_a_server_size_results_can_use_the_whole_account(sandbox: Sandbox) -> None:
+    _, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
+    queue = Queue([gateway], "jobs")
+    queue.create(lease="1h")
+    queue.send("oldest")
+    recipient = f"jobs.results.{queue.lease(wait='20s')[0]['message']['id']}"
+    fill(gateway, "ballast")
+    result = {"sender": "jobs", "recipient": recipient, "content": {"value": "y" * 5000}, "expires": "1d"}
+
+    def is_account_full() -> bool:
+        assert gateway.request("POST", "/messages", json=result).status_code in (201, 507)
+        return bool(gateway.status()["partitions"][0]["bytes"] > 0.99 * (2 << 20))
+
+    wait_until("a full account", is_account_full)
