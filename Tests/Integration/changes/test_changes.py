@@ -214,9 +214,11 @@ def test_a_draining_queue_takes_back_the_jobs_of_a_removed_replacement(node: Nod
     old = send(node, "x")
     apply(node, {"new": {"recipient": "x"}} | others, "--prune")
     assert node.request("PATCH", "/consumers/x", json={"draining": False}).status_code == 422
-    queue(node, "create", "debug", "--to=x", "--after=latest")
-    queue(node, "remove", "debug")
     assert send(node, "x") == work(node, "new")
+    if has_sibling:
+        work(node, "audit")
+        apply(node, {"audit": {"recipients": ["x", "y"]}})
+        queue(node, "create", "debug", "--to=x", "--after=latest")
     unread = send(node, "x")
     assert work(node, "x") == old
     warnings = node.sandbox.attempt(TANDEM, "queue", "remove", "new", f"--url={node.url}")[1]
@@ -267,6 +269,9 @@ def test_a_rollback_without_prune_is_refused(node: Node, rest: str) -> None:
     apply(node, parts, "--prune")
     assert send(node, "sms") == work(node, "sms")
     assert "add --prune" in apply(node, whole, status=1)
+    apply(node, {rest: parts[rest], "third": {"recipient": "sms"}}, "--prune")
+    assert "add --prune" in apply(node, whole, status=1)
+    apply(node, parts, "--prune")
     apply(node, parts | whole, "--dry-run")
     apply(node, whole, "--prune")
     assert (send(node, "sms"), []) == (work(node, "fast"), work(node, "sms"))

@@ -53,8 +53,9 @@ extension ConsumerAdmin {
         for (draining, route) in context.state.takeovers(of: lost, from: consumer) {
             // It gets the unread messages too, unless another consumer may have run some of those.
             let takesUnread = route?.subtracting(draining.route)?.subtracting(lost) == nil
+            let keepsItsJobs = draining.route?.subtracting(route) == nil
             let own = max(context.state.lastPassed(by: draining), draining.lastCutover)
-            let last = takesUnread ? max(passed, own) : context.lastIndex
+            let last = takesUnread && keepsItsJobs ? max(passed, own) : context.lastIndex
             // The period ends even if the route stays, so that a later takeover repeats no job of this consumer.
             var ended = Array(draining.periods.dropLast())
             if ended.last?.filter == draining.route { _ = ended.popLast() }

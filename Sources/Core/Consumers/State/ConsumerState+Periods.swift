@@ -8,7 +8,7 @@ extension ConsumerState {
         let position = unreadAfter(consumer)
         let handled = retentionHold(of: consumer.name)
         let passed = consumer.periods.prefix { period in
-            if consumer.isDraining, period.through > consumer.routedAfter { return false }
+            if period.through > consumer.drainedAfter { return false }
             guard let filter = period.filter else { return true }
             // The seek makes open jobs unread, so a narrower filter would lose them.
             let isCovered = filter.subtracting(consumer.settings.filter) == nil
@@ -21,11 +21,12 @@ extension ConsumerState {
 
     /// The draining consumers whose messages a successor has given up, with the routes that they now need.
     func takeovers(of lost: MessageFilter, from successor: Consumer) -> [(consumer: Consumer, route: MessageFilter?)] {
-        guard successor.routedAfter > 0 else { return [] }
+        guard !successor.periods.isEmpty || successor.start ?? 0 > 0 else { return [] }
         return drainingNames.compactMap { table[$0] }.compactMap { consumer in
             let filter = consumer.settings.filter
-            guard successor.succeeds(consumer), filter.overlaps(lost) else { return nil }
-            let taken = consumers(overlapping: filter).filter { $0.succeeds(consumer) }.map(\.settings.filter)
+            let end = consumer.drainedAfter
+            guard successor.hasGained(filter, since: end), filter.overlaps(lost) else { return nil }
+            let taken = consumers(gaining: filter, since: end).map(\.settings.filter)
             // If no filter can express the rest, a wider one would repeat jobs.
             guard let rest = taken.reduce(filter, { $0?.subtracting($1) }), !taken.contains(where: rest.overlaps) else {
                 return (consumer, consumer.route)
@@ -39,33 +40,38 @@ extension ConsumerState {
         guard let end = consumer.periods.last(where: { $0.filter?.overlaps(filter) == true })?.through else {
             return []
         }
-        return consumers(overlapping: filter).filter { other in
-            let wasInCutover = other.start == end || other.periods.contains { $0.through == end }
-            return wasInCutover && !other.isDraining && other.name != consumer.name
-        }
+        return consumers(gaining: filter, since: end).filter { !$0.isDraining && $0.name != consumer.name }
     }
 
     /// For a filter that names no recipient, only the consumers with `keep`, `push` or a cutover.
-    private func consumers(overlapping filter: MessageFilter) -> [Consumer] {
+    private func consumers(gaining filter: MessageFilter, since id: UInt64) -> [Consumer] {
         var names = filter.recipientNames.flatMap {
             [$0] + receivers.keeping.values(including: $0) + receivers.others.values(including: $0)
         }
         if names.isEmpty { names = monitored.map { $0.key } + table.periods.map { $0.key } }
-        return Set(names).sorted().compactMap { table[$0] }.filter { $0.settings.filter.overlaps(filter) }
+        return Set(names).sorted().compactMap { table[$0] }.filter { $0.hasGained(filter, since: id) }
     }
 
     package var drainingNames: [ExactText] { table.periods.filter { $0.value.last?.through == .max }.map { $0.key } }
 }
 
 extension Consumer {
-    /// The last id before the consumer got its filter, or before it began to drain.
-    fileprivate var routedAfter: UInt64 {
-        guard isDraining else { return max(start ?? 0, lastCutover) }
-        return periods.dropLast().last { $0.filter == settings.filter }?.through ?? lastCutover
+    /// The last id before the consumer began to drain; `.max` if it does not.
+    fileprivate var drainedAfter: UInt64 {
+        guard isDraining else { return .max }
+        let ended = periods.dropLast()
+        // If its filter has changed since, the periods of takeovers are those within its route.
+        let whole = ended.last { $0.filter == settings.filter } ?? ended.last { $0.filter?.subtracting(route) != nil }
+        return whole?.through ?? lastCutover
     }
 
-    /// False for a consumer that got the same messages beside the draining one, because each had its own jobs.
-    fileprivate func succeeds(_ draining: Consumer) -> Bool {
-        isDraining ? routedAfter > draining.routedAfter : routedAfter >= draining.routedAfter
+    /// Whether the consumer got some of these messages in the cutover at this id, or in a later one.
+    fileprivate func hasGained(_ filter: MessageFilter, since id: UInt64) -> Bool {
+        guard settings.filter.overlaps(filter), var shared = settings.filter.intersection(filter) else { return false }
+        shared.match = filter.match.merging(settings.filter.match) { $0.filter($1.contains) }
+        let end = drainedAfter
+        let later = periods.filter { id <= $0.through && $0.through < end }
+        // A backward seek removes periods, but leaves the start.
+        return start == id || later.contains { shared.subtracting($0.filter) != nil }
     }
 }
