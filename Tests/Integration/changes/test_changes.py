@@ -250,6 +250,19 @@ def test_a_takeover_repeats_no_job_of_an_earlier_replacement(node: Node) -> None
     assert work(node, "x") == unread
 
 
+def test_prune_leaves_a_draining_queue_no_new_jobs(node: Node) -> None:
+    parts: JSON = {"a": {}, "b": {}}
+    apply(node, {"all": {"recipients": ["a", "b"]}})
+    apply(node, parts, "--prune")
+    queue(node, "remove", "a")
+    taken = send(node, "a")
+    apply(node, parts, "--prune")
+    assert send(node, "a") == work(node, "a")
+    assert apply(node, {"other": {}}, "--prune").count("--prune removes it") == 1
+    send(node, "b")
+    assert work(node, "all") == taken
+
+
 def test_only_the_latest_of_several_draining_queues_takes_jobs_back(node: Node) -> None:
     jobs = {}
     for name in "abc":

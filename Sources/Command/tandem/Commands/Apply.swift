@@ -62,11 +62,11 @@ struct Apply: AsyncParsableCommand {
         let current = try await ClusterSetup(reading: client)
         let plan = try SetupPlan(setup, cluster: current, prunes: prune, updatesSecrets: updateSecrets)
         if !updateSecrets { warnAboutUnsentSecrets(in: setup, current) }
-        var draining = plan.draining
+        var draining = plan.draining.map(\.name)
         if plan.count == 0 {
             try StandardOutput.print("No changes.")
         } else {
-            draining += try await apply(plan, using: client)
+            draining = try await apply(plan, using: client) ?? draining
         }
         for name in draining {
             let advice = "Once it has no jobs or dead letters, stop its workers, and --prune removes it."
@@ -75,8 +75,8 @@ struct Apply: AsyncParsableCommand {
         if !dryRun { try await InterruptedRun.clear(current.standIns, of: setup, using: client) }
     }
 
-    /// Returns the queues that have begun to drain.
-    private func apply(_ plan: SetupPlan, using client: TandemClient) async throws -> [String] {
+    /// Returns the queues that drain; nil unless the plan was committed atomically.
+    private func apply(_ plan: SetupPlan, using client: TandemClient) async throws -> [String]? {
         try await requireAccess(to: plan.changes.filter { $0.current == nil }.map(\.entry), using: client)
         for line in plan.lines { try StandardOutput.print(line) }
         let safety = SetupGuard(plan: plan, client: client, file: file, isForced: force)
@@ -85,10 +85,10 @@ struct Apply: AsyncParsableCommand {
         let changes = plan.count == 1 ? "1 change" : "\(plan.count) changes"
         guard !dryRun else {
             try StandardOutput.print("Would apply \(changes).")
-            return []
+            return nil
         }
         if atomic == nil { try await StepwiseApply(safety: safety).run() }
-        let draining = try await atomic?.run() ?? []
+        let draining = try await atomic?.run()
         try StandardOutput.print("Applied \(changes).")
         await warnAboutIneffectiveRules(among: plan.changes.map(\.entry), using: client)
         return draining

@@ -11,7 +11,8 @@ struct AtomicApply {
         let plan = safety.plan
         guard plan.count <= ResourceKind.changesMax else { return nil }
         self.safety = safety
-        steps = plan.steps + plan.unchanged.prefix(ResourceKind.changesMax - plan.count)
+        // The server keeps a draining queue that has jobs, but its removal ends any takeover.
+        steps = plan.steps + (plan.draining + plan.unchanged).prefix(ResourceKind.changesMax - plan.count)
         let preview: SetupPreview
         do throws(TandemError) {
             preview = try await safety.client.preview(Self.writes(of: steps), isAtomic: true, wait: safety.patience)

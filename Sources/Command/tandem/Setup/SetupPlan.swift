@@ -32,7 +32,7 @@ struct SetupPlan {
     let changes: [SetupChange]
     let removals: [Step]
     /// The queues to prune that have yet to finish their jobs.
-    let draining: [String]
+    let draining: [Step]
     /// A `GET` for each queue that already is as the file says.
     let unchanged: [Step]
 
@@ -57,7 +57,7 @@ struct SetupPlan {
         let extra = prunes ? Self.removals(from: cluster, except: file.entries) : []
         func mustStay(_ step: Step) -> Bool { step.removesQueue && cluster.isStillDraining(step.name) }
         removals = extra.filter { !mustStay($0) }
-        draining = extra.filter(mustStay).map(\.name)
+        draining = extra.filter(mustStay)
         let changed = Set(changes.filter { $0.entry.kind == .consumer }.map { ExactText($0.entry.name) })
         unchanged = file.entries.filter { $0.kind == .consumer && !changed.contains(ExactText($0.name)) }.map {
             Step(method: .get, kind: .consumer, name: $0.name, source: $0.source, current: $0.settings)

@@ -17,7 +17,8 @@ struct CutoverPlan {
 
     private var snapshot: ConsumerSnapshot { list.difference.before.consumers }
     /// The cutovers go first, so that no draining queue takes back messages that are about to get a queue.
-    private var steps: [SetupTransaction.Step] { cutovers + others }
+    /// A queue that the list deletes drains in the end, even if another step has resumed it.
+    private var steps: [SetupTransaction.Step] { cutovers + others + draining.map { .drain($0) } }
     var transaction: SetupTransaction { list.transaction(of: steps, drained: drained) }
 
     init(_ list: ChangeList, _ step: ConsumerAttempt) async throws {

@@ -81,9 +81,9 @@ struct SetupNotices {
     private var draining: [SetupPreview.Notice] {
         difference.queues.compactMap { queue in
             guard queue.old?.isDraining == true, !queue.isReset, !queue.isCutover else { return nil }
-            guard let new = queue.new, isVisible(new) else { return nil }
+            guard let new = queue.new, new != queue.old, isVisible(new) else { return nil }
             let name = queue.name.text
-            guard queue.old?.route == new.route else {
+            guard new.route == nil else {
                 let remedy = "Keep its workers running, or remove it too."
                 return .init(
                     "resumed",
