@@ -318,6 +318,17 @@ def test_a_link_from_before_a_move_follows_it(node: Node) -> None:
     assert [[each["id"] for each in node.pages(link, "messages")] for link in links] == [old[2:], new]
 
 
+def test_a_link_does_not_depend_on_the_position_of_its_queue(node: Node) -> None:
+    apply(node, {"x": {}})
+    jobs = send(node, "x", 3)
+    link = node.get("/messages?consumer=x&limit=1").json()["next"]
+    work(node, "x")
+    apply(node, {"x": {"recipients": ["x", "y"]}})
+    page = node.get(link).json()
+    queue(node, "remove", "x")
+    assert [each["id"] for each in [*page["messages"], *node.pages(page["next"], "messages")]] == jobs[1:]
+
+
 def test_dead_letters_keep_their_state_through_renames(node: Node) -> None:
     settings = {"recipient": "x", "deadTo": "failed"}
     apply(node, {"a": settings, "failed": {}})

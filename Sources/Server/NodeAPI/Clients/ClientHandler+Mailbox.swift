@@ -77,17 +77,19 @@ extension ClientHandler {
         _ read: inout MessageRead
     ) throws {
         let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
-        // Only the `next` links of a consumer with a cutover have `after`.
-        if (try? found.get())?.periods.isEmpty != false { try Self.refuse(["after"], in: call) }
+        let isLink = read.selection.via != nil
+        // The links of a draining consumer have `after` too.
+        if !isLink, (try? found.get())?.periods.isEmpty != false { try Self.refuse(["after"], in: call) }
         let consumer = try found.get()
         try consumer.settings.filter.requireFitsInURL()
-        let position = max(consumer.after, replica.status.forgottenThrough, try call.afterNumber())
+        let position = max(isLink ? 0 : max(consumer.after, replica.status.forgottenThrough), try call.afterNumber())
         let start = read.resumed?.message ?? position
         try call.caller.requireEarlierFilters(of: consumer, after: start)
         read.filterEnd = filterEnd(of: consumer, notBefore: start)
         // An older node would reject the parameter.
         if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
         read.selection.filter = consumer.filter
+        guard !isLink else { return }
         read.selection.consumer = name.text
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
     }

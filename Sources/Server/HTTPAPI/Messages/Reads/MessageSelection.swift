@@ -35,7 +35,7 @@ package struct MessageSelection: Hashable, Sendable {
     var comesAsLines = false
     /// The consumer at whose position the read starts. It reports any gap.
     package var consumer: String?
-    /// The consumer whose filter this is. Links name it, so that they follow its first cutover.
+    /// The consumer whose filter this is. Links name it, so that they follow its cutovers.
     package var via: String?
     /// Whether gaps go unreported, because the client began at the oldest message or at a time.
     var skipsGaps: Bool
@@ -199,8 +199,8 @@ package struct MessageSelection: Hashable, Sendable {
         var target: [UInt8] = []
         target.reserveCapacity(128)
         target.append("/messages?")
-        // No parameters can express a filter that has periods.
-        if let consumer, !filter.periods.isEmpty {
+        // Once a draining consumer is removed, its filter would select the messages of its replacement.
+        if let consumer = via, filter.periods.last?.through == .max {
             target.append(contentsOf: "consumer=\(consumer.percentEncoded())&".utf8)
         } else {
             filter.appendQuery(to: &target)
