@@ -138,7 +138,7 @@ def test_a_backward_seek_counts_no_hidden_job_twice(sandbox: Sandbox, ending: st
     apply(node, BEFORE)
     node.call("PUT", "/retention/rules/sms", {"recipient": "sms", "maxMessages": 1, "whenFull": "drop"})
     own = send(node, "fast")
-    send(node, "sms", 5)
+    handled = send(node, "sms", 5)[-1]
     wait_until("the limit", lambda: len(list(node.messages("sms"))) == 1)
     assert (len(work(node, "fast")), dropped()) == (3, 4)
     # These hide the handled job, and the first one is a new loss.
@@ -157,7 +157,7 @@ def test_a_backward_seek_counts_no_hidden_job_twice(sandbox: Sandbox, ending: st
         node.call("POST", "/consumers/fast/ack", {"through": readable[-1]})
     else:
         assert work(node, "fast") == readable
-    assert dropped() == 5
+    assert dropped() == 5 and outcome(node, "fast", handled) != "dropped"
 
 
 def test_a_move_does_not_strand_the_jobs_of_a_further_recipient(node: Node) -> None:

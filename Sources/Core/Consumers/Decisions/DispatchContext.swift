@@ -55,9 +55,11 @@ final class DispatchContext {
     /// Counts jobs that the batch closes because they are beyond a limit, and gives their consumer a gap.
     func recordDrop(of ids: [UInt64], from name: ExactText) {
         guard !ids.isEmpty, let consumer = self[name] else { return }
-        recordExit(of: ids, from: name, as: .beyondLimit)
-        let settled = state.hiddenReplays
-        count(Departures(dropped: UInt64(ids.count { !settled.contains($0, of: name) })), for: name)
+        let replays = state.hiddenReplays
+        let lost = ids.filter { !replays.contains($0, of: name) }
+        recordExit(of: ids.filter { replays.contains($0, of: name) }, from: name, as: .unknown)
+        recordExit(of: lost, from: name, as: .beyondLimit)
+        count(Departures(dropped: UInt64(lost.count)), for: name)
         write(.advance(name, to: consumer.after, gap: true))
     }
 

@@ -161,6 +161,8 @@ private struct SkippedCount {
         guard stored < query.limit else { return false }
         guard stored > 0 else { return true }
         var live = try await count(query)
+        // What compaction has removed between the two counts has not expired.
+        if live < stored { stored = try await count(query.includingExpired) }
         if let shared {
             var remaining = query
             remaining.filter = shared
