@@ -48,7 +48,7 @@ def test_a_takeover_repeats_no_job_of_an_earlier_replacement(node: Node) -> None
     assert work(node, "x") == unread
 
 
-def test_prune_leaves_a_draining_queue_no_new_jobs(node: Node) -> None:
+def test_prune_leaves_a_draining_queue_no_new_jobs_until_it_is_created_again(node: Node) -> None:
     parts: JSON = {"a": {}, "b": {}}
     apply(node, {"all": {"recipients": ["a", "b"]}})
     apply(node, parts, "--prune")
@@ -57,8 +57,10 @@ def test_prune_leaves_a_draining_queue_no_new_jobs(node: Node) -> None:
     apply(node, parts, "--prune")
     assert send(node, "a") == work(node, "a")
     assert apply(node, {"other": {}}, "--prune").count("--prune removes it") == 1
-    send(node, "b")
+    waiting = send(node, "b")
     assert work(node, "all") == taken
+    queue(node, "create", "all", "--to=a", "--to=b")
+    assert waiting + send(node, "a") == work(node, "all")
 
 
 def test_only_the_latest_of_several_draining_queues_takes_jobs_back(node: Node) -> None:
@@ -77,6 +79,7 @@ def test_a_rollback_without_prune_is_refused(node: Node, rest: str) -> None:
     whole = {"fast": BEFORE["fast"]}
     parts = {rest: {"recipient": "fast"}, "sms": {}}
     apply(node, whole)
+    old = send(node, "fast")
     apply(node, parts, "--prune")
     assert send(node, "sms") == work(node, "sms")
     assert "add --prune" in apply(node, whole, status=1)
@@ -85,4 +88,4 @@ def test_a_rollback_without_prune_is_refused(node: Node, rest: str) -> None:
     apply(node, parts, "--prune")
     apply(node, parts | whole, "--dry-run")
     apply(node, whole, "--prune")
-    assert (send(node, "sms"), []) == (work(node, "fast"), work(node, "sms"))
+    assert (old + send(node, "sms"), []) == (work(node, "fast"), work(node, "sms"))

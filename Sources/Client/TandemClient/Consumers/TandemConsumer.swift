@@ -62,8 +62,12 @@ public struct TandemConsumer: Sendable {
     ) async throws(TandemError) -> (status: Status, isNew: Bool) {
         // Read first, because that needs fewer scopes, works on full disks, and is safe on nodes that ignore the
         // precondition.
+        var isDraining = false
         do throws(TandemError) {
-            return (try await status(), false)
+            let existing = try await status()
+            // The write resumes a draining queue that has no replacement.
+            isDraining = existing.draining == true
+            if !isDraining { return (existing, false) }
         } catch {
             guard error.problem?.name == "no-such-consumer" else { throw error }
         }
@@ -72,7 +76,9 @@ public struct TandemConsumer: Sendable {
         do throws(TandemError) {
             return (try await client.result(of: call), true)
         } catch {
-            guard error.problem?.name == "precondition-failed" else { throw error }
+            // The workers of a draining queue must start even if they can't create it.
+            let isOptional = isDraining && [403, 507].contains(error.problem?.status)
+            guard isOptional || error.problem?.name == "precondition-failed" else { throw error }
         }
         return (try await status(), false)
     }

@@ -54,17 +54,28 @@ extension ConsumerAdmin {
             // It gets the unread messages too, unless another consumer may have run some of those.
             let takesUnread = route?.subtracting(draining.route)?.subtracting(lost) == nil
             let keepsItsJobs = draining.route?.subtracting(route) == nil
-            let own = max(context.state.lastPassed(by: draining), draining.lastCutover)
-            let last = takesUnread && keepsItsJobs ? max(passed, own) : context.lastIndex
             // The period ends even if the route stays, so that a later takeover repeats no job of this consumer.
-            var ended = Array(draining.periods.dropLast())
-            if ended.last?.filter == draining.route { _ = ended.popLast() }
-            ended.append(.init(draining.route, through: last))
-            let resumes = route == draining.settings.filter
-            setPeriods(ended + (resumes ? [] : [.init(route, through: .max)]), of: draining.name)
-            if resumes { startCleanup(of: draining.name, after: last) }
+            setRoute(route, of: draining, after: takesUnread && keepsItsJobs ? passed : context.lastIndex)
         }
         return result
+    }
+
+    func resumeIfUnreplaced(_ name: ExactText) {
+        guard context.state.drainsWithoutSuccessor(name), let consumer = context[name] else { return }
+        setRoute(consumer.settings.filter, of: consumer, after: 0)
+    }
+
+    /// Changes what a draining consumer gets after an id, or after its own position if that is later.
+    private func setRoute(_ route: MessageFilter?, of draining: Consumer, after passed: UInt64) {
+        assert(draining.isDraining, "only the last period of a draining consumer is open")
+        let own = max(context.state.lastPassed(by: draining), draining.lastCutover)
+        let last = max(passed, own)
+        var ended = Array(draining.periods.dropLast())
+        if ended.last?.filter == draining.route { _ = ended.popLast() }
+        ended.append(.init(draining.route, through: last))
+        let resumes = route == draining.settings.filter
+        setPeriods(ended + (resumes ? [] : [.init(route, through: .max)]), of: draining.name)
+        if resumes { startCleanup(of: draining.name, after: last) }
     }
 
     func reopenPeriods(of consumer: Consumer, after target: UInt64) {

@@ -22,6 +22,7 @@ extension ConsumerDispatcher {
         case .cutOver(let name, let settings): try admin.cutOver(name, to: settings)
         case .refilter(let name, let settings, let unread): try admin.refilter(name, to: settings, unread: unread)
         case .drain(let name): try admin.drain(name)
+        case .resume(let name): admin.resumeIfUnreplaced(name)
         }
     }
 }

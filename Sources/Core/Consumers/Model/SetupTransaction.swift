@@ -13,6 +13,8 @@ package struct SetupTransaction: Sendable {
         case refilter(ExactText, ConsumerSettings, unread: Departures)
         /// Leaves a consumer only the messages before the transaction.
         case drain(ExactText)
+        /// Ends the draining of a consumer, unless it has a successor.
+        case resume(ExactText)
     }
 
     /// Bounds the time for which a transaction occupies the replica.

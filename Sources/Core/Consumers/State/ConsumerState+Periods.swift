@@ -43,13 +43,23 @@ extension ConsumerState {
         return consumers(gaining: filter, since: end).filter { !$0.isDraining && $0.name != consumer.name }
     }
 
-    /// For a filter that names no recipient, only the consumers with `keep`, `push` or a cutover.
+    /// Whether the consumer drains although no other one gets its messages any more.
+    package func drainsWithoutSuccessor(_ name: ExactText) -> Bool {
+        guard table.periods[name] != nil, let consumer = table[name], consumer.isDraining else { return false }
+        return consumers(overlapping: consumer.settings.filter).allSatisfy { $0.name == name || $0.route == nil }
+    }
+
     private func consumers(gaining filter: MessageFilter, since id: UInt64) -> [Consumer] {
+        consumers(overlapping: filter).filter { $0.hasGained(filter, since: id) }
+    }
+
+    /// For a filter that names no recipient, only the consumers with `keep`, `push` or a cutover.
+    private func consumers(overlapping filter: MessageFilter) -> [Consumer] {
         var names = filter.recipientNames.flatMap {
             [$0] + receivers.keeping.values(including: $0) + receivers.others.values(including: $0)
         }
         if names.isEmpty { names = monitored.map { $0.key } + table.periods.map { $0.key } }
-        return Set(names).sorted().compactMap { table[$0] }.filter { $0.hasGained(filter, since: id) }
+        return Set(names).sorted().compactMap { table[$0] }.filter { $0.settings.filter.overlaps(filter) }
     }
 
     package var drainingNames: [ExactText] { table.periods.filter { $0.value.last?.through == .max }.map { $0.key } }

@@ -34,9 +34,23 @@ struct ConsumerHandler: RouteHandler {
             }
         }
         try node.begin(call, isRepeatable: true) { step in
+            if !isPatch, replica.recentConsumers.state.drainsWithoutSuccessor(name) {
+                return step.runAsync {
+                    try await resume(name, for: body, step)
+                    update(step, nil)
+                }
+            }
             guard body.mayChangeFilter else { return update(step, nil) }
             step.runAsync { update(step, try await countSkipped(by: change, of: name, step)) }
         }
+    }
+
+    /// A client that creates a pruned queue again expects jobs, even if the queue has yet to drain.
+    private func resume(_ name: ExactText, for body: SettingsChange, _ step: ConsumerAttempt) async throws {
+        guard let current = try await step.snapshotOnPrimary()[name]?.settings else { return }
+        let wanted = try body.applied(to: current)
+        try step.caller.requireChange(of: name, from: current, to: wanted)
+        if wanted.filter == current.filter { try await step.commit(.setup(SetupTransaction([.resume(name)]))) }
     }
 
     /// Returns nil if the change leaves the filter as it is.
