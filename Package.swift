@@ -34,28 +34,30 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
-    // Module names are global in an application, so the C targets and all that the client libraries link have a prefix.
+    // Module names are global in an application, so each has a prefix. Only the public `Messaging` has none.
     targets: [
         library("Sources/Core/Raft", ["CTandemChecksum", "TandemCoding", deque]),
-        library("Sources/Core/Messaging", ["TandemCoding"]),
+        library("Sources/Core/Messaging", name: "Messaging", ["TandemCoding"]),
         library("Sources/Core/Consumers", ["Messaging", "TandemCoding", deque]),
-        library("Sources/Core/Coding", name: "TandemCoding"),
-        library("Sources/Core/Storage", ["CTandemSystem", "Raft", "TandemCoding"]),
-        library("Sources/Core/Replica", ["Consumers", "Messaging", "Raft", "Storage", "TandemCoding", deque, heap]),
+        library("Sources/Core/Coding"),
+        library("Sources/Core/Storage", ["CTandemSystem", "TandemCoding", "TandemRaft"]),
+        library(
+            "Sources/Core/Replica",
+            ["Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemStorage", deque, heap]
+        ),
 
         library("Sources/Server/MessageQueries", ["Messaging"]),
         library(
             "Sources/Server/MessageIndex",
-            ["CTandemIndexVFS", "Messaging", "Raft", "Storage", "TandemCoding", heap]
+            ["CTandemIndexVFS", "Messaging", "TandemCoding", "TandemRaft", "TandemStorage", heap]
         ),
         library("Sources/Server/Security", ["CTandemGnuTLS", "Messaging", "TandemAPI", "TandemCoding"]),
         library(
             "Sources/Server/Node",
             [
-                "CTandemSystem", "Consumers", "MessageIndex", "MessageQueries", "Messaging", "Raft", "Replica",
-                "Security", "Storage", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport",
-                "TandemThreads", deque, httpTypes,
-                logging,
+                "CTandemSystem", "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers", "TandemHTTPClient",
+                "TandemHTTPTransport", "TandemMessageIndex", "TandemMessageQueries", "TandemRaft", "TandemReplica",
+                "TandemSecurity", "TandemStorage", "TandemThreads", deque, httpTypes, logging,
             ]
         ),
         cTarget("Sources/Server/COpenAPI", name: "CTandemOpenAPI"),
@@ -63,41 +65,38 @@ let package = Package(
         library(
             "Sources/Server/HTTPAPI",
             [
-                "CTandemOpenAPI", "CTandemZlib", "Consumers", "HTTPServer", "MessageQueries", "Messaging", "Security",
-                "TandemAPI", "TandemCoding", "TandemHTTPTransport", "TandemThreads", httpTypes, logging,
+                "CTandemOpenAPI", "CTandemZlib", "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers",
+                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemSecurity", "TandemThreads",
+                httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/NodeAPI",
             [
-                "CTandemConsole", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node", "Raft",
-                "Replica", "Security", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport",
-                "TandemThreads", httpTypes,
-                logging,
+                "CTandemConsole", "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers", "TandemHTTPAPI",
+                "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNode",
+                "TandemRaft", "TandemReplica", "TandemSecurity", "TandemThreads", httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/SQS",
             [
-                "Consumers", "HTTPAPI", "HTTPServer", "Messaging", "NodeAPI", "Security", "TandemCoding",
-                "TandemHTTPTransport",
-                httpTypes, logging,
+                "Messaging", "TandemCoding", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemNodeAPI", "TandemSecurity", httpTypes, logging,
             ]
         ),
 
         library(
             "Sources/Network/HTTPServer",
-            ["CTandemMicroHTTPD", "Security", "TandemCoding", "TandemThreads", deque, httpTypes, logging]
+            ["CTandemMicroHTTPD", "TandemCoding", "TandemSecurity", "TandemThreads", deque, httpTypes, logging]
         ),
-        library("Sources/Network/HTTPTransport", name: "TandemHTTPTransport", [httpTypes]),
+        library("Sources/Network/HTTPTransport", [httpTypes]),
         library(
             "Sources/Network/URLSessionTransport",
-            name: "TandemURLSessionTransport",
             ["TandemHTTPTransport", httpTypes]
         ),
         library(
             "Sources/Network/HTTPClient",
-            name: "TandemHTTPClient",
             ["CTandemCurl", "TandemCoding", "TandemHTTPTransport", "TandemThreads", deque, httpTypes]
         ),
 
@@ -124,30 +123,35 @@ let package = Package(
         library(
             "Sources/Command/CommandSupport",
             [
-                "CTandemSystem", "HTTPAPI", "HTTPServer", "Messaging", "Security", "TandemAPI", "TandemCoding",
-                "TandemHTTPClient", "TandemHTTPTransport", "TandemThreads", argumentParser, httpTypes, logging,
+                "CTandemSystem", "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPAPI", "TandemHTTPClient",
+                "TandemHTTPServer", "TandemHTTPTransport", "TandemSecurity", "TandemThreads", argumentParser, httpTypes,
+                logging,
             ]
         ),
         library("Sources/Command/YAML", ["CTandemYAML"]),
         program(
             "Sources/Command/tandem",
             [
-                "CTandemSystem", "CommandSupport", "HTTPAPI", "HTTPServer", "MessageIndex", "Messaging", "Node",
-                "NodeAPI", "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "TandemCoding",
-                "TandemHTTPClient", "TandemHTTPTransport", "TandemThreads", "YAML", argumentParser, httpTypes, logging,
+                "CTandemSystem", "Messaging", "TandemAPI", "TandemClient", "TandemCoding", "TandemCommandSupport",
+                "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageIndex",
+                "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemSQS", "TandemSecurity", "TandemStorage",
+                "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
             ]
         ),
 
-        library("Sources/Simulator/SimulatedDisk", ["Raft", "Storage"]),
+        library("Sources/Simulator/SimulatedDisk", ["TandemRaft", "TandemStorage"]),
         library(
             "Sources/Simulator/Simulation",
-            ["Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", deque, heap]
+            [
+                "Messaging", "TandemConsumers", "TandemRaft", "TandemReplica", "TandemSimulatedDisk", "TandemStorage",
+                deque, heap,
+            ]
         ),
-        program("Sources/Simulator/simulate", ["Raft", "Simulation", argumentParser]),
+        program("Sources/Simulator/simulate", ["TandemRaft", "TandemSimulation", argumentParser]),
 
         cTarget("Sources/System/CChecksum", name: "CTandemChecksum"),
         cTarget("Sources/System/CSystem", name: "CTandemSystem"),
-        library("Sources/System/Threads", name: "TandemThreads", ["CTandemSystem"]),
+        library("Sources/System/Threads", ["CTandemSystem"]),
         cTarget("Sources/System/CIndexVFS", name: "CTandemIndexVFS", ["CTandemChecksum"], links: "sqlite3"),
         cTarget("Sources/System/CGnuTLS", name: "CTandemGnuTLS", links: "gnutls"),
         cTarget("Sources/System/CMicroHTTPD", name: "CTandemMicroHTTPD", links: "microhttpd"),
@@ -155,25 +159,31 @@ let package = Package(
         .systemLibrary(name: "CTandemYAML", path: "Sources/System/CYAML", providers: [.apt(["libyaml-dev"])]),
         .systemLibrary(name: "CTandemZlib", path: "Sources/System/CZlib", providers: [.apt(["zlib1g-dev"])]),
 
-        tests("Tests/Unit/RaftTests", ["Raft"]),
+        tests("Tests/Unit/RaftTests", ["TandemRaft"]),
         tests("Tests/Unit/MessagingTests", ["Messaging", "TandemCoding"]),
-        tests("Tests/Unit/ConsumersTests", ["Consumers", "Messaging", "Raft"]),
-        tests("Tests/Unit/MessageQueriesTests", ["MessageQueries", "Messaging"]),
-        tests("Tests/Unit/SecurityTests", ["Messaging", "Security"]),
+        tests("Tests/Unit/ConsumersTests", ["Messaging", "TandemConsumers", "TandemRaft"]),
+        tests("Tests/Unit/MessageQueriesTests", ["Messaging", "TandemMessageQueries"]),
+        tests("Tests/Unit/SecurityTests", ["Messaging", "TandemSecurity"]),
         tests(
             "Tests/Unit/ReplicaTests",
-            ["Consumers", "Messaging", "Node", "Raft", "Replica", "SimulatedDisk", "Storage"]
+            [
+                "Messaging", "TandemConsumers", "TandemNode", "TandemRaft", "TandemReplica", "TandemSimulatedDisk",
+                "TandemStorage",
+            ]
         ),
-        tests("Tests/Unit/StorageTests", ["Raft", "SimulatedDisk", "Storage"]),
+        tests("Tests/Unit/StorageTests", ["TandemRaft", "TandemSimulatedDisk", "TandemStorage"]),
         tests(
             "Tests/Unit/MessageIndexTests",
-            ["CTandemIndexVFS", "MessageIndex", "Messaging", "Raft", "SimulatedDisk", "Storage"]
+            [
+                "CTandemIndexVFS", "Messaging", "TandemMessageIndex", "TandemRaft", "TandemSimulatedDisk",
+                "TandemStorage",
+            ]
         ),
         tests(
             "Tests/Unit/HTTPServerTests",
             [
-                "CTandemGnuTLSClient", "HTTPServer", "Security", "SocketTestSupport", "TandemHTTPClient",
-                "TandemHTTPTransport", "TandemTesting", "TandemThreads", httpTypes, logging,
+                "CTandemGnuTLSClient", "SocketTestSupport", "TandemHTTPClient", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemSecurity", "TandemTesting", "TandemThreads", httpTypes, logging,
             ]
         ),
         tests(
@@ -184,46 +194,46 @@ let package = Package(
             "Tests/Unit/TandemClientTests",
             [
                 "Messaging", "SocketTestSupport", "TandemClient", "TandemHTTPTransport", "TandemURLSession",
-                "brief-client",
-                httpTypes,
+                "brief-client", httpTypes,
             ]
         ),
         tests(
             "Tests/Unit/NodeTests",
             [
-                "Consumers", "HTTPServer", "MessageIndex", "MessageQueries", "Messaging", "Node", "Raft", "Replica",
-                "SimulatedDisk", "Storage", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport",
-                "TandemThreads", httpTypes,
-                logging,
+                "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers", "TandemHTTPClient", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemMessageIndex", "TandemMessageQueries", "TandemNode", "TandemRaft",
+                "TandemReplica", "TandemSimulatedDisk", "TandemStorage", "TandemThreads", httpTypes, logging,
             ]
         ),
         tests(
             "Tests/Unit/APITests",
             [
-                "APITestSupport", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node",
-                "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security", "SimulatedDisk", "SocketTestSupport",
-                "Storage", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport", httpTypes, logging,
+                "APITestSupport", "Messaging", "OpenAPITestSupport", "SocketTestSupport", "TandemAPI", "TandemCoding",
+                "TandemConsumers", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport",
+                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemSecurity",
+                "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
             ]
         ),
-        tests("Tests/Unit/SQSTests", ["HTTPServer", "Messaging", "SQS", "Security", httpTypes]),
+        tests("Tests/Unit/SQSTests", ["Messaging", "TandemHTTPServer", "TandemSQS", "TandemSecurity", httpTypes]),
         tests(
             "Tests/Unit/TandemTests",
             [
-                "CommandSupport", "HTTPAPI", "HTTPServer", "Messaging", "Node", "NodeAPI", "Raft", "Replica",
-                "Security", "Storage", "TandemAPI", "TandemClient", "tandem", argumentParser, httpTypes, logging,
+                "Messaging", "TandemAPI", "TandemClient", "TandemCommandSupport", "TandemHTTPAPI", "TandemHTTPServer",
+                "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemSecurity", "TandemStorage",
+                "tandem", argumentParser, httpTypes, logging,
             ]
         ),
         tests(
             "Tests/Unit/ContractTests",
             [
-                "APITestSupport", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node",
-                "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security", "TandemAPI", "TandemHTTPTransport",
-                httpTypes, logging,
+                "APITestSupport", "Messaging", "OpenAPITestSupport", "TandemAPI", "TandemConsumers", "TandemHTTPAPI",
+                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNode", "TandemNodeAPI",
+                "TandemRaft", "TandemReplica", "TandemSecurity", httpTypes, logging,
             ]
         ),
         tests(
             "Tests/Unit/SimulationTests",
-            ["Messaging", "Raft", "SimulatedDisk", "Simulation"],
+            ["Messaging", "TandemRaft", "TandemSimulatedDisk", "TandemSimulation"],
             exclude: ["Scenarios"]
         ),
         tests("Tests/Unit/TidyTests", ["ProcessTestSupport"]),
@@ -232,8 +242,8 @@ let package = Package(
             "Tests/System/Acceptance",
             name: "AcceptanceTests",
             [
-                "OpenAPITestSupport", "ProcessTestSupport", "Security", "SocketTestSupport", "TandemClient",
-                "TandemHTTPClient", "TandemHTTPTransport", "TandemTesting", "TandemURLSession", httpTypes,
+                "OpenAPITestSupport", "ProcessTestSupport", "SocketTestSupport", "TandemClient", "TandemHTTPClient",
+                "TandemHTTPTransport", "TandemSecurity", "TandemTesting", "TandemURLSession", httpTypes,
                 inMemoryLogging, logging,
             ]
         ),
@@ -241,8 +251,8 @@ let package = Package(
             "Tests/System/Chaos",
             name: "ChaosTests",
             [
-                "ProcessTestSupport", "Raft", "Security", "SocketTestSupport", "Storage", "TandemClient",
-                "TandemHTTPClient", "TandemHTTPTransport", "TandemTesting", "messages-example", "queue-worker",
+                "ProcessTestSupport", "SocketTestSupport", "TandemClient", "TandemHTTPClient", "TandemHTTPTransport",
+                "TandemRaft", "TandemSecurity", "TandemStorage", "TandemTesting", "messages-example", "queue-worker",
                 httpTypes,
             ]
         ),
@@ -250,15 +260,15 @@ let package = Package(
             "Tests/Released",
             name: "ReleasedTests",
             [
-                "Consumers", "Messaging", "OpenAPITestSupport", "ProcessTestSupport", "Raft", "Replica", "Security",
-                "TandemClient", "TandemTesting",
+                "Messaging", "OpenAPITestSupport", "ProcessTestSupport", "TandemClient", "TandemConsumers",
+                "TandemRaft", "TandemReplica", "TandemSecurity", "TandemTesting",
             ],
             exclude: ["API", "Directories", "Encodings.txt", "Interface.txt", "Packages", "releases.txt"]
         ),
 
         .systemLibrary(name: "CTandemGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
-        library("Tests/Support/SocketTestSupport"),
-        library("Tests/Support/TestSelection"),
+        testSupport("Tests/Support/SocketTestSupport"),
+        testSupport("Tests/Support/TestSelection"),
         program(
             "deploy/examples",
             name: "messages-example",
@@ -269,15 +279,16 @@ let package = Package(
         ),
         program("Tests/Support/QueueWorker", name: "queue-worker", ["TandemClient", logging]),
         program("Tests/Support/BriefClient", name: "brief-client", ["TandemClient"]),
-        library(
+        testSupport(
             "Tests/Support/APITestSupport",
             [
-                "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node", "NodeAPI", "Raft",
-                "Replica", "TandemHTTPTransport", httpTypes, logging,
+                "Messaging", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer", "TandemHTTPTransport",
+                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", httpTypes,
+                logging,
             ]
         ),
-        library("Tests/Support/OpenAPITestSupport", ["YAML", httpTypes]),
-        library("Tests/Support/ProcessTestSupport", ["TandemTesting"]),
+        testSupport("Tests/Support/OpenAPITestSupport", ["TandemYAML", httpTypes]),
+        testSupport("Tests/Support/ProcessTestSupport", ["TandemTesting"]),
     ]
 )
 
@@ -289,23 +300,27 @@ if Context.environment["WITH_LIBNATS"] != nil {
         library(
             "Sources/Gateway/JetStream",
             [
-                "CTandemNATS", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Security",
-                "TandemCoding", "TandemHTTPTransport", "TandemThreads", deque, httpTypes, logging,
+                "CTandemNATS", "Messaging", "TandemCoding", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemMessageQueries", "TandemSecurity", "TandemThreads", deque, httpTypes,
+                logging,
             ]
         ),
         program(
             "Sources/Gateway/tandem-gateway",
-            ["CommandSupport", "HTTPAPI", "HTTPServer", "JetStream", "Security", "TandemAPI", argumentParser, logging]
+            [
+                "TandemAPI", "TandemCommandSupport", "TandemHTTPAPI", "TandemHTTPServer", "TandemJetStream",
+                "TandemSecurity", argumentParser, logging,
+            ]
         ),
-        tests("Tests/Unit/JetStreamTests", ["Consumers", "HTTPAPI", "JetStream", "Messaging"]),
+        tests("Tests/Unit/JetStreamTests", ["Messaging", "TandemConsumers", "TandemHTTPAPI", "TandemJetStream"]),
     ]
 }
 
 // Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
 // keep them. The client libraries must not depend on these modules.
 let serverModules: Set<String> = [
-    "Consumers", "HTTPAPI", "HTTPServer", "MessageIndex", "MessageQueries", "Node", "NodeAPI", "Raft", "Replica",
-    "Storage",
+    "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer", "TandemMessageIndex", "TandemMessageQueries", "TandemNode",
+    "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemStorage",
 ]
 for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
@@ -314,7 +329,10 @@ for target in package.targets where serverModules.contains(target.name) {
 // Only `deploy/test` sets this variable, for a build that is otherwise unoptimized. The simulator and the tests spend
 // most of their time in these modules. A frontend flag takes precedence over the -Onone of the command line.
 if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
-    let core = ["Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Simulation", "Storage", "TandemCoding"]
+    let core = [
+        "Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemReplica", "TandemSimulatedDisk",
+        "TandemSimulation", "TandemStorage",
+    ]
     for target in package.targets where core.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"]))
     }
@@ -322,8 +340,12 @@ if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
 
 // Only `deploy/test fuzz` sets this variable. Modules without a parser are not instrumented, to save build time.
 if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
-    let optimized = ["Messaging", "Security", "TandemCoding"]
-    let parsers = optimized + ["CTandemGnuTLS", "Consumers", "HTTPAPI", "HTTPServer", "Node", "NodeAPI", "Raft", "SQS"]
+    let optimized = ["Messaging", "TandemCoding", "TandemSecurity"]
+    let parsers =
+        optimized + [
+            "CTandemGnuTLS", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer", "TandemNode", "TandemNodeAPI",
+            "TandemRaft", "TandemSQS",
+        ]
     for target in package.targets where parsers.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))
         if optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-O"])) }
@@ -332,7 +354,7 @@ if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let fuzzer = program(
         "Tests/Fuzz",
         name: "fuzz",
-        (parsers + ["Replica", "Storage"]).map { .target(name: $0) } + [httpTypes]
+        (parsers + ["TandemReplica", "TandemStorage"]).map { .target(name: $0) } + [httpTypes]
     )
     fuzzer.linkerSettings = [.unsafeFlags(["-sanitize=fuzzer,address"])]
     package.targets.append(fuzzer)
@@ -341,7 +363,13 @@ if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
 // MARK: Kinds of targets
 
 func library(_ path: String, name: String? = nil, _ dependencies: [Target.Dependency] = []) -> Target {
-    inSwift(.target(name: name ?? folder(of: path), dependencies: dependencies, path: path))
+    let folderName = folder(of: path)
+    let prefixedName = folderName.hasPrefix("Tandem") ? folderName : "Tandem" + folderName
+    return inSwift(.target(name: name ?? prefixedName, dependencies: dependencies, path: path))
+}
+
+func testSupport(_ path: String, _ dependencies: [Target.Dependency] = []) -> Target {
+    library(path, name: folder(of: path), dependencies)
 }
 
 func program(_ path: String, name: String? = nil, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target

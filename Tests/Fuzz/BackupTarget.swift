@@ -1,10 +1,10 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
 import TandemCoding
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 
-@testable import Node
+@testable import TandemNode
 
 /// A backup file, or frames as kind (1 byte), length (2) and payload. The target adds the checksums and chain values
 /// of those, which no mutation would get right.

@@ -1,6 +1,6 @@
 import Messaging
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// The byte 0 and a consumer record, or another byte and a consumer state.
 struct ConsumerTarget: FuzzTarget {

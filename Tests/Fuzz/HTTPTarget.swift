@@ -1,10 +1,10 @@
 import HTTPTypes
 import Messaging
-import Security
 import TandemCoding
+import TandemSecurity
 
-@testable import HTTPAPI
-@testable import HTTPServer
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
 
 /// The first bytes of a connection: a TLS ClientHello, or an HTTP request with its target, headers and body.
 struct HTTPTarget: FuzzTarget {

@@ -1,11 +1,11 @@
-import Consumers
 import FoundationEssentials
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPServer
+import TandemSecurity
 
-@testable import NodeAPI
+@testable import TandemNodeAPI
 
 /// A webhook's signature header, time, id and body, separated by line feeds. Every kind of hook gets it twice: as a
 /// forgery, and with each `$` in the signature header replaced by a valid signature.

@@ -1,12 +1,12 @@
 import FoundationEssentials
 import Messaging
-import Raft
-import Replica
-import Storage
 import TandemAPI
 import TandemCoding
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
-@testable import Node
+@testable import TandemNode
 
 /// A peer path, a line feed and a request body. Binary formats also have names of their own in place of the path,
 /// because few mutations get through base64 and nested lengths.

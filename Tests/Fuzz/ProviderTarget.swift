@@ -1,4 +1,4 @@
-@testable import Security
+@testable import TandemSecurity
 
 /// An input is a key set, a discovery document, or a grant and a payload on two lines.
 struct ProviderTarget: FuzzTarget {

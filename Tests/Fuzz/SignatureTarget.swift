@@ -1,8 +1,8 @@
-import HTTPServer
 import HTTPTypes
 import Messaging
+import TandemHTTPServer
 
-@testable import SQS
+@testable import TandemSQS
 
 /// The values of `Authorization` and `X-Amz-Date`, a path and a body, separated by line feeds.
 struct SignatureTarget: FuzzTarget {

@@ -1,4 +1,4 @@
-@testable import Security
+@testable import TandemSecurity
 
 /// An input with a line feed is a header and a payload, which get a valid signature. Any other is a forged token.
 struct TokenTarget: FuzzTarget {

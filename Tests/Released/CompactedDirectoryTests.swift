@@ -1,5 +1,5 @@
 import Foundation
-import Security
+import TandemSecurity
 import XCTest
 
 /// The current program continues from the clusters and backups that `Directories/make-compacted` archived.

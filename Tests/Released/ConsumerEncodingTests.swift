@@ -1,9 +1,9 @@
 import Messaging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// The records and the state of consumers in format 3.
 final class ConsumerEncodingTests: EncodingTestCase {

@@ -1,8 +1,8 @@
-import Consumers
 import Foundation
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 import XCTest
 
 /// Compares encodings with the bytes that a released version produced, which are in Encodings.txt.

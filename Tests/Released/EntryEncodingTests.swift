@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 import XCTest
 
 /// The payloads of log entries in format 3, and memberships in every format.

@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// What format 4 adds to the records and the state of consumers.
 ///

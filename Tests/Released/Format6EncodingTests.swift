@@ -1,7 +1,7 @@
 import XCTest
 
-@testable import Consumers
 @testable import Messaging
+@testable import TandemConsumers
 
 /// What format 6 adds to consumers and dead letters.
 ///

@@ -1,5 +1,5 @@
 import Foundation
-import Security
+import TandemSecurity
 import XCTest
 
 /// The current program continues from the secured clusters and backups that `Directories/make-queues` archived.

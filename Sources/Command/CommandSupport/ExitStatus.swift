@@ -1,5 +1,5 @@
 package import ArgumentParser
-package import HTTPServer
+package import TandemHTTPServer
 
 /// A command's exit status.
 package enum ExitStatus: Int32, Sendable {

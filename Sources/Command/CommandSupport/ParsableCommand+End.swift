@@ -1,6 +1,6 @@
 package import ArgumentParser
 import Glibc
-import Security
+import TandemSecurity
 
 extension ParsableCommand {
     /// Reports an error, or prints the help or the version, and exits with the matching status.

@@ -1,5 +1,5 @@
 import ArgumentParser
-import CommandSupport
+import TandemCommandSupport
 import TandemHTTPClient
 
 /// The `tandem` command: a node, and the tools to use and observe a cluster.

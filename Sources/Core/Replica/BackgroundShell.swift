@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The environment of a state machine that runs outside the replica's turns, on a real or simulated thread.
 package protocol BackgroundShell: AnyObject {

@@ -1,5 +1,5 @@
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// What all components of a replica share: its configuration, the current time and the Raft node.
 package final class ReplicaContext {

@@ -1,6 +1,6 @@
 import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// One replica: routes inputs to its components, and carries out what its `RaftNode` asks for. The server and the
 /// simulator run this same code, each with its own `ReplicaShell`.

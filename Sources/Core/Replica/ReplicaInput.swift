@@ -1,6 +1,6 @@
 package import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// Everything that a replica reacts to. Large cases are indirect, so that queueing a write copies little.
 package enum ReplicaInput: Sendable {

@@ -1,5 +1,5 @@
-package import Consumers
 package import TandemCoding
+package import TandemConsumers
 
 /// A replica's metrics. Counters start at zero on each boot.
 package struct ReplicaMetrics: Hashable, Sendable {

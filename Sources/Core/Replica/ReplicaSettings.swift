@@ -1,6 +1,6 @@
-package import Consumers
 package import Messaging
-package import Raft
+package import TandemConsumers
+package import TandemRaft
 
 /// The settings of one replica.
 package struct ReplicaSettings: Sendable {

@@ -1,7 +1,7 @@
-package import Consumers
 package import Messaging
-package import Raft
-package import Storage
+package import TandemConsumers
+package import TandemRaft
+package import TandemStorage
 
 /// The importance of a log line.
 package enum LogLevel: Sendable {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The location of corrupt data on disk.
 package struct Corruption: Hashable, Sendable {

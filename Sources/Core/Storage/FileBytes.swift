@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 extension [UInt8] {
     func word(at offset: Int) -> UInt64 { littleEndian(at: offset) }

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The settings of a node's storage.
 package struct StorageSettings: Sendable {

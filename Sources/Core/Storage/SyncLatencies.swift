@@ -1,6 +1,6 @@
-import Raft
 import Synchronization
 package import TandemCoding
+import TandemRaft
 
 /// Tracks the latency of syncs.
 package final class SyncLatencies: Sendable {

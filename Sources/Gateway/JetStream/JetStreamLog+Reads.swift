@@ -1,7 +1,7 @@
 import Dispatch
-package import HTTPAPI
-package import MessageQueries
 package import Messaging
+package import TandemHTTPAPI
+package import TandemMessageQueries
 import TandemThreads
 
 extension JetStreamLog {

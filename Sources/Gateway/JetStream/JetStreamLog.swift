@@ -1,9 +1,9 @@
 import Dispatch
 import Glibc
-package import HTTPAPI
 package import Logging
 package import Messaging
 import Synchronization
+package import TandemHTTPAPI
 
 /// Messages in partitioned JetStream streams. `docs/reference/gateway-behavior.md` describes the guarantees.
 package final class JetStreamLog: ExternalEngine {

@@ -1,7 +1,7 @@
 import Dispatch
-import MessageQueries
 import Messaging
 import Synchronization
+import TandemMessageQueries
 
 /// Delivers new messages to subscribers. It reads each followed mailbox once for all of its subscribers.
 ///

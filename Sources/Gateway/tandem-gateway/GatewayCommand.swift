@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import HTTPAPI
-import HTTPServer
-import JetStream
 import Logging
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemJetStream
 
 /// `tandem-gateway`: serves the HTTP API from NATS JetStream until it is told to stop.
 @main

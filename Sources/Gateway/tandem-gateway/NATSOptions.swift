@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import JetStream
+import TandemCommandSupport
+import TandemJetStream
 
 /// Where the messages are stored.
 struct NATSOptions: ParsableArguments {

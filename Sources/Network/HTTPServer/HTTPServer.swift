@@ -1,7 +1,7 @@
 import Dispatch
 package import Logging
-import Security
 import Synchronization
+import TandemSecurity
 
 /// An HTTP/1.1 server with one acceptor thread and three kinds of loop thread, so that idle streams do not slow writes
 /// and clients cannot starve peers. Handlers are called on loop threads and must not block. They may respond later,

@@ -1,4 +1,4 @@
-package import Security
+package import TandemSecurity
 
 /// The address and limits of an ``HTTPServer``. Every limit has a default.
 package struct HTTPServerConfiguration: Sendable {

@@ -1,4 +1,4 @@
-package import HTTPServer
+package import TandemHTTPServer
 
 /// The settings of a node's HTTP interface.
 package struct APIConfiguration: Sendable {

@@ -1,5 +1,5 @@
-import HTTPServer
 import TandemAPI
+import TandemHTTPServer
 import TandemHTTPTransport
 
 /// The HTTP proxy of `--push-proxy`.

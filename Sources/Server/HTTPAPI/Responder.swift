@@ -1,4 +1,4 @@
-package import HTTPServer
+package import TandemHTTPServer
 
 /// A handler's interface to an `Exchange`. The first response is sent, and later ones are dropped.
 package protocol Responder: AnyObject, Sendable {

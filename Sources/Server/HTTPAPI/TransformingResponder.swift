@@ -1,4 +1,4 @@
-package import HTTPServer
+package import TandemHTTPServer
 
 /// A responder that modifies each response before sending it.
 package final class TransformingResponder: Responder {

@@ -1,5 +1,5 @@
-import Raft
-package import Storage
+import TandemRaft
+package import TandemStorage
 
 extension DataDirectory {
     /// Opens the index of this log, or creates a new one. An index beyond the log's end marks the tail as lost.

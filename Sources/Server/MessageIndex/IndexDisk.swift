@@ -1,4 +1,4 @@
-import Storage
+import TandemStorage
 
 /// The operations that decide what a power failure leaves of the index. Tests replace them to simulate one.
 protocol IndexDisk: Sendable {

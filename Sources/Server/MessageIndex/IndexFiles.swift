@@ -1,5 +1,5 @@
 import FoundationEssentials
-import Raft
+import TandemRaft
 
 /// The files of the shards: `view.db` starts at the first entry, `view-1234.db` after entry 1234.
 struct IndexFiles: Sendable {

@@ -1,5 +1,5 @@
 import Glibc
-import Raft
+import TandemRaft
 
 /// What a shard keeps in memory.
 struct ShardHeader: Sendable {

@@ -1,6 +1,6 @@
 import Messaging
-import Raft
 import Synchronization
+import TandemRaft
 
 /// One file of the message index, covering a range of the log. One thread writes; any thread may read.
 ///

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 /// The connection that writes to an index file. It caches the ids of names that recur.
 final class IndexWriter {

@@ -1,5 +1,5 @@
 package import Messaging
-package import Raft
+package import TandemRaft
 
 /// The fields of a message that are indexed.
 package struct IndexedMessage: Hashable, Sendable {

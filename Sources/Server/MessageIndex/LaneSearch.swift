@@ -1,6 +1,6 @@
 package import Messaging
-package import Storage
 import TandemCoding
+package import TandemStorage
 
 /// The lanes, other than the plain one, that occur in a range of ids. A million messages of one group take one item.
 struct LaneSummary: Sendable {

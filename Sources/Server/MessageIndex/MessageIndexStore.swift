@@ -1,7 +1,7 @@
 package import Messaging
-package import Raft
-package import Storage
 import Synchronization
+package import TandemRaft
+package import TandemStorage
 
 /// An index of messages by recipient and sender. It is derived from the log, so it may lag. It is rebuilt if it is
 /// missing, corrupt or from another history. On a full disk it stays empty until `restore` succeeds.

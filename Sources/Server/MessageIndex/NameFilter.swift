@@ -1,6 +1,6 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// A Bloom filter of the recipients and senders in a full shard, so that a search skips the shards without its names.
 struct NameFilter: Sendable {

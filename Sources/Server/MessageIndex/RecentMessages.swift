@@ -1,6 +1,6 @@
 import Messaging
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The newest messages of the index. They stay in memory until they form a large batch, because SQLite rewrites every
 /// page that a batch touches, however small the change.

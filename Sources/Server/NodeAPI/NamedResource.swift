@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
-import MessageQueries
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemSecurity
 
 /// What clients set, show, list and remove by name: a hook, a recurring message or a retention rule.
 ///

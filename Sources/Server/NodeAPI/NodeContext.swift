@@ -1,11 +1,11 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Logging
-import MessageQueries
-import Node
-import Replica
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
+import TandemReplica
 
 /// What the handlers of a node's routes share. It is a class because each request retains it until the response.
 final class NodeContext: Sendable {

@@ -1,10 +1,10 @@
-package import HTTPAPI
-import HTTPServer
 package import Logging
-import Node
-import Raft
 import TandemAPI
+package import TandemHTTPAPI
 import TandemHTTPClient
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
 
 /// A node's HTTP interface for clients and peers.
 package final class NodeServer: Sendable {

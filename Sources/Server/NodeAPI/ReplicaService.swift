@@ -1,11 +1,11 @@
-package import Consumers
 import Dispatch
-package import HTTPAPI
-package import MessageQueries
 package import Messaging
-package import Node
-package import Raft
-package import Replica
+package import TandemConsumers
+package import TandemHTTPAPI
+package import TandemMessageQueries
+package import TandemNode
+package import TandemRaft
+package import TandemReplica
 
 /// What the HTTP API needs from a node's replica. `NodeRuntime` documents each of these.
 package protocol ReplicaService: MessageSource, ConsumerService, TokenAuthority {

@@ -1,8 +1,8 @@
-import Consumers
-package import HTTPAPI
 package import Messaging
 import TandemAPI
 import TandemCoding
+import TandemConsumers
+package import TandemHTTPAPI
 
 /// What the API configures with a `PUT`. It lets `tandem apply` check a body with the handlers' own parsers.
 package enum ResourceKind: CaseIterable, Sendable {

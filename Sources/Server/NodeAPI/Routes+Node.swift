@@ -1,7 +1,7 @@
-import HTTPAPI
 import HTTPTypes
-import Security
 import TandemAPI
+import TandemHTTPAPI
+import TandemSecurity
 
 // The routes that only a node serves.
 extension Routes {

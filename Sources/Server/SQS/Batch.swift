@@ -1,6 +1,6 @@
-import HTTPAPI
-import HTTPServer
 import Messaging
+import TandemHTTPAPI
+import TandemHTTPServer
 
 /// The entries of a batch action, which succeed or fail separately. The single form of the action is a batch of one.
 struct Batch {

@@ -1,5 +1,5 @@
 import Messaging
-import Security
+import TandemSecurity
 
 /// The body and the attributes of an SQS message, and how they are stored.
 ///

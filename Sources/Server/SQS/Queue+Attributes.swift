@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
 
 /// Reads and changes the attributes of a queue.
 extension Queue {

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemSecurity
 
 /// A consumer viewed as an SQS queue. The queue is named after the consumer's recipient, and its tags and extra
 /// attributes are stored in the consumer's labels.

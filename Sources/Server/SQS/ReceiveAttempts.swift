@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
 import Synchronization
+import TandemConsumers
 
 /// The leases of recent receives with a `ReceiveRequestAttemptId`, which only this primary knows.
 ///

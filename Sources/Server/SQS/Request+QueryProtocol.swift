@@ -1,5 +1,5 @@
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 
 /// Recognizes the Query protocol, which older SQS clients and all SNS clients use, in order to refuse it by name.
 extension Request {

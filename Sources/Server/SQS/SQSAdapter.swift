@@ -1,12 +1,12 @@
-package import HTTPAPI
-package import HTTPServer
 import HTTPTypes
 import Logging
 package import Messaging
-package import NodeAPI
-package import Security
 import Synchronization
 import TandemCoding
+package import TandemHTTPAPI
+package import TandemHTTPServer
+package import TandemNodeAPI
+package import TandemSecurity
 
 /// The JSON protocol of Amazon SQS, on top of consumers.
 package final class SQSAdapter: ConsumerAdapter {

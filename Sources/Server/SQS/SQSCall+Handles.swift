@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Messaging
-import NodeAPI
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNodeAPI
+import TandemSecurity
 
 /// The actions on receipt handles.
 extension SQSCall {

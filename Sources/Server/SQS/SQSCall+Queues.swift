@@ -1,11 +1,11 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Logging
 import Messaging
-import NodeAPI
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNodeAPI
+import TandemSecurity
 
 /// The actions on queues, their attributes and their tags.
 extension SQSCall {

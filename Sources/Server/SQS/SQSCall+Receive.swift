@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Messaging
-import NodeAPI
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNodeAPI
+import TandemSecurity
 
 /// `ReceiveMessage`.
 extension SQSCall {

@@ -1,8 +1,8 @@
-import HTTPAPI
-import HTTPServer
 import Messaging
-import NodeAPI
-import Security
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNodeAPI
+import TandemSecurity
 
 /// `SendMessage` and `SendMessageBatch`.
 extension SQSCall {

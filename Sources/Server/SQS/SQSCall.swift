@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Messaging
-import NodeAPI
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNodeAPI
+import TandemSecurity
 
 /// One SQS request on the primary. Its extensions implement the actions.
 struct SQSCall: Sendable {

@@ -1,6 +1,6 @@
-package import HTTPAPI
-package import HTTPServer
 import HTTPTypes
+package import TandemHTTPAPI
+package import TandemHTTPServer
 
 /// An error with a code from the SQS documentation.
 package struct SQSError: ResponseError {

@@ -1,8 +1,8 @@
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemSecurity
 
 /// The `Authorization` header of AWS Signature Version 4.
 struct SignatureV4 {

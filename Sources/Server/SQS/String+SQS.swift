@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 
 extension String {
     var md5: [UInt8] { Crypto.md5(Array(utf8)) }

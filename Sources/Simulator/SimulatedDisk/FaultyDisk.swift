@@ -1,6 +1,6 @@
-import Raft
-package import Storage
 import Synchronization
+import TandemRaft
+package import TandemStorage
 
 /// An in-memory disk with fault injection. It is deterministic: the same seed and the same calls produce the same
 /// bytes.

@@ -1,6 +1,6 @@
-import Raft
-import Storage
 import Synchronization
+import TandemRaft
+import TandemStorage
 
 /// An open file of a `FaultyDisk`.
 final class FaultyFile: DiskFile {

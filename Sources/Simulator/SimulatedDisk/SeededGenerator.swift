@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Adapts `SplitMix64` to `RandomNumberGenerator`, for tests that use the standard library's random functions.
 package struct SeededGenerator: RandomNumberGenerator, Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A simulated file, with separate page cache and on-disk contents.
 struct SimulatedFile: Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The files and directory entries of a simulated disk, and their sync state. The same sequence of calls always
 /// produces the same state.

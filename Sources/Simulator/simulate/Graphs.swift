@@ -1,7 +1,7 @@
 import ArgumentParser
 import Dispatch
-import Simulation
 import Synchronization
+import TandemSimulation
 
 /// `simulate graphs`: tests every possible network partition.
 struct Graphs: ParsableCommand {

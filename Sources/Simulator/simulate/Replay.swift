@@ -1,8 +1,8 @@
 import ArgumentParser
 import Dispatch
 import FoundationEssentials
-import Simulation
 import Synchronization
+import TandemSimulation
 
 /// `simulate replay`: scenarios from files.
 struct Replay: ParsableCommand {

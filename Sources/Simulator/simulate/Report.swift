@@ -1,4 +1,4 @@
-import Simulation
+import TandemSimulation
 
 extension SeedRunner.Result {
     /// The summary of a run over many seeds.

@@ -1,7 +1,7 @@
 import ArgumentParser
 import FoundationEssentials
 import Glibc
-import Simulation
+import TandemSimulation
 
 extension Topology: ExpressibleByArgument {
     package init?(argument: String) { self.init(argument) }

@@ -1,6 +1,6 @@
 import Dispatch
-import Simulation
 import Synchronization
+import TandemSimulation
 
 /// Runs seeds on several threads. Each world stays on one thread.
 struct SeedRunner {

@@ -1,8 +1,8 @@
-package import HTTPAPI
 package import HTTPTypes
 import Synchronization
+package import TandemHTTPAPI
 
-@testable package import HTTPServer
+@testable package import TandemHTTPServer
 
 /// An exchange without a connection. It records the first response.
 package final class FakeExchange: Responder {

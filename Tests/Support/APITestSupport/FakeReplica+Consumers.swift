@@ -1,9 +1,9 @@
-package import MessageQueries
 package import Messaging
-import Node
-package import Replica
+package import TandemMessageQueries
+import TandemNode
+package import TandemReplica
 
-@testable package import Consumers
+@testable package import TandemConsumers
 
 /// The consumers of a `FakeReplica`.
 package struct FakeConsumers: Sendable {

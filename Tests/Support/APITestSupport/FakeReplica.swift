@@ -1,12 +1,12 @@
-import Consumers
-package import MessageQueries
-import NodeAPI
-package import Raft
-package import Replica
 import Synchronization
+import TandemConsumers
+package import TandemMessageQueries
+import TandemNodeAPI
+package import TandemRaft
+package import TandemReplica
 
 @testable package import Messaging
-@testable package import Node
+@testable package import TandemNode
 
 /// A replica whose outcomes a test sets. It completes requests immediately, on the caller's thread.
 package final class FakeReplica: ReplicaService {

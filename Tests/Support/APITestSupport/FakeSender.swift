@@ -1,6 +1,6 @@
-import NodeAPI
 import Synchronization
 package import TandemHTTPTransport
+import TandemNodeAPI
 
 /// Records the requests that would be forwarded to the primary, and returns the results that a test sets.
 package final class FakeSender: RequestSending {

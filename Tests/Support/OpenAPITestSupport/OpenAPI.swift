@@ -1,5 +1,5 @@
 import Foundation
-import YAML
+import TandemYAML
 
 /// This package's openapi.yaml, with helpers that resolve references.
 package struct OpenAPI {

@@ -1,7 +1,7 @@
 import Dispatch
 import XCTest
 
-@testable import NodeAPI
+@testable import TandemNodeAPI
 
 /// The bridge from callbacks to `async` code.
 final class AwaitingTests: XCTestCase {

@@ -1,17 +1,17 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Node
-import Raft
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
-@testable import NodeAPI
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
+@testable import TandemReplica
 
 /// What operators see of consumers that fall behind: in `/consumers`, `/metrics` and `/status`.
 final class BacklogTests: APITestCase {

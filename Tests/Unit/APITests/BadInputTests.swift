@@ -1,10 +1,10 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
+import TandemHTTPServer
+import TandemRaft
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// Each wrong request gets the right 4xx problem, and nothing is proposed.
 class BadInputTests: APITestCase {

@@ -1,11 +1,11 @@
 import APITestSupport
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// Batches, plain text and idempotency keys.
 class BatchTests: APITestCase {

@@ -2,11 +2,11 @@ import APITestSupport
 import Foundation
 import HTTPTypes
 import Messaging
-import Replica
 import TandemHTTPTransport
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 private let named = "/messages?sender=a&recipient=b"
 

@@ -1,11 +1,11 @@
 import APITestSupport
 import Foundation
 import HTTPTypes
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 final class ConsoleTests: APITestCase {
     // openapi.yaml does not list CORS headers for each operation.

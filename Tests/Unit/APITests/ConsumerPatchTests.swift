@@ -1,13 +1,13 @@
 import APITestSupport
-import Consumers
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Replica
-import Security
+import TandemConsumers
+import TandemHTTPServer
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// `PATCH /consumers/{name}`, and `PUT` of an earlier response, with webhooks and scopes.
 final class ConsumerPatchTests: SecuredTestCase {

@@ -1,13 +1,13 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Raft
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemRaft
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// `expires` in `POST /messages`.
 final class ExpiryTests: APITestCase {

@@ -1,15 +1,15 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Raft
-import Replica
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// Live delivery: event streams, line streams and long polls.
 final class FollowTests: APITestCase {

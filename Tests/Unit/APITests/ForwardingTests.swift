@@ -1,19 +1,19 @@
 import APITestSupport
 import Glibc
-import HTTPServer
 import HTTPTypes
 import Logging
 import Messaging
-import Raft
-import Replica
 import SocketTestSupport
 import TandemHTTPClient
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
-@testable import NodeAPI
+@testable import TandemHTTPAPI
+@testable import TandemNode
+@testable import TandemNodeAPI
 
 /// Two local nodes, one of which forwards to the other over a real connection.
 final class ForwardingTests: XCTestCase {

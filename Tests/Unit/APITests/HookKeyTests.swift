@@ -1,12 +1,12 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
-import Security
+import TandemConsumers
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
-@testable import NodeAPI
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
 
 final class HookKeyTests: SecuredTestCase {
     private static let key: String = String(repeating: "A", count: 43)

@@ -1,15 +1,15 @@
 import APITestSupport
-import Consumers
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
-import Security
+import TandemConsumers
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// Incoming webhooks on a node with a secret. No request to a hook has a token.
 final class HookTests: SecuredTestCase {

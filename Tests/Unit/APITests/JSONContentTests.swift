@@ -3,7 +3,7 @@ import HTTPTypes
 import Messaging
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// JSON values as `content`, `attributes`, `group` and `priority`.
 final class JSONContentTests: APITestCase {

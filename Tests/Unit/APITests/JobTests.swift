@@ -1,16 +1,16 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
-import Node
-import Raft
-import Replica
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
 @testable import Messaging
-@testable import NodeAPI
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
 
 /// The rare cases of one job's state, of searches and of totals. `ConsumerOperatorTests` has the usual ones.
 final class JobTests: APITestCase {

@@ -1,15 +1,15 @@
 import APITestSupport
-import Consumers
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import NodeAPI
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
 
 /// What happens to a lease request while it waits, and to leases that don't reach their client.
 final class LeaseTests: SecuredTestCase {

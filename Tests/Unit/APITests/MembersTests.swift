@@ -1,10 +1,10 @@
 import APITestSupport
 import HTTPTypes
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// `GET`, `POST` and `DELETE /members`.
 final class MembersTests: APITestCase {

@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
-import Replica
-import Storage
 import TandemAPI
 import TandemCoding
+import TandemHTTPServer
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// `GET /metrics`.
 final class MetricsTests: APITestCase {

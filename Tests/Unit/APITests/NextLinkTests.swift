@@ -1,6 +1,6 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 import XCTest
 
 /// Where a reader resumes, and how long it waits.

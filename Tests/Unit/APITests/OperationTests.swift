@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
-import Raft
-import Replica
 import TandemAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// `/status`, `/livez`, `/readyz`, and shutting down.
 class OperationTests: APITestCase {

@@ -2,7 +2,7 @@ import APITestSupport
 import HTTPTypes
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// CORS: what pages from other origins may read and send.
 final class OriginTests: APITestCase {

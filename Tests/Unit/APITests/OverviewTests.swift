@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Replica
+import TandemHTTPServer
+import TandemNode
+import TandemReplica
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
-@testable import NodeAPI
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
 
 /// `GET /backlogs` and `GET /consumers/{name}/activity`.
 final class OverviewTests: APITestCase {

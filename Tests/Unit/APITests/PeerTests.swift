@@ -1,11 +1,11 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
 import TandemAPI
+import TandemHTTPServer
+import TandemRaft
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// The calls that only peers make.
 class PeerTests: APITestCase {

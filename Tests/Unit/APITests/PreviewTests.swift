@@ -1,7 +1,7 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
+import TandemConsumers
 import XCTest
 
 /// The `preview` parameter of the lists of messages.

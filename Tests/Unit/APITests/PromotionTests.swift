@@ -1,11 +1,11 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
-import Replica
+import TandemHTTPServer
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// `POST /promote`.
 class PromotionTests: APITestCase {

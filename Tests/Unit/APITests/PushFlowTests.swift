@@ -1,10 +1,10 @@
-import Consumers
 import HTTPTypes
 import Messaging
+import TandemConsumers
 import TandemHTTPTransport
 import XCTest
 
-@testable import NodeAPI
+@testable import TandemNodeAPI
 
 final class PushFlowTests: XCTestCase {
     private var flow: PushFlow = PushFlow()

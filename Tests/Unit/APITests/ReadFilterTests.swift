@@ -1,8 +1,8 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemHTTPServer
+import TandemSecurity
 import XCTest
 
 /// Lists of recipients, prefixes and attributes in `GET /messages`.

@@ -1,13 +1,13 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Raft
-import Replica
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// `GET /messages` and `GET /messages/{id}`.
 class ReceiveTests: APITestCase {

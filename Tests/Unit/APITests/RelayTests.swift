@@ -1,13 +1,13 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
-import Replica
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// How a backup handles requests that only the primary can serve.
 final class RelayTests: APITestCase {

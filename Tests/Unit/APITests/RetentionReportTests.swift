@@ -1,13 +1,13 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
 import TandemAPI
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// What operators see of compaction and quotas: in `/retention/usage`, `/status` and `/metrics`.
 final class RetentionReportTests: APITestCase {

@@ -1,10 +1,10 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
+import TandemConsumers
+import TandemNode
+import TandemRaft
+import TandemReplica
 import XCTest
 
 /// `/retention/rules`.

@@ -1,13 +1,13 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Raft
-import Replica
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// `GET` and `PUT /retention`, and how readers learn of deleted messages.
 final class RetentionTests: APITestCase {

@@ -1,10 +1,10 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
+import TandemHTTPServer
+import TandemRaft
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// Paths, methods and hosts.
 class RoutingTests: APITestCase {

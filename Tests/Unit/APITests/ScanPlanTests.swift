@@ -1,12 +1,12 @@
 import APITestSupport
-import HTTPAPI
 import Messaging
-import SimulatedDisk
+import TandemHTTPAPI
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import NodeAPI
+@testable import TandemConsumers
+@testable import TandemNodeAPI
 
 /// A plan saves reads, but it must find every harm that reading the whole log finds.
 final class ScanPlanTests: XCTestCase {

@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
 import TandemAPI
+import TandemHTTPServer
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// `POST /messages` with a valid message.
 class SendTests: APITestCase {

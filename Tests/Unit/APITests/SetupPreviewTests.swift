@@ -1,12 +1,12 @@
 import APITestSupport
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Node
-import Replica
+import TandemMessageQueries
+import TandemNode
+import TandemReplica
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// The counts of `POST /preview`. The queue `a` has handled four of the ten messages to `bob`.
 final class SetupPreviewTests: APITestCase {

@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
-import Raft
-import Replica
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// The positions that subscribers receive, and the memory that they hold.
 final class SubscriberTests: APITestCase {

@@ -1,12 +1,12 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import Raft
-import Replica
+import TandemHTTPServer
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemNode
 
 /// `POST /leader`.
 class TransferTests: APITestCase {

@@ -1,11 +1,11 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
+import TandemConsumers
 import XCTest
 
-@testable import HTTPAPI
-@testable import NodeAPI
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
 
 final class WebhookTests: APITestCase {
     private let now = Timestamp(millisecondsSinceEpoch: 1_614_265_330_000)

@@ -1,9 +1,9 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class ConsumerStateTests: XCTestCase {
     private static let time = Timestamp(millisecondsSinceEpoch: 5000)

@@ -3,7 +3,7 @@ import Messaging
 import TestSelection
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// The phase `integrations` compares many more expressions with another implementation.
 final class CronExpressionTests: XCTestCase {

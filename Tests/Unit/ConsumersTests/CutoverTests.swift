@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class CutoverTests: XCTestCase {
     private let dispatcher = ConsumerDispatcher(testing: ConsumerState(), lastInheritedStamp: .zero)

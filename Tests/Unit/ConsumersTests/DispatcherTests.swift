@@ -2,7 +2,7 @@ import Messaging
 import TestSelection
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// Decisions that depend on a large state, on disputed clocks or on an earlier primary.
 final class DispatcherTests: XCTestCase {

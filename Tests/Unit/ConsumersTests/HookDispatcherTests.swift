@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class HookDispatcherTests: XCTestCase {
     private var state = ConsumerState()

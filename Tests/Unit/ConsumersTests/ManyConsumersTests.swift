@@ -1,9 +1,9 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// No turn visits all consumers.
 final class ManyConsumersTests: XCTestCase {

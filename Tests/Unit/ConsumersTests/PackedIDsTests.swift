@@ -1,8 +1,8 @@
-import Raft
 import TandemCoding
+import TandemRaft
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class PackedIDsTests: XCTestCase {
     func testPackedIDsMatchADictionaryUnderRandomOperations() throws {

@@ -2,7 +2,7 @@ import Messaging
 import TestSelection
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class RecurringDispatcherTests: XCTestCase {
     /// A primary whose batches commit at once. Times are in seconds.

@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class ScheduleSearchTests: XCTestCase {
     private func schedule(from sender: String = "shop", to recipient: String) -> Schedule {

@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 final class SettingsTableTests: XCTestCase {
     func testSettingsTableListsEveryConsumerSetting() {

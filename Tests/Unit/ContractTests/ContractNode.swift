@@ -2,12 +2,12 @@ import APITestSupport
 import HTTPTypes
 import Logging
 import Messaging
-import Security
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
-@testable import HTTPServer
-@testable import NodeAPI
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
+@testable import TandemNodeAPI
 
 /// A server with a fake replica.
 final class ContractNode {

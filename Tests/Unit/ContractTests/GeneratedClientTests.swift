@@ -1,6 +1,6 @@
-import Consumers
 import Foundation
 import OpenAPITestSupport
+import TandemConsumers
 import XCTest
 
 /// Properties of openapi.yaml that client generators depend on. Order matters, so the tests read the text.

@@ -5,8 +5,8 @@ import OpenAPITestSupport
 import TestSelection
 import XCTest
 
-@testable import HTTPAPI
-@testable import HTTPServer
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
 
 /// Checks openapi.yaml against the route table, and for internal consistency.
 final class OpenAPITests: XCTestCase {

@@ -1,11 +1,11 @@
-import HTTPServer
 import HTTPTypes
-import Node
 import OpenAPITestSupport
 import TandemAPI
+import TandemHTTPServer
+import TandemNode
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// Checks problem types against their documentation.
 final class ProblemContractTests: XCTestCase {

@@ -1,8 +1,8 @@
 import APITestSupport
 import HTTPTypes
-import MessageQueries
-import Node
-import Replica
+import TandemMessageQueries
+import TandemNode
+import TandemReplica
 
 extension StatusContractTests {
     private struct OneByte: BackupStream {

@@ -1,15 +1,15 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
 import OpenAPITestSupport
-import Replica
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemReplica
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
 
 /// How to get each status of the routes for consumers, scheduled messages and deletion.
 extension StatusContractTests {

@@ -1,13 +1,13 @@
 import APITestSupport
-import Consumers
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Replica
-import Security
+import TandemConsumers
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemReplica
+import TandemSecurity
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// How to get each status of `POST /hooks/{name}`.
 extension StatusContractTests {

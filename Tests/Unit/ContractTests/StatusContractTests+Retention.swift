@@ -1,10 +1,10 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
-import Node
 import OpenAPITestSupport
-import Replica
+import TandemConsumers
+import TandemNode
+import TandemReplica
 
 /// How to get each status of the routes under `/retention`.
 extension StatusContractTests {

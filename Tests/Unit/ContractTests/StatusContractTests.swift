@@ -1,17 +1,17 @@
 import APITestSupport
 import HTTPTypes
-import MessageQueries
 import OpenAPITestSupport
-import Raft
-import Replica
 import TandemAPI
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 import TestSelection
 import XCTest
 
-@testable import HTTPAPI
-@testable import HTTPServer
-@testable import Node
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
+@testable import TandemNode
 
 /// A node can return every documented response of every operation, in the documented form.
 final class StatusContractTests: XCTestCase {

@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 final class AddressTests: XCTestCase {
     private func address(_ text: String) throws -> IPAddress { try XCTUnwrap(IPAddress(text)) }

@@ -1,7 +1,7 @@
 import TandemThreads
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 final class DeadlineHeapTests: XCTestCase {
     private let start = MonotonicInstant.now

@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 final class DescriptorBudgetTests: XCTestCase {
     func testDescriptorLimitIsDividedAmongClientsPeersAndOtherUses() throws {

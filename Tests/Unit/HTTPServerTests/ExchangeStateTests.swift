@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 final class ExchangeStateTests: XCTestCase {
     func testResponseGivenBeforeTheHandlerReturnsIsSentWithoutSuspending() {

@@ -1,5 +1,5 @@
 import Dispatch
-import HTTPServer
+import TandemHTTPServer
 import TestSelection
 import XCTest
 

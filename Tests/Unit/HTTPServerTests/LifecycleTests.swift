@@ -1,7 +1,7 @@
 import Dispatch
-import HTTPServer
 import Logging
 import SocketTestSupport
+import TandemHTTPServer
 import TandemTesting
 import TestSelection
 import XCTest

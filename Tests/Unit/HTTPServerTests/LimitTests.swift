@@ -2,7 +2,7 @@ import Glibc
 import HTTPTypes
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 class LimitTests: XCTestCase {
     func assertIsTurnedAway(by server: ServerUnderTest) throws {

@@ -1,6 +1,6 @@
 import Dispatch
 import Foundation
-import HTTPServer
+import TandemHTTPServer
 import TestSelection
 import XCTest
 

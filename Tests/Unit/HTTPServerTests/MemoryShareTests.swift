@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 final class MemoryShareTests: XCTestCase {
     private let memory = MemoryBudget(limit: 800)

@@ -1,7 +1,7 @@
 import HTTPTypes
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 final class RequestPeekTests: XCTestCase {
     private var limits: HTTPServerConfiguration {

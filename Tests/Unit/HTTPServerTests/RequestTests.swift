@@ -1,5 +1,5 @@
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 import XCTest
 
 class RequestTests: XCTestCase {

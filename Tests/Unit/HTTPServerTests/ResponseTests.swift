@@ -1,7 +1,7 @@
 import Dispatch
-import HTTPServer
 import HTTPTypes
 import Synchronization
+import TandemHTTPServer
 import TestSelection
 import XCTest
 

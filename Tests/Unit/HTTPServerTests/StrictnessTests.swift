@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import HTTPServer
+@testable import TandemHTTPServer
 
 /// Invalid requests that libmicrohttpd 0.9.75 would accept. The server refuses each one and closes the connection
 /// without calling the handler.

@@ -1,4 +1,4 @@
-import HTTPServer
+import TandemHTTPServer
 import XCTest
 
 class TimeoutTests: XCTestCase {

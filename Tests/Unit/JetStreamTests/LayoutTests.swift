@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import JetStream
+@testable import TandemJetStream
 
 /// Stored messages and their ids depend on these rules, so they must never change.
 final class LayoutTests: XCTestCase {

@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
 import XCTest
 
-@testable import JetStream
+@testable import TandemJetStream
 
 final class QueueMappingTests: XCTestCase {
     private func settings(_ json: String, changing base: ConsumerSettings? = nil) throws -> ConsumerSettings {

@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import JetStream
+@testable import TandemJetStream
 
 final class SpaceBudgetTests: XCTestCase {
     private let first = Partition(number: 0)

@@ -1,10 +1,10 @@
 import CTandemIndexVFS
 import Foundation
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 /// Corruption of whole pages and files. `IndexBitFlipTests` flips single bits.
 final class IndexCorruptionTests: XCTestCase {

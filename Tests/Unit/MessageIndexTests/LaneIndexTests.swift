@@ -1,11 +1,11 @@
 import Foundation
 import Messaging
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 /// Searches by lane and by several recipients, in two files and in memory.
 final class LaneIndexTests: XCTestCase {

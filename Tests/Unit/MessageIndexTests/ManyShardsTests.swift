@@ -1,9 +1,9 @@
 import Foundation
 import Messaging
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 /// An index with more shards than open readers. Each shard has one message for "all" and one for its own recipient.
 final class ManyShardsTests: XCTestCase {

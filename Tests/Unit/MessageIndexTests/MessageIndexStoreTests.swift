@@ -1,11 +1,11 @@
 import Foundation
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 final class MessageIndexStoreTests: XCTestCase {
     private var directory = ""

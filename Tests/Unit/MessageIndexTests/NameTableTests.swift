@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 final class NameTableTests: XCTestCase {
     func testNamesKeepTheirIndexesWhileTheTableGrows() {

@@ -1,8 +1,8 @@
 import Foundation
-import SimulatedDisk
 import Synchronization
+import TandemSimulatedDisk
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 /// Watches a real directory, and tracks what a power failure could leave of it. Each name may have any of its bindings
 /// since the last directory sync. Each file may have any of its sizes since its last sync, and each sector any of its

@@ -1,10 +1,10 @@
 import Foundation
 import Messaging
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 final class PowerFailureTests: XCTestCase {
     private let directory = FileManager.default.temporaryDirectory.path + "/tandem-power-\(UUID())"

@@ -1,11 +1,11 @@
 import Foundation
 import Messaging
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 /// Expiry, skipping and the row budget in index searches.
 final class SearchTests: XCTestCase {

@@ -1,10 +1,10 @@
 import Foundation
 import Messaging
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import MessageIndex
+@testable import TandemMessageIndex
 
 /// Searches for carried messages whose blocks are in three files, in memory, or not indexed yet.
 final class SliceSearchTests: XCTestCase {

@@ -1,5 +1,5 @@
-import MessageQueries
 import Messaging
+import TandemMessageQueries
 import XCTest
 
 final class PageBuilderTests: XCTestCase {

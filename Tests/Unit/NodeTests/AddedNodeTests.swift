@@ -1,17 +1,17 @@
 import Glibc
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
 import Synchronization
 import TandemAPI
 import TandemHTTPClient
+import TandemHTTPServer
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// A node that an operator added to a cluster, but whose own join request does not succeed.
 final class AddedNodeTests: XCTestCase {

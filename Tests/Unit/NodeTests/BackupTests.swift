@@ -1,12 +1,12 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class BackupTests: XCTestCase {
     private let cluster = ClusterID(high: 1, low: 2)

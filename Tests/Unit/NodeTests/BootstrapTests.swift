@@ -1,15 +1,15 @@
 import Foundation
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
 import Synchronization
 import TandemAPI
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Cluster bootstrap with failing disks.
 final class BootstrapTests: XCTestCase {

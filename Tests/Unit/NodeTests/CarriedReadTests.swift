@@ -1,15 +1,15 @@
-import Consumers
 import Foundation
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemConsumers
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Reads of carried messages on real nodes, compared with the messages that were sent.
 final class CarriedReadTests: XCTestCase {

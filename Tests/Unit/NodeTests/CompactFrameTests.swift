@@ -1,10 +1,10 @@
 import Messaging
-import Raft
-import Replica
 import TandemCoding
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class CompactFrameTests: XCTestCase {
     private typealias Request = RequestEnvelope<ReplicateBody>

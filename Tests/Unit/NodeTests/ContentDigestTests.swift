@@ -1,14 +1,14 @@
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
 import Synchronization
 import TandemAPI
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Nodes reject RPCs and replies that were corrupted in transit.
 final class ContentDigestTests: XCTestCase {

@@ -1,7 +1,7 @@
 import Synchronization
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class DeferredCompletionsTests: XCTestCase {
     private let told = ToldNumbers()

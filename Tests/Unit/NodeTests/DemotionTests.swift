@@ -1,11 +1,11 @@
 import FoundationEssentials
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Two voters, one of which is demoted to a learner and then permanently lost.
 final class DemotionTests: XCTestCase {

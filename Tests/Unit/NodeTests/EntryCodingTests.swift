@@ -1,7 +1,7 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class EntryCodingTests: XCTestCase {
     private let entries: [Entry] = {

@@ -1,14 +1,14 @@
 import FoundationEssentials
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
 import Synchronization
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// A node whose disk is full still votes, so that there is a leader as soon as space is available.
 final class FullDiskTests: XCTestCase {

@@ -1,9 +1,9 @@
-import Raft
-import Replica
 import TandemAPI
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class HealthVerdictTests: XCTestCase {
     private func verdict(isCatchingUp: Bool) -> HealthVerdict {

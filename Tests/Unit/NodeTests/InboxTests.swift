@@ -1,11 +1,11 @@
 import Dispatch
-import Raft
 import Synchronization
+import TandemRaft
 import TandemThreads
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class InboxTests: XCTestCase {
     func testReceiveReturnsAllElementsInOrder() {

@@ -1,16 +1,16 @@
 import Foundation
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import Node
+@testable import TandemConsumers
+@testable import TandemNode
 
 /// Flips single bits anywhere in `view.db`, and reads through the reader that clients and consumers use.
 final class IndexBitFlipTests: XCTestCase {

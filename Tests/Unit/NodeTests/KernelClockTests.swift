@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class KernelClockTests: XCTestCase {
     func testKernelClockReportsAFiniteOffsetAndANonNegativeError() throws {

@@ -1,21 +1,21 @@
 import FoundationEssentials
 import Glibc
-import HTTPServer
 import HTTPTypes
 import Logging
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
 import Synchronization
 import TandemAPI
 import TandemHTTPClient
+import TandemHTTPServer
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Real replicas in this process: real disks in a temporary directory, real HTTP between them, no gateway.
 final class LocalCluster {

@@ -1,9 +1,9 @@
-import HTTPServer
 import HTTPTypes
-import Raft
 import Synchronization
+import TandemHTTPServer
+import TandemRaft
 
-@testable import Node
+@testable import TandemNode
 
 /// A fake node of the cluster to join. It records join requests and returns the responses that a test sets.
 final class MembersServer: Sendable {

@@ -1,11 +1,11 @@
 import Messaging
-import Raft
-import Replica
 import Synchronization
 import TandemAPI
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// How nodes report membership changes.
 final class MembershipTests: XCTestCase {

@@ -1,9 +1,9 @@
-import MessageQueries
 import Messaging
 import Synchronization
+import TandemMessageQueries
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class MessageFeedTests: XCTestCase {
     func testAMessageThatExpiredBeforeItWasAppliedIsNotDelivered() {

@@ -1,17 +1,17 @@
 import Foundation
-import HTTPServer
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
 import Synchronization
 import TandemAPI
+import TandemHTTPServer
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class NodeRuntimeTests: XCTestCase {
     private var cluster: LocalCluster?

@@ -1,11 +1,11 @@
 import Foundation
-import Raft
-import Replica
-import Storage
 import Synchronization
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// B18: a node whose data directory was restored from an older copy has lost votes and entries it acknowledged.
 final class OlderDirectoryTests: XCTestCase {

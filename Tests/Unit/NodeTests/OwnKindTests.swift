@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// How a node determines its member kind before its replica starts.
 final class OwnKindTests: XCTestCase {

@@ -1,8 +1,8 @@
-import Raft
 import TandemAPI
+import TandemRaft
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class ProblemLogTests: XCTestCase {
     private let forming = ReplicaStatus.Problem(name: .forming, detail: "Start b.")

@@ -1,7 +1,7 @@
 import Synchronization
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// How the pool shares threads between subscribers that are catching up and other reads.
 final class ReaderPoolTests: XCTestCase {

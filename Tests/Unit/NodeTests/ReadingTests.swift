@@ -1,11 +1,11 @@
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Gaps and start times, on one real replica.
 final class ReadingTests: XCTestCase {

@@ -1,15 +1,15 @@
 import Foundation
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
 import TandemAPI
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// B14, B15: corrupt entries are repaired from other nodes, and are never served in the meantime.
 final class RepairTests: XCTestCase {

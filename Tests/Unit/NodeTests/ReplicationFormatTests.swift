@@ -1,14 +1,14 @@
 import Foundation
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class ReplicationFormatTests: XCTestCase {
     func testReplicatedMessageIsUnchangedByEncodingAndDecoding() throws {

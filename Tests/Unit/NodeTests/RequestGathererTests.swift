@@ -1,9 +1,9 @@
-import Consumers
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class RequestGathererTests: XCTestCase {
     private var gatherer = RequestGatherer()

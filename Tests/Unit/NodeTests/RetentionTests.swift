@@ -1,13 +1,13 @@
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Retention deletes the same messages on every node.
 final class RetentionTests: XCTestCase {

@@ -1,9 +1,9 @@
 import Messaging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class RevocationTests: XCTestCase {
     private var cluster: LocalCluster?

@@ -1,11 +1,11 @@
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// A node that was down while its peers trimmed the entries it lacks.
 final class SnapshotTests: XCTestCase {

@@ -1,9 +1,9 @@
-import Raft
-import Replica
 import TandemAPI
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class StallTests: XCTestCase {
     private var detector = StallDetector()

@@ -1,12 +1,12 @@
 import HTTPTypes
 import Messaging
-import Raft
-import Replica
-import Storage
 import TandemAPI
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Message timestamps increase along the log, regardless of the machines' clocks.
 final class StampTests: XCTestCase {

@@ -1,6 +1,6 @@
-import Consumers
 import Foundation
-import Node
+import TandemConsumers
+import TandemNode
 import XCTest
 
 final class TimeZoneDatabaseTests: XCTestCase {

@@ -1,9 +1,9 @@
 import Foundation
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 final class TurnMonitorTests: XCTestCase {
     private var monitor = TurnMonitor(electionTimeout: .milliseconds(150))

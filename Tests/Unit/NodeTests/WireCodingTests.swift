@@ -1,11 +1,11 @@
 import Messaging
-import Raft
-import Storage
 import TandemAPI
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Node
-@testable import Replica
+@testable import TandemNode
+@testable import TandemReplica
 
 final class WireCodingTests: XCTestCase {
     private let sender = MemberIdentity(id: "a", incarnation: Incarnation(.max))

@@ -1,11 +1,11 @@
 import Foundation
 import Messaging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// Compares the handwritten JSON codec for RPCs with Foundation's.
 final class WireValueTests: XCTestCase {

@@ -1,13 +1,13 @@
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
 import TandemAPI
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// A pair with a witness, on real disks and over real HTTP.
 final class WitnessTests: XCTestCase {

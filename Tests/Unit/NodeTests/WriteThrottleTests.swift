@@ -1,12 +1,12 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
 import Synchronization
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 import TestSelection
 import XCTest
 
-@testable import Node
+@testable import TandemNode
 
 /// What happens when writes outpace a message index.
 final class WriteThrottleTests: XCTestCase {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// How many appends a leader with the default settings sends before the first is acknowledged.

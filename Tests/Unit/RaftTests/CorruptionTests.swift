@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// A node with corrupt entries on its disk.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Group B of Pitfalls.md: votes and acknowledgements must wait for the disk, and writes must stay in order.

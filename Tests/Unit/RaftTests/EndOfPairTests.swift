@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Membership changes that turn a pair into another topology. Promoting the survivor of a pair needs no consent to data

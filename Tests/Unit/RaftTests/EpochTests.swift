@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import Raft
+@testable import TandemRaft
 
 /// How a single node handles RPCs from other epochs.
 final class EpochTests: XCTestCase {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Flow control: how much the leader sends to a peer, and when.

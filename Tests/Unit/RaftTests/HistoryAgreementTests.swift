@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// How nodes record, report and clear the results of history comparisons.

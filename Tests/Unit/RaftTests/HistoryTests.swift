@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// A node stops if, and only if, its history differs from the majority's.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 

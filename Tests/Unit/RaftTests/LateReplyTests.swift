@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Stale replies, and rejections that must have no effect.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Which membership changes are valid.

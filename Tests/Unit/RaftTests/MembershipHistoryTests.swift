@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import Raft
+@testable import TandemRaft
 
 /// Which senders a node accepts, given the memberships in its log.
 final class MembershipHistoryTests: XCTestCase {

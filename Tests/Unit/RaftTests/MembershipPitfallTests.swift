@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Group E of Pitfalls.md, and A13, C14 and C15: membership bugs in other Raft implementations.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// One test for each rule in §5.3 and §5.4.2 of the Raft paper (extended version).

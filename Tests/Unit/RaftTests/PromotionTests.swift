@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Forced promotion of one node, and the return of the others.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// The results of proposals and when they are reported, including pitfalls G3 and G4.

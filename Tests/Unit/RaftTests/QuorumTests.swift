@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Compares the commit index with the definition of a majority.

@@ -1,7 +1,7 @@
 import TestSelection
 import XCTest
 
-@testable import Raft
+@testable import TandemRaft
 
 /// `RaftLog` in isolation.
 final class RaftLogTests: XCTestCase {

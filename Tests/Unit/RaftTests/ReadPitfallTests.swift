@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Group D of Pitfalls.md: non-linearizable reads in other Raft implementations.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// Log compaction, and followers that need compacted entries (Raft §7).

@@ -1,5 +1,5 @@
 import Foundation
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 

@@ -1,5 +1,5 @@
 import Foundation
-import Raft
+import TandemRaft
 import XCTest
 
 /// Measures Raft's CPU cost without disk or network, with three nodes on one thread.

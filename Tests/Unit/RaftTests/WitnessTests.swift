@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 import XCTest
 
 /// The pair with a witness (Pitfalls.md F1–F11): what the leader sends the witness, when it commits without its backup,

@@ -1,8 +1,8 @@
 import Messaging
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The retention time, which determines the age of messages. Times are in seconds.
 final class AgeTests: XCTestCase {

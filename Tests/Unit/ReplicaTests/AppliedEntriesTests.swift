@@ -1,10 +1,10 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Node
-@testable import Replica
+@testable import TandemNode
+@testable import TandemReplica
 
 /// Effects that must wait until an entry is applied or durable.
 final class AppliedEntriesTests: XCTestCase {

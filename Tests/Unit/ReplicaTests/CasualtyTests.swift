@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// The totals of a carry, if a consumer changes between the scan and the proposal.
 final class CasualtyTests: XCTestCase {

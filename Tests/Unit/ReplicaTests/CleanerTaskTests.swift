@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class CleanerTaskTests: XCTestCase {
     private typealias Situation = CleanerTask.Situation

@@ -1,10 +1,10 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The setting `collapse`.
 final class CollapseTests: LaneTestCase {

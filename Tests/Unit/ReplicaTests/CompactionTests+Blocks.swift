@@ -1,11 +1,11 @@
 import Messaging
-import Raft
-import SimulatedDisk
 import Synchronization
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import Replica
-@testable import Storage
+@testable import TandemReplica
+@testable import TandemStorage
 
 extension CompactionTests {
     func testPolicyThatPassesRuledMessagesEachSecondLeavesFewBlocks() throws {

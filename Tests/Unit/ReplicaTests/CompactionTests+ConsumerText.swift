@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// Erasure of the groups, reasons and settings in the consumer state.
 extension CompactionTests {

@@ -1,13 +1,13 @@
-import Consumers
 import Foundation
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 extension CompactionTests {
     /// Preallocated space that the log can still use does not count.

@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// Limits that hold before compaction, and the size limits of queues.
 extension CompactionTests {

@@ -1,12 +1,12 @@
-import Consumers
 import Foundation
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The usage ledger with more recipients than tallies, and the cost of keeping it.
 extension CompactionTests {

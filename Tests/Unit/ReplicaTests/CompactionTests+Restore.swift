@@ -1,13 +1,13 @@
-import Consumers
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Node
-@testable import Replica
+@testable import TandemNode
+@testable import TandemReplica
 
 extension CompactionTests {
     func testLedgerEqualsAFullScanAfterARestore() throws {

@@ -1,8 +1,8 @@
 import Messaging
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 extension CompactionTests {
     func testRetentionRuleIsRefusedIfItConflictsOrTheClusterFormatIsTooOld() throws {

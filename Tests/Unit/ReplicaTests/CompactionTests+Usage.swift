@@ -1,12 +1,12 @@
-import Consumers
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The usage ledger and the quotas that rest on it.
 extension CompactionTests {

@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The cleaner on a single node, with the disk work run by hand.
 final class CompactionTests: XCTestCase {

@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// Which ends of a lease count as attempts, and what becomes of dead letters.
 final class ConsumerAttemptTests: XCTestCase {

@@ -1,10 +1,10 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class ConsumerDecisionTests: XCTestCase {
     private let result = Draft(sender: "worker", recipient: "out", content: "done")

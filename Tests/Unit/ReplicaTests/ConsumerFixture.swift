@@ -1,10 +1,10 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// A single primary with the consumer "q" for the recipient "q".
 final class ConsumerFixture {

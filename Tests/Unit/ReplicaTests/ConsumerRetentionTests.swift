@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class ConsumerRetentionTests: XCTestCase {
     /// Only consumers that hold the whole log must release it.

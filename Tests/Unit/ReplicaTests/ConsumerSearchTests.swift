@@ -1,10 +1,10 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 /// Consumers whose next match is behind more messages than one read checks.
 final class ConsumerSearchTests: XCTestCase {

@@ -1,10 +1,10 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The totals of messages that leave a consumer without an ack, and changes of its filter.
 final class DepartureTests: XCTestCase {

@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// A dispatcher with the consumer "q", on a log in memory. Every turn checks the invariants of lanes and plans.
 final class DispatchFixture {

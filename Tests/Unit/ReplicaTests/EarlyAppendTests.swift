@@ -1,8 +1,8 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// A backup that receives pipelined appends out of order.
 final class EarlyAppendTests: XCTestCase {

@@ -1,9 +1,9 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// Leases that share the append of their message.
 final class EarlyLeaseTests: LaneTestCase {

@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class FateTests: XCTestCase {
     private struct Case {

@@ -1,9 +1,9 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class GroupFormatTests: XCTestCase {
     func testGroupAndPriorityAreRefusedOnEveryPathInFormat3() throws {

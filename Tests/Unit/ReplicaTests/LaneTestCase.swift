@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 import XCTest
 
 /// A job such as "a1" is in the group "a", "-1" has no group, and "a1!" has priority 9.

@@ -1,10 +1,10 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 /// Filters, groups and priorities of consumers.
 final class LaneTests: LaneTestCase {

@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// The turns of groups in large leases, and leases during the discovery of a large backlog.
 final class LaneTurnTests: XCTestCase {

@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
+import TandemConsumers
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The settings `rate` and `ratePerGroup`.
 final class LeaseRateTests: LaneTestCase {

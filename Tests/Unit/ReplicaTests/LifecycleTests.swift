@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class LifecycleTests: XCTestCase {
     private let cluster = ScriptedLifecycle.cluster

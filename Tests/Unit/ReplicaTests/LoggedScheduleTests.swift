@@ -1,10 +1,10 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 final class LoggedScheduleTests: XCTestCase {
     /// Schedules a message for each delay in milliseconds, and returns their numbers.

@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
 /// The changes that a primary makes when members move or are upgraded.

@@ -1,9 +1,9 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
+@testable import TandemConsumers
 
 /// Says what may be leased by looking at every job. It has no lanes, caches or scheduler.
 private struct NaiveSelector {

@@ -1,7 +1,7 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class OffsetEstimatorTests: XCTestCase {
     /// An exchange with a clock that is ahead by `offset`. `there` and `back` are the delays, in microseconds.

@@ -1,10 +1,10 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 final class PackedDeadLetterTests: XCTestCase {
     /// Makes 1200 dead letters, of which the first 200 are packed in format 4. Returns their leases.

@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The primary of a pair or of three voters, whose peers are played by the test.
 final class PairTrimTests: XCTestCase {

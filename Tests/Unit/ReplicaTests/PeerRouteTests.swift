@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
 final class PeerRouteTests: XCTestCase {

@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
 /// When a backup counts as caught up. Times are in milliseconds.

@@ -1,9 +1,9 @@
 import Messaging
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 /// The operations that only the SQS API uses: deduplication and move tasks.
 final class QueueOperationTests: XCTestCase {

@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import SimulatedDisk
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import Replica
-@testable import Storage
+@testable import TandemReplica
+@testable import TandemStorage
 
 /// The consumer state in checkpoints and snapshots, and its effect on retention and disk space.
 final class RecordStorageTests: XCTestCase {

@@ -1,11 +1,11 @@
-import Consumers
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
 import Synchronization
+import TandemConsumers
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 
-@testable import Replica
+@testable import TandemReplica
 
 /// Records a replica's requests to its shell, without performing them.
 final class RecordingShell: ReplicaShell {

@@ -1,9 +1,9 @@
 import Messaging
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 /// Recurring messages, and acks that schedule messages, on a whole replica.
 final class RecurringReplicaTests: XCTestCase {

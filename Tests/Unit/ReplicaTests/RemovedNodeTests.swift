@@ -1,8 +1,8 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// How a removed node treats members that missed its removal.
 final class RemovedNodeTests: XCTestCase {

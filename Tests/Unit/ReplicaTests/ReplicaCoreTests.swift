@@ -1,9 +1,9 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// How a replica handles its inputs, turn by turn.
 final class ReplicaCoreTests: XCTestCase {

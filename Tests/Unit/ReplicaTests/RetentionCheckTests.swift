@@ -1,11 +1,11 @@
 import Messaging
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 /// Which messages retention deletes, and the snapshot that a trimmed log starts from.
 final class RetentionCheckTests: XCTestCase {

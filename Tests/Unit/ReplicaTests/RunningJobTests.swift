@@ -1,10 +1,10 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 import XCTest
 
-@testable import Consumers
-@testable import Replica
+@testable import TandemConsumers
+@testable import TandemReplica
 
 extension ConsumerFixture {
     fileprivate var applied: ConsumerSnapshot { replica.core.consumers.snapshot }

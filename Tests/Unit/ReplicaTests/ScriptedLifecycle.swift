@@ -1,8 +1,8 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 
-@testable import Replica
+@testable import TandemReplica
 
 /// The lifecycle of node d, with scripted peers and no delays.
 final class ScriptedLifecycle: LifecycleShell {

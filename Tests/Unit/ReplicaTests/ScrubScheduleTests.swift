@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Replica
-@testable import Storage
+@testable import TandemReplica
+@testable import TandemStorage
 
 final class ScrubScheduleTests: XCTestCase {
     /// The steps of 256 KiB that a scrub with an interval of one hour takes in ten minutes.

@@ -1,7 +1,7 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class TicketTableTests: XCTestCase {
     func testPruningKeepsPendingValuesUntilTheyExpire() {

@@ -1,7 +1,7 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Replica
+@testable import TandemReplica
 
 final class TrustedTimeTests: XCTestCase {
     private static let day: Int64 = 86_400_000_000

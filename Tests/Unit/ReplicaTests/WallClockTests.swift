@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
 /// How a node judges its wall clock. Times are in milliseconds.

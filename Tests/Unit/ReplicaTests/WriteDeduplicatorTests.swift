@@ -1,6 +1,6 @@
 import Messaging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 import XCTest
 
 /// How a primary handles writes with an idempotency key.

@@ -1,11 +1,11 @@
 import Foundation
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemHTTPServer
+import TandemSecurity
 import XCTest
 
-@testable import SQS
+@testable import TandemSQS
 
 /// The signatures are from botocore 1.45.8, for the example key of the AWS documentation.
 final class SignatureV4Tests: XCTestCase {

@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 import XCTest
 
 final class AccessKeyTests: XCTestCase {

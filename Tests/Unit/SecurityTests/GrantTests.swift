@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 final class GrantTests: XCTestCase {
     private func claims(_ grants: [String], _ payload: String) throws -> TokenClaims {

@@ -3,7 +3,7 @@ import Synchronization
 import TestSelection
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 final class ProviderTests: XCTestCase {
     private typealias Vectors = ProviderVectors

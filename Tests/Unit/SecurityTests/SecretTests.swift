@@ -1,7 +1,7 @@
 import Foundation
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 final class SecretTests: XCTestCase {
     private func makeFile() throws -> SecretFile {

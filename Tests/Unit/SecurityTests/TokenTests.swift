@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 final class TokenTests: XCTestCase {
     private let generated = Result { try Secret.generate() }

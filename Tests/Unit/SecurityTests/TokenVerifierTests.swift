@@ -1,5 +1,5 @@
-import Security
 import Synchronization
+import TandemSecurity
 import XCTest
 
 /// The cache must not accept a token that a full verification would reject.

@@ -1,4 +1,4 @@
-import Simulation
+import TandemSimulation
 import TestSelection
 import XCTest
 

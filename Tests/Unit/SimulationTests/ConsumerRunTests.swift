@@ -1,9 +1,9 @@
 import Messaging
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 final class ConsumerRunTests: XCTestCase {
     func testWorkersDrainTheirQueuesWhileEveryNodeCrashes() throws {

@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 /// Clusters with a round trip of 40 ms, whose jitter reorders the appends. The simulated time makes the speed exact.
 final class DistanceTests: XCTestCase {

@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 /// Forced promotions that lose entries or cause a split brain.
 final class EpochRunTests: XCTestCase {

@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 final class GraphTests: XCTestCase {
     /// There are 1, 3, 16 and 218 non-isomorphic directed graphs with one to four nodes.

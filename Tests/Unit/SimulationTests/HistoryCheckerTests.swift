@@ -1,7 +1,7 @@
 import Messaging
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 /// The checker reports a rule exactly if the history violates it.
 final class HistoryCheckerTests: XCTestCase {

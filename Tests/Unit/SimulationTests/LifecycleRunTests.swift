@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 /// Bootstrap and joining, with faults at chosen points.
 final class LifecycleRunTests: XCTestCase {

@@ -1,8 +1,8 @@
-import Replica
+import TandemReplica
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 /// Disks that are wiped or rolled back. The other nodes continue with all acknowledged messages.
 final class LossRunTests: XCTestCase {

@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 /// Membership changes in the simulator.
 final class MembershipTests: XCTestCase {

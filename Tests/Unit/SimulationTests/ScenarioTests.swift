@@ -1,10 +1,10 @@
 import Foundation
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 final class ScenarioTests: XCTestCase {
     func testScenarioTextRoundTrips() throws {

@@ -1,8 +1,8 @@
-import Raft
+import TandemRaft
 import TestSelection
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 final class SlowDiskTests: XCTestCase {
     /// Each write takes longer than an election timeout, as on a memory card, a network share or an overloaded disk.

@@ -1,7 +1,7 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Simulation
+@testable import TandemSimulation
 
 final class WorldPartTests: XCTestCase {
     func testEventQueueOrdersByTimeThenByInsertion() {

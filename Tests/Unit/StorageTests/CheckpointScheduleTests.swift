@@ -1,7 +1,7 @@
-import Raft
+import TandemRaft
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 final class CheckpointScheduleTests: XCTestCase {
     private func entry(_ index: LogIndex, _ kind: Entry.Kind, bytes: Int = 1) -> Entry {

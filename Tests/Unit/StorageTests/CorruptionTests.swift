@@ -1,10 +1,10 @@
 import Foundation
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Corruption of the log is always detected, never prevents startup and never causes wrong entries to be served. Intact
 /// copies repair it (Pitfalls.md B14, B15, R10).

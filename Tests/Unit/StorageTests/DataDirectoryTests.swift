@@ -1,8 +1,8 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Tests the identity, the vote, locking and the order of writes.
 final class DataDirectoryTests: StorageTestCase {

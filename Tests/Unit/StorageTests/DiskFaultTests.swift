@@ -1,10 +1,10 @@
-import Raft
-import SimulatedDisk
 import Synchronization
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// I/O errors are fatal, and a full disk is not.
 final class DiskFaultTests: StorageTestCase {

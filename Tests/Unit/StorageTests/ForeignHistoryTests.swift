@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
 /// A metadata file is intact and belongs to this node, but is older than the log or from another history. It must never

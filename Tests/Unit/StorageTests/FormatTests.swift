@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
 /// An earlier release rejects a directory with a newer format before it reads any data that it does not understand.

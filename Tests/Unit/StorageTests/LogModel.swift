@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// A simple in-memory model of a data directory's expected contents.
 struct LogModel: Hashable {

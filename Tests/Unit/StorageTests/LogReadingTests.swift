@@ -1,8 +1,8 @@
 import Dispatch
-import Raft
-import SimulatedDisk
-import Storage
 import Synchronization
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
 /// Tests log reads: size limits, batch boundaries and concurrency.

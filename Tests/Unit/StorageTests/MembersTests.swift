@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import XCTest
 
 /// A node must know which members to ask for copies, even if the lost entry is the membership itself.

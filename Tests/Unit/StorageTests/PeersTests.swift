@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Tests the recorded boots of peers, which detect a peer that has lost state (Pitfalls.md B18).
 final class PeersTests: StorageTestCase {

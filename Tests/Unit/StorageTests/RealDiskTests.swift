@@ -1,9 +1,9 @@
 import Dispatch
 import Foundation
-import Raft
-import SimulatedDisk
-import Storage
 import Synchronization
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 

@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
 import Synchronization
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Older segments keep one offset for each run of small entries, and readers search the run.
 final class RecordRunTests: CorruptionTestCase {

@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Tests recovery from torn writes and from empty or missing segments (modelled on canonical/raft's test_uv_load.c and
 /// LogCabin's SegmentedLogTest).

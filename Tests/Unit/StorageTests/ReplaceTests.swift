@@ -1,7 +1,7 @@
 import Foundation
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Tests atomic file replacement.
 final class ReplaceTests: XCTestCase {

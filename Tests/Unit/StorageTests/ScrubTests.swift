@@ -1,7 +1,7 @@
 import Foundation
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 

@@ -1,10 +1,10 @@
 import Foundation
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// An append that needs the next segment does not wait until that segment is filled with zeros.
 final class SegmentPreparationTests: StorageTestCase {

@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Startup reads the summary of a sealed, fully applied segment instead of scanning it. The recovered log is the same
 /// even if a summary is lost, and corruption in a skipped segment is detected before it is served.

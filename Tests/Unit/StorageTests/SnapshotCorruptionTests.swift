@@ -1,9 +1,9 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import TestSelection
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// A snapshot that is corrupt or does not match the log never causes data to be deleted (Pitfalls.md B16).
 final class SnapshotCorruptionTests: CorruptionTestCase {

@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 
 /// A seeded sequence of calls that append to, trim and replace the log.
 struct SnapshotWorkload {

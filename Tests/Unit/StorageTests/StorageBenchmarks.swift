@@ -1,6 +1,6 @@
 import Foundation
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 import XCTest
 
 /// Prints measurements only. Run with `TANDEM_BENCHMARK=1 swift test -c release --filter StorageBenchmarks`.

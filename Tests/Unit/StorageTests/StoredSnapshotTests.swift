@@ -1,8 +1,8 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 import XCTest
 
-@testable import Storage
+@testable import TandemStorage
 
 /// Tests logs that start after a snapshot, because they were trimmed or replaced.
 final class StoredSnapshotTests: StorageTestCase {

@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 import TestSelection
 import XCTest
 

@@ -1,5 +1,5 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 
 /// A seeded sequence of `DataDirectory.persist` calls, with appends of all sizes and kinds, message batches,
 /// truncations, votes and multi-part calls.

@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 final class BenchFiguresTests: XCTestCase {

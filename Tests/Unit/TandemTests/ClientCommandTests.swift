@@ -3,7 +3,7 @@ import Foundation
 import TandemClient
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 /// The argument parsing and output of the client commands.

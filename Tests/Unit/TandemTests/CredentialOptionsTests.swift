@@ -1,7 +1,7 @@
 import ArgumentParser
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 final class CredentialOptionsTests: XCTestCase {

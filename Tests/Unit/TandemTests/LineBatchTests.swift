@@ -1,7 +1,7 @@
 import TandemClient
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 /// How `tandem send` batches lines, and splits a rejected batch.

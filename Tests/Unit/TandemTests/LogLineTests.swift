@@ -3,7 +3,7 @@ import Logging
 import Messaging
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 final class LogLineTests: XCTestCase {

@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 final class MemoryOptionTests: XCTestCase {

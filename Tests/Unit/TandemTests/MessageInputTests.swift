@@ -2,7 +2,7 @@ import Foundation
 import TandemClient
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 /// The input of `tandem send --json`.

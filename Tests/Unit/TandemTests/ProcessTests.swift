@@ -1,7 +1,7 @@
 import TandemClient
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 /// Signal handling and wait notices.

@@ -1,11 +1,11 @@
 import ArgumentParser
-import HTTPServer
-import Node
-import Replica
+import TandemHTTPServer
+import TandemNode
+import TandemReplica
 import XCTest
 
-@testable import CommandSupport
-@testable import HTTPAPI
+@testable import TandemCommandSupport
+@testable import TandemHTTPAPI
 @testable import tandem
 
 final class SecurityOptionsTests: XCTestCase {

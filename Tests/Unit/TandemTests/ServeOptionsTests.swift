@@ -1,15 +1,15 @@
 import ArgumentParser
 import Foundation
-import HTTPServer
-import Node
-import Raft
-import Replica
-import Storage
 import TandemClient
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import XCTest
 
-@testable import CommandSupport
-@testable import HTTPAPI
+@testable import TandemCommandSupport
+@testable import TandemHTTPAPI
 @testable import tandem
 
 /// The parsing, validation and help of the `tandem serve` options, and the resulting configuration.

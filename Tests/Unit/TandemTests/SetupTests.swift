@@ -1,7 +1,7 @@
-import CommandSupport
 import HTTPTypes
 import Messaging
-import NodeAPI
+import TandemCommandSupport
+import TandemNodeAPI
 import XCTest
 
 @testable import tandem

@@ -1,7 +1,7 @@
 import ArgumentParser
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 /// Texts on the command line that begin with a dash.

@@ -1,6 +1,6 @@
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 /// Splitting standard input into lines, with various encodings and line endings.

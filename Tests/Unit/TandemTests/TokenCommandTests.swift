@@ -1,9 +1,9 @@
 import ArgumentParser
 import Messaging
-import Security
+import TandemSecurity
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 final class TokenCommandTests: XCTestCase {

@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemAPI
 import XCTest
 
-@testable import CommandSupport
+@testable import TandemCommandSupport
 @testable import tandem
 
 final class ValueTests: XCTestCase {

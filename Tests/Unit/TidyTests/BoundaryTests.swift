@@ -8,12 +8,17 @@ final class BoundaryTests: XCTestCase {
 
     func testPureCoreImportsNoIOModules() throws {
         let allowed: [String: Set<String>] = [
-            "Raft": ["CTandemChecksum", "TandemCoding", "DequeModule", "HeapModule"], "Messaging": ["TandemCoding"],
+            "TandemRaft": ["CTandemChecksum", "TandemCoding", "DequeModule", "HeapModule"],
+            "Messaging": ["TandemCoding"],
             "TandemCoding": [],
-            "Consumers": ["TandemCoding", "DequeModule", "Messaging"],
-            "Replica": ["TandemCoding", "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Storage"],
-            "Simulation": [
-                "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
+            "TandemConsumers": ["TandemCoding", "DequeModule", "Messaging"],
+            "TandemReplica": [
+                "TandemCoding", "TandemConsumers", "DequeModule", "HeapModule", "Messaging", "TandemRaft",
+                "TandemStorage",
+            ],
+            "TandemSimulation": [
+                "TandemConsumers", "DequeModule", "HeapModule", "Messaging", "TandemRaft", "TandemReplica",
+                "TandemSimulatedDisk", "TandemStorage",
                 "Synchronization",
             ],
         ]
@@ -34,12 +39,17 @@ final class BoundaryTests: XCTestCase {
             let imported = files.filter { $0.target == module }.flatMap { imports(of: $0, onLinux: true) }
             pending += imported.filter { modules.insert($0).inserted }
         }
-        XCTAssertTrue(modules.contains("HTTPAPI"))
-        let cluster: Set = ["CTandemConsole", "MessageIndex", "Node", "NodeAPI", "Raft", "Replica", "Storage"]
+        XCTAssertTrue(modules.contains("TandemHTTPAPI"))
+        let cluster: Set = [
+            "CTandemConsole", "TandemMessageIndex", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica",
+            "TandemStorage",
+        ]
         XCTAssertEqual(modules.intersection(cluster), [])
     }
 
-    private static let pure = ["TandemCoding", "Consumers", "Raft", "Messaging", "Replica", "Simulation"]
+    private static let pure = [
+        "TandemCoding", "TandemConsumers", "TandemRaft", "Messaging", "TandemReplica", "TandemSimulation",
+    ]
 
     func testPureCoreUsesNoSystemClockOrRandomness() throws {
         for file in try SourceTree.swiftSources() where Self.pure.contains(file.target) {
@@ -99,7 +109,7 @@ final class BoundaryTests: XCTestCase {
     }
 
     func testLibrariesDoNotPrint() throws {
-        let commands = ["CommandSupport", "simulate", "tandem", "TandemTesting"]
+        let commands = ["TandemCommandSupport", "simulate", "tandem", "TandemTesting"]
         for file in try SourceTree.swiftSources() where !commands.contains(file.target) {
             XCTAssertEqual(code(in: file, matches: /\b(print|debugPrint|dump)\(/), [], "\(file.path) prints")
         }
@@ -125,11 +135,11 @@ final class BoundaryTests: XCTestCase {
     /// Whether a file wraps a C library, and may therefore use unsafe constructs.
     private static func isWall(_ file: SourceTree.File) -> Bool {
         switch file.target {
-        case "HTTPServer": file.name.hasPrefix("MHD")
-        case "YAML": file.name == "YAMLWriter.swift"
+        case "TandemHTTPServer": file.name.hasPrefix("MHD")
+        case "TandemYAML": file.name == "YAMLWriter.swift"
         case "TandemHTTPClient": file.name.hasPrefix("Curl")
-        case "JetStream": file.name == "NATSConnection.swift"
-        case "Security": file.name.hasPrefix("TLS")
+        case "TandemJetStream": file.name == "NATSConnection.swift"
+        case "TandemSecurity": file.name.hasPrefix("TLS")
         case "TandemThreads": ["Semaphore.swift", "ThreadStart.swift", "WakeBatch.swift"].contains(file.name)
         default: false
         }

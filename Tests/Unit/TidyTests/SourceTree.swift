@@ -32,11 +32,11 @@ struct SourceTree {
             }
         }
 
-        /// The target the file belongs to: `Raft`.
+        /// The target the file belongs to: `TandemRaft`.
         var target: String {
             let folder = path.split(separator: "/").dropFirst(2).first.map(String.init) ?? ""
-            let hasPrefix = ["Coding", "HTTPClient", "HTTPTransport", "Threads", "URLSessionTransport"].contains(folder)
-            return hasPrefix ? "Tandem" + folder : folder
+            let keepsItsName = ["Messaging", "simulate"].contains(folder) || folder.lowercased().hasPrefix("tandem")
+            return keepsItsName ? folder : "Tandem" + folder
         }
 
         var name: String { path.split(separator: "/").last.map(String.init) ?? path }

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Security
+import TandemSecurity
 
 /// The identity providers whose tokens a server accepts.
 package struct ProviderOptions: ParsableArguments {

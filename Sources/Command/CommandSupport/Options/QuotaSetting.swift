@@ -1,5 +1,5 @@
 import ArgumentParser
-package import Security
+package import TandemSecurity
 
 /// A daily allowance on the command line, such as `stored=1GiB` or `keys=500000`.
 package struct QuotaSetting: OptionValue, Sendable {

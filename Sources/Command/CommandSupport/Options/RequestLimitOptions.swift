@@ -1,6 +1,6 @@
 package import ArgumentParser
-package import HTTPAPI
-import HTTPServer
+package import TandemHTTPAPI
+import TandemHTTPServer
 
 /// How much a server accepts from its clients.
 package struct RequestLimitOptions: ParsableArguments {

@@ -1,8 +1,8 @@
 package import ArgumentParser
-package import HTTPServer
 import Logging
-import Security
 package import TandemAPI
+package import TandemHTTPServer
+import TandemSecurity
 
 /// How a node encrypts its connections, and whom it trusts.
 package struct SecurityOptions: ParsableArguments {

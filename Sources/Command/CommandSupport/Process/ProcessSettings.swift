@@ -1,6 +1,6 @@
 import CTandemSystem
 import Glibc
-import HTTPServer
+import TandemHTTPServer
 
 /// Settings that a server needs for its whole process.
 package enum ProcessSettings {

@@ -1,8 +1,8 @@
 import HTTPTypes
 import Logging
-package import Security
 import TandemHTTPClient
 import TandemHTTPTransport
+package import TandemSecurity
 import TandemThreads
 
 /// Keeps the keys of one identity provider current. Each has its own thread, so that an outage delays no other.

@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
 import Glibc
-import Node
 import TandemClient
+import TandemCommandSupport
+import TandemNode
 
 /// `tandem backup`
 struct Backup: AsyncParsableCommand {

@@ -1,8 +1,8 @@
-import CommandSupport
 import FoundationEssentials
 import Glibc
-import Node
-import Storage
+import TandemCommandSupport
+import TandemNode
+import TandemStorage
 
 /// The destination of a backup. A file gets its name only once it is complete and durable.
 struct BackupOutput: Sendable {

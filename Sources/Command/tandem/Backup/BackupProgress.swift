@@ -1,6 +1,6 @@
-import CommandSupport
 import Glibc
-import Node
+import TandemCommandSupport
+import TandemNode
 
 /// A progress bar on standard error, if that is a terminal.
 struct BackupProgress {

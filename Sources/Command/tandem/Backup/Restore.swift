@@ -1,11 +1,11 @@
 import ArgumentParser
-import CommandSupport
 import Glibc
 import Messaging
-import Node
-import Raft
-import Storage
 import TandemAPI
+import TandemCommandSupport
+import TandemNode
+import TandemRaft
+import TandemStorage
 
 /// `tandem restore`
 struct Restore: ParsableCommand {

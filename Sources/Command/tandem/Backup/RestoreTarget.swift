@@ -1,7 +1,7 @@
-import CommandSupport
 import FoundationEssentials
-import Raft
-import Storage
+import TandemCommandSupport
+import TandemRaft
+import TandemStorage
 
 /// The data directory that a restore writes to. It may be a mount point, so it is written in place. A marker file stops
 /// a node from starting on an incomplete restore.

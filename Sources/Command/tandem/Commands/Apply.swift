@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
 import HTTPTypes
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemNodeAPI
 
 /// `tandem apply`
 struct Apply: AsyncParsableCommand {

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// The commands for single messages and dead letters.
 extension ConsumerCommand {

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// `tandem consumer`, or `tandem queue`
 struct ConsumerCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemNodeAPI
 
 /// `tandem export`
 struct Export: AsyncParsableCommand {

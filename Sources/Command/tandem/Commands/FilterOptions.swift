@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// The options that select messages, for `tandem receive` and for consumers.
 struct FilterOptions: ParsableArguments {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import HTTPAPI
 import TandemClient
+import TandemCommandSupport
+import TandemHTTPAPI
 
 /// `tandem migrate`
 struct Migrate: AsyncParsableCommand {

@@ -1,5 +1,5 @@
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 // Resumes reading after messages that are no longer retained.
 extension Receive {

@@ -1,5 +1,5 @@
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// `tandem receive --consumer`
 extension Receive {

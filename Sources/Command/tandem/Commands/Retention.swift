@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
 import Messaging
 import TandemClient
+import TandemCommandSupport
 
 /// `tandem retention`
 struct Retention: AsyncParsableCommand {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import CommandSupport
-import MessageIndex
 import Messaging
-import Raft
-import Storage
+import TandemCommandSupport
+import TandemMessageIndex
+import TandemRaft
+import TandemStorage
 
 /// `tandem salvage`
 struct Salvage: ParsableCommand {

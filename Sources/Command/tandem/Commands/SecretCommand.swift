@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import Security
+import TandemCommandSupport
+import TandemSecurity
 
 /// `tandem secret`
 struct SecretCommand: ParsableCommand {

@@ -1,5 +1,5 @@
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// `tandem send` with standard input.
 extension Send {

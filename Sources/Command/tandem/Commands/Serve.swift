@@ -1,16 +1,16 @@
 import ArgumentParser
-import CommandSupport
 import Glibc
-import HTTPAPI
-import HTTPServer
 import Logging
-import Node
-import Raft
-import Replica
-import SQS
-import Security
-import Storage
 import TandemAPI
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSQS
+import TandemSecurity
+import TandemStorage
 
 /// `tandem serve`: runs one node until it is stopped.
 struct Serve: AsyncParsableCommand {

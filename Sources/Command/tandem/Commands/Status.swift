@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
 import Glibc
-import HTTPAPI
 import TandemClient
+import TandemCommandSupport
+import TandemHTTPAPI
 
 /// `tandem status`
 struct Status: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
 import Messaging
-import Security
+import TandemCommandSupport
+import TandemSecurity
 
 /// `tandem token`
 struct TokenCommand: ParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
 import TandemAPI
 import TandemClient
+import TandemCommandSupport
 
 /// `tandem usage`
 struct UsageCommand: AsyncParsableCommand {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import CommandSupport
+import TandemCommandSupport
 
 /// `tandem version`
 struct Version: ParsableCommand {

@@ -1,8 +1,8 @@
 import ArgumentParser
-import CommandSupport
 import Dispatch
 import Synchronization
 import TandemClient
+import TandemCommandSupport
 
 /// `tandem work`
 struct Work: AsyncParsableCommand {

@@ -1,4 +1,4 @@
-import CommandSupport
+import TandemCommandSupport
 
 /// Allows text arguments that begin with a dash, such as `-5 degrees`, which the parser would mistake for options.
 ///

@@ -1,5 +1,5 @@
-import CommandSupport
 import FoundationEssentials
+import TandemCommandSupport
 
 /// Finds environment variables that are meant for this program but match no option.
 enum UnknownVariables {

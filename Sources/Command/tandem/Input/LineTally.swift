@@ -1,4 +1,4 @@
-import CommandSupport
+import TandemCommandSupport
 
 /// Tracks the outcome of the input lines, so that the user can resume without duplicates or gaps.
 struct LineTally {

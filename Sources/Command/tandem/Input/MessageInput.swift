@@ -1,7 +1,7 @@
-import CommandSupport
 import Messaging
 import TandemClient
 import TandemCoding
+import TandemCommandSupport
 
 /// Turns the lines of standard input into messages. Does no I/O.
 struct MessageInput {

@@ -1,5 +1,5 @@
-import CommandSupport
 import Glibc
+import TandemCommandSupport
 
 /// Reads standard input as lines of text, as soon as they arrive.
 struct StandardInput {

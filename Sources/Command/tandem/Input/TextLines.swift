@@ -1,6 +1,6 @@
-import CommandSupport
 import Messaging
 import TandemCoding
+import TandemCommandSupport
 
 /// Splits bytes into lines of UTF-8 text. Does no I/O.
 ///

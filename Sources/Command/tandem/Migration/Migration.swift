@@ -1,6 +1,6 @@
-import HTTPAPI
 import Messaging
 import TandemClient
+import TandemHTTPAPI
 
 /// Copies a cluster to a gateway.
 ///

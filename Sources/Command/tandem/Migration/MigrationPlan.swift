@@ -1,7 +1,7 @@
-import CommandSupport
-import HTTPAPI
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemNodeAPI
 
 /// What a cluster has, and which of it a gateway can't take over.
 struct MigrationPlan {

@@ -1,6 +1,6 @@
-import CommandSupport
 import Messaging
 import TandemClient
+import TandemCommandSupport
 
 /// A message on the gateway that says that the copying of a cluster has begun.
 ///

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import HTTPAPI
+import TandemCommandSupport
+import TandemHTTPAPI
 
 extension APIConfiguration.NotPrimaryMode: ExpressibleByArgument {}
 

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// The cluster that a client command uses.
 struct ClientOptions: ParsableArguments {

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// The settings of a consumer, for `tandem consumer set` and `tandem queue create`.
 struct ConsumerOptions: ParsableArguments {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import Security
 import TandemClient
+import TandemCommandSupport
+import TandemSecurity
 
 /// How a client command authenticates, and which certificates it trusts.
 struct CredentialOptions: ParsableArguments {

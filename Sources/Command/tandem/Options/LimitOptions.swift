@@ -1,5 +1,5 @@
 import ArgumentParser
-import CommandSupport
+import TandemCommandSupport
 
 /// A node's request and storage limits.
 struct LimitOptions: ParsableArguments {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
-import Raft
 import TandemAPI
+import TandemCommandSupport
+import TandemRaft
 
 /// A node's name, its addresses, and its cluster.
 struct NodeOptions: ParsableArguments {

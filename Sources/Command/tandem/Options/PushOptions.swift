@@ -1,7 +1,7 @@
 import ArgumentParser
-import CommandSupport
 import FoundationEssentials
-import HTTPAPI
+import TandemCommandSupport
+import TandemHTTPAPI
 
 /// Where push consumers may send requests, and how they get there.
 struct PushOptions: ParsableArguments {

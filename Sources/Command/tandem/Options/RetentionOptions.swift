@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import Messaging
+import TandemCommandSupport
 
 /// How long a new cluster keeps its messages.
 struct RetentionOptions: ParsableArguments {

@@ -1,6 +1,6 @@
-import CommandSupport
 import Glibc
 import Synchronization
+import TandemCommandSupport
 
 /// Reports which lines were sent if a signal interrupts the command.
 final class InterruptedSend: Sendable {

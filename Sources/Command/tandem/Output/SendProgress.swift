@@ -1,5 +1,5 @@
-import CommandSupport
 import Glibc
+import TandemCommandSupport
 
 /// Shows on a terminal how many messages are sent, if their ids are written elsewhere.
 struct SendProgress {

@@ -1,6 +1,6 @@
-import CommandSupport
 import Synchronization
 import TandemClient
+import TandemCommandSupport
 
 /// Reports on standard error when a command has been waiting for more than a second, and when it resumes.
 final class WaitNotice: Sendable {

@@ -1,6 +1,6 @@
 import Logging
-import Security
 import TandemAPI
+import TandemSecurity
 
 extension Logger {
     /// A logger that rewrites every URL to the scheme that nodes use. Only for components that contact nothing but

@@ -1,16 +1,16 @@
-import CommandSupport
 import Dispatch
-import HTTPAPI
-import HTTPServer
 import Logging
-import MessageIndex
-import Node
-import NodeAPI
-import Raft
-import Replica
-import Security
-import Storage
+import TandemCommandSupport
+import TandemHTTPAPI
 import TandemHTTPClient
+import TandemHTTPServer
+import TandemMessageIndex
+import TandemNode
+import TandemNodeAPI
+import TandemRaft
+import TandemReplica
+import TandemSecurity
+import TandemStorage
 import TandemThreads
 
 /// One node: creates and connects its components, and runs them until it is stopped.

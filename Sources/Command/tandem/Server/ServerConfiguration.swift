@@ -1,7 +1,7 @@
-import HTTPAPI
-import Node
-import NodeAPI
-import Storage
+import TandemHTTPAPI
+import TandemNode
+import TandemNodeAPI
+import TandemStorage
 
 /// A node's startup configuration.
 struct ServerConfiguration: Sendable {

@@ -1,9 +1,9 @@
 import Logging
-import Node
-import NodeAPI
-import Raft
-import Replica
 import TandemHTTPClient
+import TandemNode
+import TandemNodeAPI
+import TandemRaft
+import TandemReplica
 
 /// The first phase of a graceful shutdown, while the node still serves. A primary finishes its webhook requests and
 /// transfers leadership, which avoids an election timeout, and every write gets a response.

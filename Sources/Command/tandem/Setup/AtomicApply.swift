@@ -1,5 +1,5 @@
-import NodeAPI
 import TandemClient
+import TandemNodeAPI
 
 /// Applies a plan with one `POST /changes`.
 struct AtomicApply {

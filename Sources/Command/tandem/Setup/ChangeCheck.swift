@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// Previews each write of a command, and prints what it would do to jobs. On a terminal, it asks before a harmful one.
 struct ChangeCheck: ParsableArguments, WriteCheck {

@@ -1,8 +1,8 @@
-import CommandSupport
 import HTTPTypes
 import Messaging
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemNodeAPI
 
 /// The set-up that a cluster has now, as far as the token can read it.
 struct ClusterSetup {

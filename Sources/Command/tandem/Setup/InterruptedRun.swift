@@ -1,7 +1,7 @@
-import CommandSupport
 import HTTPTypes
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemNodeAPI
 
 /// What an interrupted `tandem apply` of version 0.5.0 leaves: paused queues, and *stand-ins*, which are temporary
 /// queues that protect moving jobs from retention.

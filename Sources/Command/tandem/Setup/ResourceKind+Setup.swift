@@ -1,6 +1,6 @@
-import CommandSupport
-import HTTPAPI
-import NodeAPI
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemNodeAPI
 
 extension ResourceKind {
     /// Its key in a set-up file.

@@ -1,8 +1,8 @@
-import CommandSupport
-import HTTPAPI
 import HTTPTypes
-import NodeAPI
 import TandemCoding
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemNodeAPI
 
 /// The difference between an entry of the file and the cluster, with the request that removes it.
 struct SetupChange {

@@ -1,6 +1,6 @@
-import CommandSupport
-import HTTPAPI
-import NodeAPI
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemNodeAPI
 
 /// One queue, rule, hook or recurring message of a set-up file, or its retention policy.
 struct SetupEntry {

@@ -1,5 +1,5 @@
-import CommandSupport
 import TandemCoding
+import TandemCommandSupport
 
 /// A mistake in a set-up file.
 struct SetupError: Error {

@@ -1,9 +1,9 @@
-import CommandSupport
 import Glibc
 import Messaging
-import NodeAPI
 import TandemClient
 import TandemCoding
+import TandemCommandSupport
+import TandemNodeAPI
 
 /// A set-up file that has passed the checks that need no cluster.
 struct SetupFile {

@@ -1,5 +1,5 @@
-import CommandSupport
 import TandemClient
+import TandemCommandSupport
 
 /// Keeps `tandem apply` from losing or repeating jobs.
 struct SetupGuard {

@@ -1,8 +1,8 @@
-import CommandSupport
 import HTTPTypes
 import Messaging
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemNodeAPI
 
 /// The requests that give a cluster the set-up of a file, in an order that loses no message.
 struct SetupPlan {

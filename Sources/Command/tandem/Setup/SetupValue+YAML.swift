@@ -1,6 +1,6 @@
 import Messaging
 import TandemCoding
-import YAML
+import TandemYAML
 
 // MARK: Reading
 

@@ -1,9 +1,9 @@
-import CommandSupport
-import HTTPAPI
 import HTTPTypes
 import Messaging
-import NodeAPI
 import TandemClient
+import TandemCommandSupport
+import TandemHTTPAPI
+import TandemNodeAPI
 
 /// Applies a plan one request at a time, where `AtomicApply` can't.
 struct StepwiseApply {

@@ -1,5 +1,5 @@
-import HTTPAPI
 import TandemClient
+import TandemHTTPAPI
 
 /// The status of a node or a gateway, or why it did not respond.
 struct NodeReport: Encodable, Sendable {

@@ -1,4 +1,4 @@
-import HTTPAPI
+import TandemHTTPAPI
 
 /// Gateways and their partitions as human-readable tables.
 struct GatewayTable {

@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
 import Messaging
+import TandemCommandSupport
 
 extension Expiry: OptionValue {
     package static var valueName: String { "time" }

@@ -1,5 +1,5 @@
-import CommandSupport
 import FoundationEssentials
+import TandemCommandSupport
 
 /// Machine-readable JSON: one value per line, with sorted keys.
 enum JSONLine {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import CommandSupport
+import TandemCommandSupport
 // TandemAPI provides the parsers for URLs and hosts.
 import TandemAPI
 

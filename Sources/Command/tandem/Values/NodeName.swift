@@ -1,6 +1,6 @@
 import ArgumentParser
-import CommandSupport
-import Raft
+import TandemCommandSupport
+import TandemRaft
 
 /// A node's name on the command line.
 struct NodeName: Hashable, OptionValue {

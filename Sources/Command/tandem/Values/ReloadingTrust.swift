@@ -1,7 +1,7 @@
-import CommandSupport
-import Security
 import Synchronization
+import TandemCommandSupport
 import TandemHTTPTransport
+import TandemSecurity
 
 /// Trusts the CAs of a secret file or a CA file, and follows their rotation.
 final class ReloadingTrust: HTTPClientTLSSource {

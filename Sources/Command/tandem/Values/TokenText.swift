@@ -1,6 +1,6 @@
-import CommandSupport
 import Glibc
-import Security
+import TandemCommandSupport
+import TandemSecurity
 
 /// Reads tokens from options and files, and keeps them out of error messages.
 enum TokenText {

@@ -1,8 +1,8 @@
 import CTandemSystem
-import CommandSupport
 import Glibc
 import Synchronization
 import TandemClient
+import TandemCommandSupport
 import TandemThreads
 
 /// Copies a command's standard error to that of the worker, and remembers its end.

@@ -1,10 +1,10 @@
 import CTandemSystem
-import CommandSupport
 import Dispatch
 import FoundationEssentials
 import Glibc
 import Synchronization
 import TandemClient
+import TandemCommandSupport
 import TandemThreads
 
 /// Runs the command of `tandem work` as a child process.

@@ -1,6 +1,6 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// A client's request that adds entries to the log: a `ClientWrite` or a `ConsumerCall`.
 protocol AdmittedWrite {

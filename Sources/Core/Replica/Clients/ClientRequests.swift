@@ -1,5 +1,5 @@
 package import Messaging
-package import Raft
+package import TandemRaft
 
 /// Controls when the outcome of a write is delivered. Unlike a wrapper closure, it needs no allocation per write.
 package protocol WriteCompletionQueue: AnyObject, Sendable {

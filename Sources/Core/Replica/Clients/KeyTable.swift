@@ -1,8 +1,8 @@
 import DequeModule
 package import Messaging
-package import Raft
-package import Storage
 import TandemCoding
+package import TandemRaft
+package import TandemStorage
 
 /// Maps the idempotency keys of stored messages to their ids. Keeps at least the latest `capacity` keys.
 package struct KeyTable: Sendable {

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 /// The result of looking up an idempotency key in a block.
 package enum KeyPresence: Sendable {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The outcome of a membership change.
 package enum MembershipOutcome: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The outcome of a forced promotion.
 package enum PromotionOutcome: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 // Operator requests: leadership transfer, membership changes, retention and forced promotion.
 extension RequestCoordinator {

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 // Linearizable reads, which see every write acknowledged before them. The primary serves them after a heartbeat round,
 // and other nodes with messages after they get a read index from the primary.

@@ -1,7 +1,7 @@
 import DequeModule
 import Messaging
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// Owns client and operator requests from arrival to completion: proposes, holds or rejects them.
 package final class RequestCoordinator: ReplicaComponent {

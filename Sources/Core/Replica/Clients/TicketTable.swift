@@ -1,5 +1,5 @@
 import DequeModule
-import Raft
+import TandemRaft
 
 /// Maps tickets to values. Tickets are consecutive and mostly complete in order, so a queue needs no hashing.
 struct TicketTable<Value> {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The outcome of a leadership transfer.
 package enum TransferOutcome: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 /// Clients that wait for an outcome.
 package struct WaitingClients {

@@ -1,6 +1,6 @@
 package import Messaging
-package import Raft
 package import TandemCoding
+package import TandemRaft
 
 /// Prevents a write that is retried with the same idempotency key from being stored twice.
 ///

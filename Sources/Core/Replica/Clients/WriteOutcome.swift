@@ -1,5 +1,5 @@
 package import Messaging
-package import Raft
+package import TandemRaft
 
 /// The outcome of a client's write.
 package enum WriteOutcome: Sendable {

@@ -1,5 +1,5 @@
 package import Messaging
-import Raft
+import TandemRaft
 
 /// Owns a replica's clocks. A node with a wrong wall clock takes timestamps from its peers and transfers leadership.
 package final class ClockMonitor: ReplicaComponent {

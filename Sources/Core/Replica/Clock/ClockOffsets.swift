@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// How far the clocks of the other members are ahead of this node's.
 ///

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Estimates the offset of one peer's clock from timed RPC exchanges.
 ///

@@ -1,5 +1,5 @@
 package import Messaging
-import Raft
+import TandemRaft
 
 /// A replica's clocks: the hybrid logical clock that stamps messages, and the status of the wall clock.
 package struct ReplicaClock {

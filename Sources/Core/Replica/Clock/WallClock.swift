@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Compares this machine's wall clock with those of the other members, to determine whether it is correct and what the
 /// majority's time is.

@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
 import TandemCoding
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// The primary's cleaner. Nodes can delete only a prefix of the log, so the cleaner frees a prefix by appending the
 /// items that are still needed again, in *carries*. `LogContents` has a diagram of the positions named here.

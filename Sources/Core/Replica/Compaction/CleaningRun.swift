@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
 import TandemCoding
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// The sizes and intervals of compaction. The simulator uses smaller ones.
 package struct CleaningTuning: Sendable {

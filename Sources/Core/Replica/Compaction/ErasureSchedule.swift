@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 /// Decides when the primary begins an erasure: a pass over the whole log, so that no disk holds removed content for
 /// longer than `eraseWithin`. The pass follows from the directive, which sets `CompactionState.eraseThrough`.

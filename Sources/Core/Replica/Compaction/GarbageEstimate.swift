@@ -1,7 +1,7 @@
 import Messaging
-import Raft
-import Storage
 import TandemCoding
+import TandemRaft
+import TandemStorage
 
 /// An estimate of how much of the log is still needed. It splits the log into a few hundred parts of equal size and
 /// samples one random entry in each.

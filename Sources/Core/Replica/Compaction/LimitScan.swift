@@ -1,5 +1,5 @@
 import Messaging
-import Storage
+import TandemStorage
 
 /// Finds the cutoffs of the size limits that are exceeded. It counts the messages from the newest one backwards, a
 /// slice at a time, until each limit is reached.

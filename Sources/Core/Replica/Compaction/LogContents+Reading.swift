@@ -1,7 +1,7 @@
 package import Messaging
-import Raft
-package import Storage
 import TandemCoding
+import TandemRaft
+package import TandemStorage
 
 /// Reads entries by id, wherever compaction has moved them. The methods throw `.outOfRange` if the log was trimmed
 /// after this value was created; the caller then retries with a newer value.

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// What the primary knows about the stored data in one term, and when it measures again. Each measurement is repeated
 /// only after a change, so an idle primary reads nothing.

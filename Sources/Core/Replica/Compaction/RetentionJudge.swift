@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// Decides whether a carry must keep a stored item. Every sweep, sample and limit scan asks this type.
 ///

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// The usage report and the exceeded limits, computed from the `UsageLedger` without reading the log.
 struct Survey: Sendable {
@@ -133,7 +133,11 @@ struct Survey: Sendable {
 }
 
 extension StorageUsage.Amount {
-    fileprivate mutating func add(_ kept: Replica.Amount, unhandled: Replica.Amount, held: Replica.Amount) {
+    fileprivate mutating func add(
+        _ kept: TandemReplica.Amount,
+        unhandled: TandemReplica.Amount,
+        held: TandemReplica.Amount
+    ) {
         messages += kept.messages + held.messages
         bytes += kept.bytes + held.bytes
         heldMessages += held.messages

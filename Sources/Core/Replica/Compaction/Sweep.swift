@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
 import TandemCoding
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// Compacts a bounded part of the log into carries. Each carry depends only on earlier ones, so any prefix of them can
 /// be applied.

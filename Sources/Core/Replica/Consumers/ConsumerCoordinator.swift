@@ -1,6 +1,6 @@
-package import Consumers
 import Messaging
-import Raft
+package import TandemConsumers
+import TandemRaft
 
 /// Routes consumer requests: to a `ConsumerSession` while this node is the primary, and back to the client otherwise.
 package final class ConsumerCoordinator: ReplicaComponent {

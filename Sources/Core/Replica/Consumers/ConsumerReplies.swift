@@ -1,6 +1,6 @@
-import Consumers
 import DequeModule
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// Delays each reply until the state on which it is based is committed.
 struct ConsumerReplies {

@@ -1,8 +1,8 @@
-import Consumers
 import DequeModule
 import HeapModule
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// Connects a `ConsumerDispatcher` to Raft and the shell, until the leadership ends or a proposal is rejected.
 final class ConsumerSession: ReplicaComponent {

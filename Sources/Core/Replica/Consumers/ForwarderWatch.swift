@@ -1,5 +1,5 @@
-import Consumers
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// Notices when a member that forwards workers' requests stops responding to the primary.
 final class ForwarderWatch: ReplicaComponent {

@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// A cluster's id and initial members. Each initial member persists it as its first log entry. A node that joins later
 /// stores only the id, and gets its log from the primary.

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The body of `POST /form`: asks whether a member is ready to bootstrap, or announces the new cluster.
 package struct BootstrapRequest: Codable, Sendable {

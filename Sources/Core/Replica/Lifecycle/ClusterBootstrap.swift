@@ -1,5 +1,5 @@
-package import Raft
-import Storage
+package import TandemRaft
+import TandemStorage
 
 /// A member as an operator lists it on the command line, before it has an incarnation.
 package struct ListedMember: Hashable, Sendable {

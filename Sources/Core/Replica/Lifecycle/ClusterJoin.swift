@@ -1,5 +1,5 @@
-package import Raft
-import Storage
+package import TandemRaft
+import TandemStorage
 
 /// The parameters with which a node joins a cluster.
 package struct JoinRequest: Hashable, Sendable {

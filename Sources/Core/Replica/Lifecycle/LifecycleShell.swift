@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The environment of a `NodeLifecycle`.
 ///

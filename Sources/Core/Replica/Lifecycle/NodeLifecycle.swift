@@ -1,5 +1,5 @@
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// Takes a node from an empty data directory to a running member, through `ClusterBootstrap` or `ClusterJoin`.
 ///

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-package import Storage
+import TandemConsumers
+import TandemRaft
+package import TandemStorage
 
 /// Decides whether this node and its peers have enough disk space for a write.
 ///

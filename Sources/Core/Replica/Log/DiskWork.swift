@@ -1,6 +1,6 @@
 package import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// Slow disk work, which runs outside the replica's turns.
 package enum DiskWork: Sendable {

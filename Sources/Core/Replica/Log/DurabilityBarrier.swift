@@ -1,5 +1,5 @@
 import DequeModule
-import Raft
+import TandemRaft
 
 /// Holds back RPCs and replies until the writes that they depend on are durable.
 struct DurabilityBarrier {

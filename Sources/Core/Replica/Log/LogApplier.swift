@@ -1,7 +1,7 @@
-package import Consumers
 package import Messaging
-import Raft
-import Storage
+package import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// Owns the state machine: applies committed entries, restores snapshots, and saves checkpoints for the next boot.
 package final class LogApplier: ReplicaComponent {

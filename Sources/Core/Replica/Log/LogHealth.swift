@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Whether a node can read its whole log.
 package struct LogHealth: Hashable, Sendable {

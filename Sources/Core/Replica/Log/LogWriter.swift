@@ -1,6 +1,6 @@
 import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// Appends batches to the log, retries them on a full disk, seals an idle log, and reports the free space.
 package struct LogWriter {

@@ -1,8 +1,8 @@
-package import Consumers
 package import Messaging
-package import Raft
-import Storage
 package import TandemCoding
+package import TandemConsumers
+package import TandemRaft
+import TandemStorage
 
 /// The result of applying the log: the content of a checkpoint or a snapshot.
 package struct ReplicatedState: Equatable, Sendable {

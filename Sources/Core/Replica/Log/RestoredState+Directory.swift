@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 extension RestoredState {
     /// Reads Raft's initial state from a data directory.

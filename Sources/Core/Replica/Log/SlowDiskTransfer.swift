@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Transfers leadership away from a primary whose disk is much slower than the other voters'.
 struct SlowDiskTransfer {

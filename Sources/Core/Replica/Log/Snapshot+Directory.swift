@@ -1,6 +1,6 @@
-package import Raft
-package import Storage
 import TandemCoding
+package import TandemRaft
+package import TandemStorage
 
 extension Snapshot {
     /// The data directory's snapshot; nil if the log starts at entry 1.

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 extension MembershipChange {
     /// The next change that updates a member's address; nil if all addresses are current.

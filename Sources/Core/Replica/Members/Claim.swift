@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Evidence that another cluster lists a member with this node's name and address, but another incarnation.
 ///

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 extension MembershipChange {
     /// The change that raises the cluster to the latest format that all members can read; nil if it already uses that

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The desired state of one member, as requested by an operator or a joining node. Nil fields stay unchanged.
 package struct MemberUpdate: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Updates the membership when members change their address or are upgraded.
 final class MembershipMonitor: ReplicaComponent {

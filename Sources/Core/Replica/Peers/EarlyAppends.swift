@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Holds appends that overtook their predecessors, which travel on other connections. Raft would reject them, and the
 /// leader would have to send them again. To Raft, a held append is merely one that the network delayed.

@@ -1,6 +1,6 @@
 package import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// An RPC from a peer. It gets exactly one response.
 package struct InboundRPC: Sendable {

@@ -1,6 +1,6 @@
 package import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// An RPC to a peer, with its metadata.
 package struct OutboundRPC: Sendable {

@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// Whether to accept an RPC or reply from a member, based on its boot history.
 enum PeerAdmission: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The connection state for one peer: its address and the requests in flight. Appends have their own lane, so that a
 /// large one does not delay heartbeats.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The requests of one kind to one peer. Only consecutive appends are in flight together. Any other request waits until
 /// the lane is empty, so that a retry never competes with its original for a slow link.

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// A value for each peer. A cluster has so few members that comparing their names is much cheaper than hashing one.
 package struct PeerMap<Value>: Sequence {

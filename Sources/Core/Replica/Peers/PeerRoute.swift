@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Chooses the address for a peer. Replies identify their sender, so a wrong address only wastes a request. The address
 /// in the membership is preferred, and others are tried while the peer does not respond there.

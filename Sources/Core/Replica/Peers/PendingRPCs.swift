@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Inbound RPCs that have no reply yet.
 ///

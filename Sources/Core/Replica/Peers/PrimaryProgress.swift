@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Tracks the primary's recent commit index, to determine whether this backup is caught up.
 package struct PrimaryProgress {

@@ -1,6 +1,6 @@
 import Messaging
-package import Raft
-import Storage
+package import TandemRaft
+import TandemStorage
 
 /// Admits RPCs from peers, passes them to the Raft node, and sends its replies.
 package final class RPCReceiver: ReplicaComponent {

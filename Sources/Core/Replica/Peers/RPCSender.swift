@@ -1,7 +1,7 @@
 import Messaging
-package import Raft
-import Storage
 import TandemCoding
+package import TandemRaft
+import TandemStorage
 
 /// Sends RPCs and handles their results. Owns what they reveal about peers: addresses, reachability and formats.
 package final class RPCSender: ReplicaComponent {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Which peers can't be reached, and which disks are known to be full.
 package final class Reachability {

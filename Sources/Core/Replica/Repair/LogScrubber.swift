@@ -1,5 +1,5 @@
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 /// The environment of a `LogScrubber`.
 package protocol ScrubberShell: BackgroundShell {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Schedules requests for lost entries: immediately at first, then with growing delays while no peer has them.
 struct RepairBackoff: Sendable {

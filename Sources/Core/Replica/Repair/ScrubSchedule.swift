@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// Spaces out the scrubber's reads so that a full scan takes a given time, unless that would exceed a given rate.
 struct ScrubSchedule: Sendable {

@@ -1,6 +1,6 @@
 import Messaging
-package import Raft
-package import Storage
+package import TandemRaft
+package import TandemStorage
 
 extension StoredSnapshot {
     /// Builds the snapshot at an already applied entry, so that the log can be trimmed to it. Reads the log.

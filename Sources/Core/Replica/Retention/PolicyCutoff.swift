@@ -1,5 +1,5 @@
 import Messaging
-import Storage
+import TandemStorage
 
 /// Finds the last id that the policy's `maxMessages` and `maxAge` remove, for `PrefixRetention` and for the `Cleaner`.
 struct PolicyCutoff {

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// Removes a prefix of the log with a `forget` directive, which copies nothing. Formats 2 and 3 have no other way to
 /// remove messages. Later formats use it until the first carry.

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 /// Tells whether a decision to remove messages is still safe.
 ///

@@ -1,5 +1,5 @@
-package import Consumers
 package import Messaging
+package import TandemConsumers
 
 /// Why a message is stored. The raw values are saved in the usage file.
 package enum RetentionCategory: UInt8, CaseIterable, Sendable {

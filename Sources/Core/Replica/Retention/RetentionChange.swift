@@ -1,6 +1,6 @@
-package import Consumers
 package import Messaging
-import Raft
+package import TandemConsumers
+import TandemRaft
 
 /// An operator's change to retention.
 package enum RetentionChange: Sendable {

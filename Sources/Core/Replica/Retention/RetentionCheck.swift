@@ -1,8 +1,8 @@
-import Consumers
 package import Messaging
-package import Raft
-package import Storage
 import TandemCoding
+import TandemConsumers
+package import TandemRaft
+package import TandemStorage
 
 /// Finds the prefix of the log that `PrefixRetention` may remove. Runs on the primary's disk thread.
 package struct RetentionCheck: Sendable {

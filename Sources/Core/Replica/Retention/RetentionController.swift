@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// Enforces retention. The primary proposes removals, through `PrefixRetention` or the `Cleaner`. Every node then trims
 /// its log.

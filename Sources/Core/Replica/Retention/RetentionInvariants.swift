@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 extension ReplicaCore {
     /// Describes a broken invariant of retention; nil if all hold. Only the simulator and tests evaluate this.

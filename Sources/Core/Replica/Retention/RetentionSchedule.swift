@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Decides when the next retention check is due.
 struct RetentionSchedule {

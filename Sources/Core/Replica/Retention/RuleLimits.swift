@@ -1,5 +1,5 @@
-package import Consumers
 package import Messaging
+package import TandemConsumers
 
 /// Hides the messages beyond the limits of rules from readers and leases, until compaction frees their space.
 ///

@@ -1,7 +1,7 @@
-import Consumers
 package import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// The messages that retention deletes before a `keep` consumer has handled them.
 package struct UnhandledMessages: Sendable {

@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
-import Storage
+import TandemConsumers
+import TandemStorage
 
 /// Finishes messages in the ledger when they pass a long `maxAge`, because their rounded deadlines are minutes later.
 ///

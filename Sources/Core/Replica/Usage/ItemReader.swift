@@ -1,7 +1,7 @@
 import Messaging
-import Raft
-import Storage
 import TandemCoding
+import TandemRaft
+import TandemStorage
 
 /// Visits the stored messages and records in ranges of ids, whether they are in blocks or in their own entries.
 struct ItemReader {

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// Advances a `UsageLedger` from its state to a later one. It reads the entries between the two states, and the earlier
 /// messages that these entries concern, so its cost follows the work and not the stored data.

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// A sliding window over a recipient's newest messages that fills the size limit of its rule. Older ones are hidden.
 ///

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// What one stored item adds to the `UsageLedger`.
 struct Posting: Equatable {

@@ -1,7 +1,7 @@
-import Consumers
 import DequeModule
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// Why a quota refuses a write.
 package enum QuotaRefusal: Hashable, Sendable {

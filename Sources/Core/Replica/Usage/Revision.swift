@@ -1,5 +1,5 @@
-import Consumers
 package import Messaging
+import TandemConsumers
 
 /// Finds the messages of some recipients without reading all others. A node uses its message index.
 package protocol RecipientSearch {

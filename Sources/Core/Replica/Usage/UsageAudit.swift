@@ -1,6 +1,6 @@
-import Consumers
 package import Messaging
-package import Storage
+import TandemConsumers
+package import TandemStorage
 
 extension UsageUpdate.Result {
     /// The index of the last entry that the ledger includes.

@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
 import TandemCoding
+import TandemConsumers
 
 /// What each recipient stores, as of one applied state. Every data node derives a ledger from its log.
 ///

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// Keeps a `UsageLedger` close to the applied state, on every data node, so that a new primary starts with it.
 ///

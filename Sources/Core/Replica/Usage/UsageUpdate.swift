@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemStorage
 
 /// One step of the `UsageTracker`, on a disk thread: brings the ledger up to date, continues a recount, and saves the
 /// ledger after enough changes.

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// Opens, moves and ends the `LimitWindow`s of a ledger's dirty recipients, with a bounded number of reads.
 struct WindowUpdate {

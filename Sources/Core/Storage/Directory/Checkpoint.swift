@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// The state machine at an applied entry, saved so that startup need not replay the log up to that entry. It is local
 /// to this node and is never sent to peers.

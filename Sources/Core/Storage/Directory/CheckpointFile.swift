@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The derived file `checkpoint`. It is valid only if the log contains its entry and starts at the recorded position.
 ///

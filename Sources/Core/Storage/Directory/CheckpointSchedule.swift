@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Decides when to save a checkpoint, trading startup time against write overhead. One is also due after each
 /// membership change, so that a restarted node knows the change is committed without asking former members.

@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// The entries that a log has lost, as far as this node can determine.
 package struct LogLoss: Hashable, Sendable {

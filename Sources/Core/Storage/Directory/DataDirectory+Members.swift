@@ -1,6 +1,6 @@
-package import Raft
 import Synchronization
 import TandemCoding
+package import TandemRaft
 
 /// An in-memory cache of the log's membership entries. If one of them becomes corrupt on disk, the node still knows
 /// which members to ask for a copy.

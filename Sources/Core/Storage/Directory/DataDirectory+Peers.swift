@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// The latest boot of a peer that this node has persisted.
 package struct PeerBootRecord: Hashable, Sendable {

@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 extension DataDirectory {
     /// Repairs as many lost entries as these copies allow. The copies must be contiguous and include payloads, and may

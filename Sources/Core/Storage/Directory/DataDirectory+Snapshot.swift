@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 extension DataDirectory {
     /// Persists a snapshot of this log and deletes the segments that it fully covers. Durable on return. After a crash,

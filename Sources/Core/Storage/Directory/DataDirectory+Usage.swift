@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The derived file `usage`, which spares a restarted node from counting all stored messages. It has the layout of
 /// `CheckpointFile`. Its reader must check that the log has the entry.

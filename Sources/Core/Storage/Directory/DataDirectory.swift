@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// A node's persistent state, stored in one directory that only one process can open at a time.
 ///

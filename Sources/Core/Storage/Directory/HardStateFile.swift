@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The file `vote`, which stores the term, vote and boot history in two slots. An update overwrites the older slot with
 /// one write and one sync, and may be announced after that. If the write is torn, the other slot still has the previous

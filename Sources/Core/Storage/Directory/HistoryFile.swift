@@ -1,5 +1,5 @@
-package import Raft
 import TandemCoding
+package import TandemRaft
 
 /// The file `odd-history`, which exists while this node's history is known to differ from the majority's. Without it, a
 /// restarted node would serve the divergent history until it heard from a primary.

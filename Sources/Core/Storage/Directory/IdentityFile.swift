@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The file `identity`, which is replaced atomically.
 ///

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A value that is stored in a `MirroredFile`.
 protocol MirroredFileContent: Hashable, Sendable {

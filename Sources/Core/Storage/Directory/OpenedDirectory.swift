@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The recovered, durable contents of a data directory.
 struct OpenedDirectory: Sendable {

@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The format of the file `peers`, which is stored twice (`MirroredFile`).
 ///

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The owner of a data directory.
 package struct DirectoryIdentity: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Decides where a new segment must start, so that everything before that point can be erased.
 package struct SegmentBreaks: Sendable {

@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The format of the snapshot file `base`, which is stored twice (`MirroredFile`).
 ///

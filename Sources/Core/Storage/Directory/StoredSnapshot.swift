@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The snapshot that a trimmed log starts from: the result of applying all removed entries.
 package struct StoredSnapshot: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 extension LogPositions {
     /// Locates consecutive entries from `index` in one segment: as many runs as fit in `bytesMax`, but at least one.

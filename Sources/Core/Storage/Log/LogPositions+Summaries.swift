@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 extension LogPositions {
     /// Summarizes the last segment, which was just sealed. Returns nil if a summary cannot represent it, or if some of

@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// An in-memory index from log entries to their locations on disk. Except in the newest segments, it uses
 /// eight bytes for each run of small entries. See `RecordOffsets`.

@@ -1,5 +1,5 @@
-package import Raft
 import TandemCoding
+package import TandemRaft
 
 /// The bounds, terms and membership indexes of a log.
 package struct LogSummary: Hashable, Sendable {

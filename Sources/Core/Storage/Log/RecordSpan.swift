@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Consecutive entries of one segment, to be read at once.
 struct RecordSpan: Sendable {

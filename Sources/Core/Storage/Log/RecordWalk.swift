@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Finds the records of a run (see `RecordOffsets`) by following their lengths. Performs no I/O.
 struct RecordWalk {

@@ -1,6 +1,6 @@
 import Dispatch
-import Raft
 import Synchronization
+import TandemRaft
 
 /// Preallocates the next segment before it is needed.
 ///

@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// Looks up the IDs and chain values of entries without reading their payloads.
 extension SegmentedLog {

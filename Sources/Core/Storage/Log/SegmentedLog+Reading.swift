@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// Every read is verified. The record header must have a valid checksum, index and offset, and the content must match
 /// the chain value, given the previous entry's. An entry that fails is marked as corrupt and never returned.

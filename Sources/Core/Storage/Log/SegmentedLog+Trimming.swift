@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// Removes the entries that a snapshot covers, and deletes the segments that they leave empty.
 extension SegmentedLog {

@@ -1,5 +1,5 @@
-package import Raft
 import Synchronization
+package import TandemRaft
 
 /// A node's Raft log on disk, stored as a sequence of append-only segments. A batch is durable when `append` returns,
 /// and synced data is never overwritten.

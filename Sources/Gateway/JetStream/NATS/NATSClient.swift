@@ -1,7 +1,7 @@
 import Dispatch
 import Logging
-import Security
 import Synchronization
+import TandemSecurity
 import TandemThreads
 
 /// Requests and subscriptions on one connection. No call blocks, and every request has a deadline.

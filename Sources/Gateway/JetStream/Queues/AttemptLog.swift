@@ -1,5 +1,5 @@
-import Consumers
-import HTTPAPI
+import TandemConsumers
+import TandemHTTPAPI
 import TandemThreads
 
 /// Tells attempts from deliveries. NATS counts every delivery, also one that is released or that reaches no worker.

@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
 
 extension ConsumerSettings {
     private static let supported: Set<String> = [

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// One delivery of a message by a NATS consumer. A lease encodes it, so that any gateway can end the lease.
 struct Delivery: Hashable, Sendable {

@@ -1,6 +1,6 @@
-import Consumers
-package import HTTPAPI
 import Messaging
+import TandemConsumers
+package import TandemHTTPAPI
 import TandemThreads
 
 extension JetStreamLog {

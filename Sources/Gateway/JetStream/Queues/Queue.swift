@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemSecurity
 
 /// A Tandem consumer, which is a durable pull consumer of its recipient's stream.
 ///

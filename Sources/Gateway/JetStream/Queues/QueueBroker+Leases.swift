@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
 import Logging
 import Messaging
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 import TandemHTTPTransport
 import TandemThreads
 

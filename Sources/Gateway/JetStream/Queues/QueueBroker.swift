@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Logging
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
 import TandemThreads
 
 /// Grants and ends leases through NATS consumers.

@@ -1,9 +1,9 @@
-import Consumers
 import Dispatch
-import HTTPAPI
 import Logging
 import Messaging
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 import TandemThreads
 
 /// Applies `removeHandled`: it purges a recipient's messages up to the first one that is too young, or that any

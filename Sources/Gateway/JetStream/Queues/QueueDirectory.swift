@@ -1,6 +1,6 @@
-import HTTPAPI
 import Messaging
 import Synchronization
+import TandemHTTPAPI
 import TandemThreads
 
 /// Finds, stores and removes the NATS consumers.

@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
 import TandemHTTPTransport
 import TandemThreads
 

@@ -1,8 +1,8 @@
-import Consumers
-package import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
+import TandemConsumers
+package import TandemHTTPAPI
+import TandemHTTPServer
 
 extension JetStreamLog {
     package func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route] {

@@ -1,6 +1,6 @@
-import Consumers
-import HTTPAPI
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
 
 extension JetStreamLog {
     /// By how much a result may exceed its job and still count as small. It covers the longer envelope.

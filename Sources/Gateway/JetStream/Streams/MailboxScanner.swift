@@ -1,8 +1,8 @@
 import Dispatch
 import Logging
-import MessageQueries
 import Messaging
 import Synchronization
+import TandemMessageQueries
 import TandemThreads
 
 /// Reads pages of a recipient's messages from the stream's leader.

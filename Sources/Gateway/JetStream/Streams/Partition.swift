@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 
 /// One of the streams that hold the messages.
 struct Partition: Hashable, Sendable {

@@ -1,8 +1,8 @@
 import Dispatch
 import FoundationEssentials
-import HTTPAPI
-import MessageQueries
 import Synchronization
+import TandemHTTPAPI
+import TandemMessageQueries
 import TandemThreads
 
 /// Reads one partition's stream from its leader.

@@ -1,9 +1,9 @@
-import Consumers
-package import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemConsumers
+package import TandemHTTPAPI
+import TandemHTTPServer
+import TandemSecurity
 import TandemThreads
 
 /// `POST /messages`.

@@ -1,7 +1,7 @@
 import Dispatch
-import HTTPAPI
 import Logging
 import Synchronization
+import TandemHTTPAPI
 import TandemThreads
 
 extension JetStreamLog {

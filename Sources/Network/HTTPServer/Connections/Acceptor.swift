@@ -1,6 +1,6 @@
 import Logging
-import Security
 import Synchronization
+import TandemSecurity
 import TandemThreads
 
 /// Accepts connections on one thread and assigns each to a loop based on its first request. libmicrohttpd cannot do

@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 
 /// An accepted connection that has not reached a loop yet.
 struct IncomingConnection: Sendable {

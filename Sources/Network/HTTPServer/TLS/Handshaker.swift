@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 import TandemThreads
 
 /// Performs TLS handshakes on its own thread, decrypts the head of the first request, and passes the connection to a

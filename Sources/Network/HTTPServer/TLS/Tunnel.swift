@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 
 /// Relays data between a client's TLS connection and a socket pair, whose other end libmicrohttpd uses for plain HTTP.
 ///

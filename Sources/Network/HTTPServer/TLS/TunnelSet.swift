@@ -1,4 +1,4 @@
-import Security
+import TandemSecurity
 import TandemThreads
 
 /// The TLS connections of one loop. A tunnel outlives its HTTP connection until the last response has been flushed, and

@@ -1,10 +1,10 @@
-import HTTPServer
 import HTTPTypes
 import Logging
-import Security
 import Synchronization
 import TandemAPI
 import TandemCoding
+import TandemHTTPServer
+import TandemSecurity
 
 /// An administrative or destructive call, as the audit log names it.
 package struct AuditedAction: Sendable {

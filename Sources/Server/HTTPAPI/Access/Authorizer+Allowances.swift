@@ -1,6 +1,6 @@
-import HTTPServer
-package import Security
 import Synchronization
+import TandemHTTPServer
+package import TandemSecurity
 
 /// The daily allowances of subjects and issuers.
 extension Authorizer {

@@ -1,8 +1,8 @@
-import HTTPServer
 import HTTPTypes
-package import Security
 import Synchronization
 package import TandemAPI
+import TandemHTTPServer
+package import TandemSecurity
 
 /// What happens to a cost that exceeds the rate.
 enum ChargeTerms {

@@ -1,9 +1,9 @@
 import Dispatch
-import HTTPServer
 import HTTPTypes
 package import Messaging
-package import Security
 import Synchronization
+import TandemHTTPServer
+package import TandemSecurity
 
 /// Knows which tokens are still valid.
 package protocol TokenAuthority: Sendable {

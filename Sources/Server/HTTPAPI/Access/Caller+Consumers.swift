@@ -1,6 +1,6 @@
-package import Consumers
 package import Messaging
-import Security
+package import TandemConsumers
+import TandemSecurity
 
 /// The scopes for consumers.
 extension Caller {

@@ -1,6 +1,6 @@
-package import HTTPServer
 package import Messaging
-package import Security
+package import TandemHTTPServer
+package import TandemSecurity
 
 /// The authorization that a route requires if the node has a secret.
 package enum Requirement: Equatable, Sendable {

@@ -1,5 +1,5 @@
-import Security
 import Synchronization
+import TandemSecurity
 
 /// The limits that a subject or an issuer has exceeded with work that could not be refused. They delay its leases.
 final class Debts: Sendable {

@@ -1,7 +1,7 @@
 import Dispatch
-import HTTPServer
 import HTTPTypes
 import Synchronization
+import TandemHTTPServer
 
 /// Wraps the responder and the stream of a read, and ends the read once its token is invalid. A waiting request gets
 /// 401, and a message stream ends with the event `unauthorized`. A download has no events, so its connection is closed.

@@ -1,5 +1,5 @@
 import HTTPTypes
-package import Security
+package import TandemSecurity
 
 /// The limits that each node applies to each token subject of an application. 0 means no limit.
 package struct SubjectLimits: Sendable {

@@ -1,5 +1,5 @@
-import Security
 import Synchronization
+import TandemSecurity
 
 /// The subjects that a limit is refusing, for `/status`.
 final class RefusedSubjects: Sendable {

@@ -1,6 +1,6 @@
 import FoundationEssentials
-package import HTTPServer
 import HTTPTypes
+package import TandemHTTPServer
 
 extension Request {
     /// For clients that can't set a header, such as `EventSource`.

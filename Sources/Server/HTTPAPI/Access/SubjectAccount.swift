@@ -1,7 +1,7 @@
-import HTTPServer
-import Security
 import Synchronization
 import TandemAPI
+import TandemHTTPServer
+import TandemSecurity
 
 /// What all subjects of an issuer use together on this node.
 final class IssuerAccount: Sendable {

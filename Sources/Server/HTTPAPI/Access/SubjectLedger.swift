@@ -1,7 +1,7 @@
-import HTTPServer
-import Security
 import Synchronization
 import TandemAPI
+import TandemHTTPServer
+import TandemSecurity
 
 /// The accounts of the subjects whose tokens are limited.
 final class SubjectLedger: Sendable {

@@ -1,6 +1,6 @@
-import HTTPServer
 import HTTPTypes
 import Synchronization
+import TandemHTTPServer
 
 /// Limits the requests whose signature this node could not verify. Each costs a round trip between the nodes, because
 /// only the primary is sure to have the current secrets.

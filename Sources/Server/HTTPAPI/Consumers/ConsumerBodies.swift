@@ -1,7 +1,7 @@
-package import Consumers
-import HTTPServer
 import HTTPTypes
 import TandemCoding
+package import TandemConsumers
+import TandemHTTPServer
 
 package struct AckRequest: Sendable {
     /// Empty if the ack has `through`.

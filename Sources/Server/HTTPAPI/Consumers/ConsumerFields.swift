@@ -1,6 +1,6 @@
-package import Consumers
 import Messaging
 import TandemCoding
+package import TandemConsumers
 
 /// The body of `PUT` or `PATCH /consumers/{name}`, as a JSON merge patch (RFC 7396). `PUT` applies it to the defaults.
 ///

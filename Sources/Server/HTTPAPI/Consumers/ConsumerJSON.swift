@@ -1,6 +1,6 @@
-package import Consumers
 package import Messaging
 import TandemCoding
+package import TandemConsumers
 
 extension [UInt8] {
     /// Adds a consumer's name and settings, except `push`.

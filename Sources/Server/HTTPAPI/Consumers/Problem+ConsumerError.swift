@@ -1,5 +1,5 @@
-package import Consumers
 import Messaging
+package import TandemConsumers
 
 extension Problem {
     package init(_ error: ConsumerError) {

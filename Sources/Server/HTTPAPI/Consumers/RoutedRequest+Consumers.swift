@@ -1,6 +1,6 @@
-package import Consumers
-package import HTTPServer
 package import Messaging
+package import TandemConsumers
+package import TandemHTTPServer
 import TandemHTTPTransport
 
 extension RoutedRequest {

@@ -1,7 +1,7 @@
 import CTandemOpenAPI
-import HTTPServer
 import HTTPTypes
 import TandemAPI
+import TandemHTTPServer
 
 /// Serves the documents that never change while a node runs: its version, API description and problem pages.
 struct DocumentHandler: Sendable {

@@ -1,5 +1,5 @@
-package import HTTPServer
 package import HTTPTypes
+package import TandemHTTPServer
 
 extension Response {
     /// A JSON response that describes current state, and so must not be cached.

@@ -1,5 +1,5 @@
 package import Logging
-package import MessageQueries
+package import TandemMessageQueries
 
 /// Serves `/messages` from any `MessageLog`.
 package final class MessageHandler: Sendable {

@@ -1,5 +1,5 @@
-package import MessageQueries
 package import Messaging
+package import TandemMessageQueries
 package import TandemThreads
 
 /// Where the message handlers store and read messages: a replica, or an external engine.

@@ -1,7 +1,7 @@
-package import HTTPServer
 import HTTPTypes
 import Synchronization
 import TandemCoding
+package import TandemHTTPServer
 
 /// The metrics of requests, connections, tokens and the process, which every kind of server has.
 package struct HTTPMetrics: Sendable {

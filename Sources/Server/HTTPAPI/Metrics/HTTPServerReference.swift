@@ -1,5 +1,5 @@
-package import HTTPServer
 import Synchronization
+package import TandemHTTPServer
 
 /// A late-bound reference to the HTTP server, which is created after its handlers.
 package final class HTTPServerReference: Sendable {

@@ -1,6 +1,6 @@
-import HTTPServer
 import Synchronization
 import TandemCoding
+import TandemHTTPServer
 
 /// Counts a route's responses by status and latency. Thread-safe.
 final class RouteMetrics: Sendable {

@@ -1,4 +1,4 @@
-package import HTTPServer
+package import TandemHTTPServer
 
 extension Problem {
     /// The problem for a request that the HTTP server itself refused. No handler has seen it, so a write in it was not

@@ -1,9 +1,9 @@
-package import HTTPServer
 package import HTTPTypes
-import Security
 package import TandemAPI
 import TandemCoding
+package import TandemHTTPServer
 import TandemHTTPTransport
+import TandemSecurity
 
 /// An error that can be sent to the client.
 package protocol ResponseError: Error {

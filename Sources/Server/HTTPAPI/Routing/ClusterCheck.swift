@@ -1,5 +1,5 @@
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 
 /// Prevents a client that was given nodes of two clusters from mixing them up. In the `Tandem-Cluster` header, the
 /// client sends the id of the first cluster that responded, or `?` until it knows one. Requests without the header are

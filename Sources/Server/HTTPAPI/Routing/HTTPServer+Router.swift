@@ -1,5 +1,5 @@
-import HTTPServer
 package import Logging
+import TandemHTTPServer
 
 extension HTTPServer {
     /// Creates a server for a router's routes. It reports its own rejections as problems.

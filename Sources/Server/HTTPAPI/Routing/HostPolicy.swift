@@ -1,5 +1,5 @@
-import HTTPServer
 import Synchronization
+import TandemHTTPServer
 
 /// The host names that a node accepts. A malicious web page can point its own name at any address that the browser can
 /// reach (DNS rebinding), but can't change `Host`. IP addresses in `Host` are therefore always allowed.

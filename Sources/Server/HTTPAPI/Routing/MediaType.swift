@@ -1,5 +1,5 @@
-package import HTTPServer
 import HTTPTypes
+package import TandemHTTPServer
 
 /// `type/subtype; name=value` as in `Content-Type` and `Accept` (RFC 9110 §8.3.1), names in lower case.
 package struct MediaType: Equatable {

@@ -1,5 +1,5 @@
-package import HTTPServer
 import HTTPTypes
+package import TandemHTTPServer
 
 /// Which web pages may use this node: those served by the cluster's members, and those from origins that the operator
 /// allows (CORS, WHATWG Fetch §3.2). Non-browser clients send no `Origin`.

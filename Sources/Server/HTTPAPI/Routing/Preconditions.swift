@@ -1,5 +1,5 @@
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 
 extension RoutedRequest {
     /// Evaluates the preconditions of a write (RFC 9110, section 13).

@@ -1,6 +1,6 @@
-package import HTTPServer
 package import Messaging
-import Security
+package import TandemHTTPServer
+import TandemSecurity
 
 /// Serves another protocol on the same port. An adapter sees only requests that match no route, or the home page.
 package protocol ProtocolAdapter: Sendable {

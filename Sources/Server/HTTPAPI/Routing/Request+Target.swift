@@ -1,4 +1,4 @@
-package import HTTPServer
+package import TandemHTTPServer
 import TandemHTTPTransport
 
 extension Request {

@@ -1,9 +1,9 @@
-import HTTPServer
 import HTTPTypes
 import Logging
 import Messaging
-import Security
 import TandemCoding
+import TandemHTTPServer
+import TandemSecurity
 
 /// Logs each completed request, for nodes with `--log-level debug`.
 struct RequestLog: Sendable {

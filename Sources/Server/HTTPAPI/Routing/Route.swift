@@ -1,5 +1,5 @@
-import HTTPServer
 package import HTTPTypes
+import TandemHTTPServer
 
 /// An entry in the `Routes` table: a method and path, its query parameters, and its handler.
 package final class Route: Sendable {

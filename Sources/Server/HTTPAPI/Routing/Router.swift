@@ -1,7 +1,7 @@
-import HTTPServer
 import HTTPTypes
 package import Logging
 package import Messaging
+import TandemHTTPServer
 
 /// Dispatches each request to its handler, or responds with an error if there is none.
 package struct Router: Sendable {

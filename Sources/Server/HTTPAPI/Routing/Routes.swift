@@ -1,6 +1,6 @@
-import HTTPServer
 import HTTPTypes
 import Messaging
+import TandemHTTPServer
 
 /// The routes that nodes and gateways share. A contract test compares all routes with openapi.yaml.
 package enum Routes {

@@ -1,6 +1,6 @@
-import HTTPServer
-import Security
 import TandemAPI
+import TandemHTTPServer
+import TandemSecurity
 
 /// `/status`, `/metrics` and `/` of a stateless gateway.
 struct EngineReports: Sendable {

@@ -1,5 +1,5 @@
-package import MessageQueries
 package import Messaging
+package import TandemMessageQueries
 
 /// A message store that runs in other processes, and is partitioned by recipient.
 package protocol ExternalEngine: MessageLog, MessageSource, TokenAuthority {

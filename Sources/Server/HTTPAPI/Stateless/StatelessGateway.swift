@@ -1,7 +1,7 @@
-import HTTPServer
 import HTTPTypes
 package import Logging
-import Security
+import TandemHTTPServer
+import TandemSecurity
 import TandemThreads
 
 /// The HTTP API for messages in an external engine. It is stateless, so any number can run side by side.

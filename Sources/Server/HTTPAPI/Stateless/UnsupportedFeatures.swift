@@ -1,7 +1,7 @@
-import HTTPServer
 import HTTPTypes
 import Messaging
 import TandemAPI
+import TandemHTTPServer
 
 /// Rejects the features that need a single ordered log or cluster state, with an error that names the feature.
 enum UnsupportedFeatures {

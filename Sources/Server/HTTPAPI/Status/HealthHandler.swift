@@ -1,5 +1,5 @@
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 
 /// `/livez` and `/readyz`, in the text form that Kubernetes uses.
 package struct HealthHandler: Sendable {

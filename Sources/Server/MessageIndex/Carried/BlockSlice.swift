@@ -1,6 +1,6 @@
 package import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// Consecutive items of a block, which can be read and verified without the rest of it.
 package struct BlockSlice: Sendable {

@@ -1,6 +1,6 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// Reads a snapshot and the committed entries after it as the frames of a backup.
 struct BackupEncoder {

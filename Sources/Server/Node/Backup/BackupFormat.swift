@@ -1,6 +1,6 @@
-import Raft
-import Storage
 import TandemCoding
+import TandemRaft
+import TandemStorage
 
 /// The backup file format: the magic `TandemK1`, then frames. Numbers are little-endian.
 ///

@@ -1,6 +1,6 @@
-import Raft
-import Storage
 import TandemCoding
+import TandemRaft
+import TandemStorage
 
 /// Splits a backup into frames and verifies their checksums. It buffers one frame.
 package struct BackupParser {

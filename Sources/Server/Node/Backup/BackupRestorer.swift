@@ -1,9 +1,9 @@
-import Consumers
 package import Messaging
-import Raft
-import Replica
-package import Storage
 import TandemCoding
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+package import TandemStorage
 
 /// What a backup contains.
 package struct BackupSummary: Sendable {

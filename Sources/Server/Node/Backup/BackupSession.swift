@@ -1,10 +1,10 @@
 import Dispatch
 import Logging
-package import MessageQueries
-import Raft
-package import Replica
-import Storage
 import Synchronization
+package import TandemMessageQueries
+import TandemRaft
+package import TandemReplica
+import TandemStorage
 
 /// The result of asking a node for a backup.
 package enum BackupOutcome: Sendable {

@@ -1,6 +1,6 @@
 import Messaging
-import Raft
 import Synchronization
+import TandemRaft
 
 /// The time according to a majority of the members' clocks. It advances with the monotonic clock between checks, so
 /// readers don't see wall clock jumps. Thread-safe.

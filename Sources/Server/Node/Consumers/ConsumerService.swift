@@ -1,7 +1,7 @@
-package import Consumers
-package import MessageQueries
 package import Messaging
-package import Replica
+package import TandemConsumers
+package import TandemMessageQueries
+package import TandemReplica
 
 /// What the HTTP API needs for consumers, scheduled messages and deletions. Completions must not block.
 package protocol ConsumerService: Sendable {

@@ -1,12 +1,12 @@
 import Dispatch
 import Logging
 import Messaging
-import Raft
-import Replica
 import Synchronization
 import TandemAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 
 /// The body of `/delivered`: the stamps of the leases that a member has sent to their workers.
 struct DeliveryReport: Codable {

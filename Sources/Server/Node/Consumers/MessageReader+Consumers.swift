@@ -1,6 +1,6 @@
-import Consumers
-import MessageQueries
 import Messaging
+import TandemConsumers
+import TandemMessageQueries
 
 extension MessageReader {
     func candidates(_ wanted: CandidateRead, completion: @escaping @Sendable (Result<Candidates, ReadFailure>) -> Void)

@@ -1,9 +1,9 @@
-package import Consumers
-package import MessageQueries
 package import Messaging
-import Raft
-package import Replica
 import Synchronization
+package import TandemConsumers
+package import TandemMessageQueries
+import TandemRaft
+package import TandemReplica
 
 extension NodeRuntime: ConsumerService {
     @discardableResult

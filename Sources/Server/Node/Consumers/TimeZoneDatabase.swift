@@ -1,8 +1,8 @@
-package import Consumers
 import Dispatch
 import FoundationEssentials
 import Synchronization
 import TandemCoding
+package import TandemConsumers
 
 /// The time zones in a directory of TZif files. It reads each file again after a minute, to pick up new zone data.
 package final class TimeZoneDatabase: Sendable {

@@ -1,6 +1,6 @@
-import Raft
-import Replica
 import TandemAPI
+import TandemRaft
+import TandemReplica
 
 extension BootstrapBlocker {
     var problem: ReplicaStatus.Problem { ReplicaStatus.Problem(name: name, detail: detail) }

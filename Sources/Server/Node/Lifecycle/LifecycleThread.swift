@@ -1,7 +1,7 @@
 import Logging
-import Raft
-package import Replica
 import Synchronization
+import TandemRaft
+package import TandemReplica
 import TandemThreads
 
 extension BootstrapRequest: CodableWireValue {}

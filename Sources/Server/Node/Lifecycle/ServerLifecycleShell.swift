@@ -1,10 +1,10 @@
 import HTTPTypes
 import Logging
-import Raft
-import Replica
 import TandemAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 
 /// Sends a `NodeLifecycle`'s requests over HTTP. Only the `LifecycleThread` uses it.
 final class ServerLifecycleShell: LifecycleShell, ReplicaReporter {

@@ -1,9 +1,9 @@
 import Logging
-import MessageIndex
 import Messaging
-import Raft
-import Storage
 import Synchronization
+import TandemMessageIndex
+import TandemRaft
+import TandemStorage
 import TandemThreads
 
 /// Updates the message index in large batches on its own thread, off the write path. Retries after a failure even if no

@@ -1,7 +1,7 @@
-import MessageIndex
 import Messaging
-import Raft
-import Storage
+import TandemMessageIndex
+import TandemRaft
+import TandemStorage
 
 /// Reads the items that compaction has moved into blocks. It reads only the slices of a block that the message index
 /// lists, and whole blocks if the index does not cover them.

@@ -1,6 +1,6 @@
-import MessageQueries
 import Messaging
 import Synchronization
+import TandemMessageQueries
 
 /// The ranges of ids in which long counts have found nothing, so that later ones don't read them again. Committed
 /// entries never change, so a range stays empty.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Decides when to sync the last shard of the index before it is full: once it has not changed for a while. Under heavy
 /// load, each batch rewrites most of the shard's pages, so syncing it would multiply the disk writes.

@@ -1,8 +1,8 @@
 import Glibc
-import MessageQueries
 import Messaging
-import Raft
 import Synchronization
+import TandemMessageQueries
+import TandemRaft
 import TandemThreads
 
 /// Notifies subscribers of new messages. It has its own thread, to stay off the write path.

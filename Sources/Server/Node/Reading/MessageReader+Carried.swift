@@ -1,8 +1,8 @@
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Storage
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemStorage
 
 // Reads the messages that compaction has moved into blocks.
 extension MessageReader {

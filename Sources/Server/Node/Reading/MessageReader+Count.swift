@@ -1,8 +1,8 @@
-import MessageIndex
-package import MessageQueries
 package import Messaging
-import Raft
-import Storage
+import TandemMessageIndex
+package import TandemMessageQueries
+import TandemRaft
+import TandemStorage
 
 extension MessageReader {
     /// Ranges up to this size are counted in the log, because an unfiltered index search visits every sender.

@@ -1,8 +1,8 @@
-import MessageIndex
-import MessageQueries
 import Messaging
-import Raft
-import Storage
+import TandemMessageIndex
+import TandemMessageQueries
+import TandemRaft
+import TandemStorage
 
 /// The conditions of a query that the index can check.
 struct IndexPlan {

@@ -1,9 +1,9 @@
-import MessageQueries
 import Messaging
-import Raft
-import Replica
-import Storage
 import Synchronization
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Reads that omit the messages beyond the limits of retention rules.
 extension MessageReader {

@@ -1,5 +1,5 @@
-import MessageQueries
 import Messaging
+import TandemMessageQueries
 
 // A filter with periods is read one segment at a time, so that the index only ever sees plain filters.
 extension MessageReader {

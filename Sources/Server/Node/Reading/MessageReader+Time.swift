@@ -1,8 +1,8 @@
-package import MessageQueries
 package import Messaging
-import Raft
-import Replica
-import Storage
+package import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 extension MessageReader {
     /// Finds the last id before the first message at or after `moment`.

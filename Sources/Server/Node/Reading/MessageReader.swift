@@ -1,11 +1,11 @@
-import Consumers
-import MessageIndex
-package import MessageQueries
 package import Messaging
-import Raft
-import Replica
-import Storage
 import Synchronization
+import TandemConsumers
+import TandemMessageIndex
+package import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Reads messages for clients from the log, using the message index if the query names recipients, a sender or a lane.
 /// Thread-safe. Reads run on a small pool of dedicated threads.

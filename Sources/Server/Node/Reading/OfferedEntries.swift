@@ -1,6 +1,6 @@
 import DequeModule
-import Raft
 import Synchronization
+import TandemRaft
 
 /// Committed entries queued for the message index. The indexer reads any missing ones from the log.
 final class OfferedEntries: Sendable {

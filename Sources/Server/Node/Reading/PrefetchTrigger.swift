@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// Notices when a series of scattered reads goes to the disk, so that the rest can be prefetched.
 struct PrefetchTrigger {

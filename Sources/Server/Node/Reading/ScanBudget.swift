@@ -1,5 +1,5 @@
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// Limits how much of the log is scanned for one page, in addition to index lookups, to bound the response time. Once
 /// the budget is spent, a page may be empty and still have `more` set.

@@ -1,6 +1,6 @@
 package import FoundationEssentials
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 /// The body of `POST /repair`: a node requests copies of entries that it can't read from its own log.
 package struct RepairBody: CodableWireValue, WirePlaceholder {

@@ -1,10 +1,10 @@
 import Messaging
-import Raft
-import Replica
-import Storage
 import TandemAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Fetches copies of entries from one peer, blocking for each reply.
 struct RepairClient: CopySource {

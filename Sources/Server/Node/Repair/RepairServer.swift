@@ -1,10 +1,10 @@
 import Dispatch
 import FoundationEssentials
 import Logging
-import Raft
-import Replica
-import Storage
 import TandemCoding
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Serves any readable entries, committed or not, to peers that have lost them. The receiver verifies the chain values
 /// on both sides, so two nodes with corrupt logs can repair each other.

@@ -1,9 +1,9 @@
 import Logging
-import Raft
-import Replica
-import Storage
 import Synchronization
 import TandemHTTPClient
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TandemThreads
 
 /// Runs the `LogScrubber` once the node belongs to a cluster.

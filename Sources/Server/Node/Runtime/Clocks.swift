@@ -1,5 +1,5 @@
 import Glibc
-package import Raft
+package import TandemRaft
 
 /// The system clocks. Only the shell reads them.
 package enum Clocks {

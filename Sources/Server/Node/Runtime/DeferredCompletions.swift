@@ -1,5 +1,5 @@
-import Replica
 import Synchronization
+import TandemReplica
 
 /// Delays completions until their turn has ended and the status is published, so that a client's next request sees the
 /// effect of its last one.

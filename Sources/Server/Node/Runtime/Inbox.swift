@@ -1,5 +1,5 @@
-import Raft
 import Synchronization
+import TandemRaft
 import TandemThreads
 
 /// Handles an inbox's elements on a sender's thread, in place of the sleeping receiver.

@@ -1,7 +1,7 @@
 import Logging
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 import TandemThreads
 
 /// Runs the `LogWriter`. All writes that arrive during one sync share the next one.

@@ -1,9 +1,9 @@
 package import Messaging
-package import Raft
-package import Replica
-package import Security
-package import Storage
 import TandemAPI
+package import TandemRaft
+package import TandemReplica
+package import TandemSecurity
+package import TandemStorage
 
 /// The configuration of a `NodeRuntime`.
 package struct NodeConfiguration: Sendable {

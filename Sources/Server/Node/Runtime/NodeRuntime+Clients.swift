@@ -1,8 +1,8 @@
-package import MessageQueries
 package import Messaging
-package import Raft
-package import Replica
 import TandemAPI
+package import TandemMessageQueries
+package import TandemRaft
+package import TandemReplica
 
 // Client requests.
 extension NodeRuntime {

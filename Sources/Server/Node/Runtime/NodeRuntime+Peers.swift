@@ -1,9 +1,9 @@
 import Dispatch
-package import Raft
-import Replica
-import Storage
 import TandemAPI
 import TandemHTTPClient
+package import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Peer RPCs and connection events.
 extension NodeRuntime {

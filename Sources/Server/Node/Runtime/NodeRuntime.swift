@@ -1,11 +1,11 @@
-import Consumers
 package import Logging
-package import MessageIndex
-import Raft
-import Replica
-package import Storage
 import Synchronization
+import TandemConsumers
 package import TandemHTTPClient
+package import TandemMessageIndex
+import TandemRaft
+import TandemReplica
+package import TandemStorage
 import TandemThreads
 
 /// Runs one replica in the server, and is the entry point for clients and peers.

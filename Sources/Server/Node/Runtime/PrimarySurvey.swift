@@ -1,8 +1,8 @@
 import HTTPTypes
-import Raft
 import Synchronization
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
 
 /// Asks the other members for their primary before a forced promotion. A node that is partitioned, or runs on a copied
 /// data directory, may know of no primary even though the others have one.

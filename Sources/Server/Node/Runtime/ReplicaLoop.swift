@@ -1,7 +1,7 @@
-import Raft
-import Replica
 import Synchronization
 import TandemCoding
+import TandemRaft
+import TandemReplica
 import TandemThreads
 
 /// Runs the replica's turns: gives it its inputs and the time, and publishes its status.

@@ -1,6 +1,6 @@
 import Logging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 /// Implements `BackgroundShell` with the system clock, the replica's inbox and the server log.
 protocol ReplicaReporter: BackgroundShell {

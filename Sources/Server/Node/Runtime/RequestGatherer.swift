@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 /// Under heavy load, collects writes and consumer requests into fewer and larger batches.
 ///

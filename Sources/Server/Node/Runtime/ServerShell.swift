@@ -1,10 +1,10 @@
-import Consumers
 import Logging
-import MessageQueries
 import Messaging
-import Raft
-import Replica
 import Synchronization
+import TandemConsumers
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
 
 /// The production `ReplicaShell`: connects a replica to the disk, the network and the message readers.
 final class ServerShell: ReplicaShell, ReplicaReporter {

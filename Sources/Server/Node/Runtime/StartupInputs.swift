@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 /// Handles inputs that arrive before the cluster is bootstrapped or the log is repaired.
 struct StartupInputs {

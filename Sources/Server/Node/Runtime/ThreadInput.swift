@@ -1,4 +1,4 @@
-import Replica
+import TandemReplica
 
 /// An input to the replica loop.
 enum ThreadInput: Sendable {

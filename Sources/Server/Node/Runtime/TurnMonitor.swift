@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 /// Times the replica's turns, and finds the cause of a slow one. A replica sends no heartbeat during a turn, so a turn
 /// that nears the election timeout can depose a healthy primary.

@@ -1,7 +1,7 @@
 import Dispatch
-import Raft
-import Replica
 import Synchronization
+import TandemRaft
+import TandemReplica
 
 /// Delays writes before they are proposed while the cleaner, or the message index of any node, can't keep up.
 ///

@@ -1,6 +1,6 @@
-import Raft
 import Synchronization
 import TandemAPI
+import TandemRaft
 
 /// Times the log writer's work, to tell whether the disk is slow or hangs. Any thread may use it.
 final class DiskMonitor: Sendable {

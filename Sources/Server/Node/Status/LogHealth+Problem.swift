@@ -1,6 +1,6 @@
-import Replica
-import Storage
 import TandemAPI
+import TandemReplica
+import TandemStorage
 
 extension LogHealth {
     private static let advice =

@@ -1,6 +1,6 @@
 import Logging
-import Raft
 import TandemAPI
+import TandemRaft
 
 /// Logs the problems in `/status`: once with the remedy when a problem begins, and once when it ends.
 struct ProblemLog: Sendable {

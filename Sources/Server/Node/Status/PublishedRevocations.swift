@@ -1,8 +1,8 @@
 import Messaging
-import Raft
-import Replica
-import Storage
 import Synchronization
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Makes the replica's revocations available to all threads.
 final class PublishedRevocations: Sendable {

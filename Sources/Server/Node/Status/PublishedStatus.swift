@@ -1,11 +1,11 @@
 import Logging
-import MessageIndex
-import Raft
-import Replica
-import Security
-import Storage
 import Synchronization
 import TandemAPI
+import TandemMessageIndex
+import TandemRaft
+import TandemReplica
+import TandemSecurity
+import TandemStorage
 
 /// The latest status of the replica. Any thread can read it without waiting for a turn.
 final class PublishedStatus: Sendable {

@@ -1,5 +1,5 @@
-import Replica
 import TandemAPI
+import TandemReplica
 
 extension ReplicaCore {
     /// The clock problem to report to operators, if any.

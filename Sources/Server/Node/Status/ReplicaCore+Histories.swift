@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 // Problem descriptions for diverged logs.
 extension ReplicaCore {

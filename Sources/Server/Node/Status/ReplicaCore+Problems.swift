@@ -1,7 +1,7 @@
-import Raft
-import Replica
-import Storage
 import TandemAPI
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // The problems reported in `/status`.
 extension ReplicaCore {

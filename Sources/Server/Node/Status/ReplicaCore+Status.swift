@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// The parts of the status that rarely change. A change to any of them requires rebuilding the full status.
 struct StatusOutline: Equatable {

@@ -1,6 +1,6 @@
-import Raft
-import Replica
 package import TandemAPI
+import TandemRaft
+import TandemReplica
 
 // The `health` and `summary` of `/status`.
 extension ReplicaStatus {

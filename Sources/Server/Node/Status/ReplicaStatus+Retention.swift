@@ -1,7 +1,7 @@
 import Messaging
-import Raft
-package import Replica
 import TandemAPI
+import TandemRaft
+package import TandemReplica
 
 // What `/status` reports about compaction, erasure and quotas.
 extension ReplicaStatus {

@@ -1,8 +1,8 @@
 package import Messaging
-package import Raft
-package import Replica
 package import TandemAPI
 package import TandemCoding
+package import TandemRaft
+package import TandemReplica
 
 /// A snapshot of a node's view of itself and its cluster.
 package struct ReplicaStatus: Sendable {

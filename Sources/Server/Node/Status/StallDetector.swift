@@ -1,5 +1,5 @@
-import Raft
 import TandemAPI
+import TandemRaft
 
 /// Finds out whether this node has stopped applying the primary's entries.
 ///

@@ -1,5 +1,5 @@
 import Dispatch
-import Raft
+import TandemRaft
 
 /// Encodes and decodes large RPCs on separate threads. That takes milliseconds per MiB, and would delay heartbeats.
 enum CodecWorkers {

@@ -1,5 +1,5 @@
-package import Security
 package import TandemHTTPTransport
+package import TandemSecurity
 
 extension Credentials {
     /// The settings for every connection to another node. Nil without a secret.

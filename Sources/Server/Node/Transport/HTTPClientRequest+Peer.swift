@@ -1,6 +1,6 @@
 import HTTPTypes
-import Replica
 import TandemHTTPTransport
+import TandemReplica
 
 extension HTTPClientRequest {
     /// The time for TCP's and TLS's handshakes with a peer. They can take longer than Raft's timers.

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The HTTP response of an internal endpoint.
 package enum PeerHTTPResponse: Error {

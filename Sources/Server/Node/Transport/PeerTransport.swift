@@ -1,11 +1,11 @@
 import Dispatch
 import HTTPTypes
-import Raft
-import Replica
-import Storage
 import TandemAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Sends RPCs to peers over HTTP, and reports their replies.
 final class PeerTransport: Sendable {

@@ -1,10 +1,10 @@
 import Logging
-import Raft
-import Replica
-import Security
 import TandemAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import TandemThreads
 
 /// The periodic work of a node with a secret: reloads its files, logs their problems, and keeps connections warm.

@@ -1,4 +1,4 @@
-import Storage
+import TandemStorage
 
 /// The boot ids of both nodes in an RPC or reply. Releases that only count boots omit it.
 package struct BootMetadata: WireObject, Hashable {

@@ -1,6 +1,6 @@
-import Raft
-import Storage
 import TandemCoding
+import TandemRaft
+import TandemStorage
 
 /// The binary form of an RPC or reply: a marker byte, the envelope, any log entries, and a CRC-32C of all that.
 ///

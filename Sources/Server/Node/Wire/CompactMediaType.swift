@@ -1,7 +1,7 @@
 package import HTTPTypes
-import Raft
 import Synchronization
 import TandemHTTPTransport
+import TandemRaft
 
 /// Negotiates the use of `CompactFrame` for `/replicate`. Releases before 0.2.0 accept only `application/json`.
 package final class CompactMediaType: Sendable {

@@ -1,6 +1,6 @@
 import FoundationEssentials
 package import HTTPTypes
-import Raft
+import TandemRaft
 
 /// The checksum of internal requests and responses: a CRC-32C in the `Content-Digest` header (RFC 9530). TCP's checksum
 /// has only 16 bits and does not cover corruption inside a machine, and a term or an index with a wrong digit is still

@@ -1,5 +1,5 @@
-package import Raft
 import TandemCoding
+package import TandemRaft
 
 /// The wire format of log entries. Each entry carries its chain value, so that the receiver can verify it.
 ///

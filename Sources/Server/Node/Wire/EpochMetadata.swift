@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The sender's epoch in an RPC or reply. Omitted in the first epoch.
 package struct EpochMetadata: WireObject, Hashable {

@@ -1,4 +1,4 @@
-package import Replica
+package import TandemReplica
 
 extension PeerClock: WireObject {
     package static var empty: Self { Self(sent: 0, note: .empty) }

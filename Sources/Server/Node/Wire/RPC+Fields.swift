@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 // The bodies of `/vote`, `/read-index` and `/take-over`, and the reply to `/snapshot`.
 

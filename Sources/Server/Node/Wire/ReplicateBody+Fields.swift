@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 extension ReplicateBody {
     package static var empty: Self { Self() }

@@ -1,5 +1,5 @@
-package import Raft
 import TandemCoding
+package import TandemRaft
 
 /// The body of `POST /replicate`: entries or a heartbeat.
 package struct ReplicateBody: WireObject {
@@ -66,7 +66,7 @@ extension ReplicateBody {
         )
     }
 
-    init(_ heartbeat: Raft.Heartbeat) {
+    init(_ heartbeat: TandemRaft.Heartbeat) {
         self.heartbeat = Heartbeat(
             term: heartbeat.term,
             commit: heartbeat.commit,
@@ -101,7 +101,7 @@ extension ReplicateBody {
             guard let verdict = HistoryVerdict(rawValue: heartbeat.verdict ?? HistoryVerdict.open.rawValue)
             else { return nil }
             return .heartbeat(
-                Raft.Heartbeat(
+                TandemRaft.Heartbeat(
                     term: heartbeat.term,
                     commit: heartbeat.commit,
                     leaderCommit: heartbeat.leaderCommit,

@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Encodes RPC replies.
 struct ReplyEncoder: Sendable {

@@ -1,6 +1,6 @@
 package import Messaging
-package import Raft
-package import Replica
+package import TandemRaft
+package import TandemReplica
 
 /// The wire format of an RPC request: its body, sender, receiver and cluster.
 package struct RequestEnvelope<Body: WirePlaceholder>: WireObject {

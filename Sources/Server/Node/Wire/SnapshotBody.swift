@@ -1,5 +1,5 @@
 package import FoundationEssentials
-import Raft
+import TandemRaft
 
 /// The body of `POST /snapshot`: the state before the first entry of the primary's log.
 package struct SnapshotBody: CodableWireValue, WirePlaceholder {

@@ -1,5 +1,5 @@
-package import Raft
 package import TandemCoding
+package import TandemRaft
 
 /// A random 64-bit identifier. JSON encodes it as a hexadecimal string, because many parsers would round it.
 package struct WireID: WireNumber, Hashable {

@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemSecurity
 
 /// The scopes for hooks. A hook lets anyone with its secret write, so an application's ordinary users can't have one.
 extension Caller {

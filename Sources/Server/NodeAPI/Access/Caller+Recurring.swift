@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemSecurity
 
 /// The scopes for scheduled and recurring messages. Changing one needs the scopes for sending its message.
 extension Caller {

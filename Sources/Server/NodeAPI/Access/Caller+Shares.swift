@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemSecurity
 
 /// Shares of the consumer state for applications. They are checked against a recent snapshot, so concurrent requests
 /// can exceed them slightly.

@@ -1,6 +1,6 @@
-import Consumers
-import HTTPAPI
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
 
 /// No request stores an occurrence, so a recurring message must fit the daily allowances when it is set. A limit of 0
 /// means none.

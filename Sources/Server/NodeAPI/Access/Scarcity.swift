@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
-import Node
-import Replica
-import Security
 import Synchronization
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
+import TandemReplica
+import TandemSecurity
 
 /// Tells whether the cluster is running out of what a daily allowance protects.
 final class Scarcity: Sendable {

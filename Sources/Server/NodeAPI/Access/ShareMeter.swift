@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
 import Synchronization
+import TandemConsumers
 
 /// Remembers how much of the state each prefix uses, because measuring it for every request would be too slow. Only an
 /// operator can create a prefix, which bounds their number.

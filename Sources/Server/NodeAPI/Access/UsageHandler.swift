@@ -1,6 +1,6 @@
 import Dispatch
-import HTTPAPI
 import TandemAPI
+import TandemHTTPAPI
 
 /// `GET /usage`: the largest users of a resource on this node.
 struct UsageHandler: RouteHandler {

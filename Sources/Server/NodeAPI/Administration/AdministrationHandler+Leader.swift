@@ -1,9 +1,9 @@
-import HTTPAPI
-import HTTPServer
-import Node
-import Raft
-import Replica
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 import TandemThreads
 
 /// `POST /leader`: a planned leadership transfer.

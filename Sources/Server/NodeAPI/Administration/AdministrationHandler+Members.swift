@@ -1,10 +1,10 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
-import Raft
-import Replica
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// `GET`, `POST` and `DELETE /members`, `DELETE /members/{id}`: the members of the cluster.
 extension AdministrationHandler {

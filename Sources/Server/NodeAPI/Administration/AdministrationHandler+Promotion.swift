@@ -1,10 +1,10 @@
-import HTTPAPI
-import HTTPServer
-import Node
-import Raft
-import Replica
 import TandemAPI
 import TandemCoding
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// `POST /promote`: force-promotes this node. Unlike the other administrative calls, it is never forwarded, because
 /// there is no primary.

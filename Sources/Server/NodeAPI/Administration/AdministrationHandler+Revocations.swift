@@ -1,9 +1,9 @@
-import HTTPAPI
-import HTTPServer
 import Messaging
-import Replica
-import Security
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemReplica
+import TandemSecurity
 
 /// `GET` and `POST /revocations`.
 extension AdministrationHandler {

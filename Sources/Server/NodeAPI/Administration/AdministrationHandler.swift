@@ -1,6 +1,6 @@
-import HTTPAPI
-import HTTPServer
-import Replica
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemReplica
 
 /// Administrative requests: membership, leadership and revocations.
 struct AdministrationHandler: RouteHandler {

@@ -1,7 +1,7 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
 
 /// `GET /backup`. It is never forwarded: a node that can't serve it names the primary.
 struct BackupHandler: RouteHandler {

@@ -1,7 +1,7 @@
-import HTTPAPI
-import Raft
-import Replica
 import TandemAPI
+import TandemHTTPAPI
+import TandemRaft
+import TandemReplica
 
 // The body of `POST /members`, and its errors.
 extension MemberUpdate {

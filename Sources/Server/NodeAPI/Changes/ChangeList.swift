@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
-import Raft
-import Replica
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
+import TandemRaft
+import TandemReplica
 import TandemThreads
 
 /// A list of changes that has passed its checks and its rehearsal.

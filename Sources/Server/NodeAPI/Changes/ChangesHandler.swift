@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
 
 /// `POST /changes`: commits a list of changes as one batch of the log.
 struct ChangesHandler: RouteHandler {

@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
 
 /// Turns a list of changes into the steps of one transaction, in which every move is a cutover.
 struct CutoverPlan {

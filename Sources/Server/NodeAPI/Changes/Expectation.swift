@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
 import TandemAPI
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
 
 /// Compares the `expected` of listed changes with the current definitions.
 struct Expectation {

@@ -1,6 +1,6 @@
-import HTTPAPI
-import HTTPServer
 import Messaging
+import TandemHTTPAPI
+import TandemHTTPServer
 
 /// One request in the body of `POST /preview` or `POST /changes`.
 struct ListedChange {

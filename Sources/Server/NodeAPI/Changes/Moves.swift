@@ -1,5 +1,5 @@
-import Consumers
 package import Messaging
+import TandemConsumers
 
 /// The queues between which a list of changes moves messages.
 package struct Moves: Sendable {

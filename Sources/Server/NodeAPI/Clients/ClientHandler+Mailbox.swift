@@ -1,12 +1,12 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {

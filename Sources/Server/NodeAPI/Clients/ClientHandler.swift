@@ -1,11 +1,11 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
-import MessageQueries
 import Messaging
-import Node
-import Raft
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
+import TandemSecurity
 
 /// The routes of messages. `MessageHandler` serves them; this adds what needs a cluster: schedules, deletions, reads
 /// of a consumer and a witness's streams.

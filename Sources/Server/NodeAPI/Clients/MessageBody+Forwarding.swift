@@ -1,8 +1,8 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
 import TandemCoding
+import TandemHTTPAPI
+import TandemHTTPServer
 
 extension MessageBody {
     /// Rewrites a request as uncompressed JSON. During a rolling upgrade, the primary may understand nothing else.

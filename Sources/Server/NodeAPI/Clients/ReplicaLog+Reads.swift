@@ -1,8 +1,8 @@
-import HTTPAPI
-import MessageQueries
-import Node
-import Raft
-import Replica
+import TandemHTTPAPI
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
+import TandemReplica
 import TandemThreads
 
 extension ReplicaLog {

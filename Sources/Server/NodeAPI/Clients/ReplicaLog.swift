@@ -1,9 +1,9 @@
-import HTTPAPI
-import HTTPServer
 import Messaging
-import Node
-import Raft
-import Replica
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 import TandemThreads
 
 /// A node's replica as a `MessageLog`. It relays requests that the replica can't serve to the primary.

@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
-import MessageQueries
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
 import TandemThreads
 
 /// The messages of a consumer that wait for a worker.

@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Node
-import Replica
 import Synchronization
+import TandemConsumers
+import TandemNode
+import TandemReplica
 
 /// What this node has seen of workers, hooks and pushes. It exists only in memory.
 final class ConsumerActivity: Sendable {

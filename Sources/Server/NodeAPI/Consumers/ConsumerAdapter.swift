@@ -1,6 +1,6 @@
-package import HTTPAPI
-package import HTTPServer
 import HTTPTypes
+package import TandemHTTPAPI
+package import TandemHTTPServer
 
 /// A protocol adapter whose requests a node serves with its consumers.
 package protocol ConsumerAdapter: ProtocolAdapter {

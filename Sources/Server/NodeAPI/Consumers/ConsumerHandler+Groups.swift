@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
-import MessageQueries
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
 
 /// The work of one group in a consumer.
 private struct GroupLoad {

@@ -1,12 +1,12 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemSecurity
 
 /// Creates, inspects and removes consumers.
 struct ConsumerHandler: RouteHandler {

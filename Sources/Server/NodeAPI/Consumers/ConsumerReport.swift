@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
-import Raft
-import Replica
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// The consumers in `/status`.
 struct ConsumerSummary: Sendable {

@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemSecurity
 
 extension Response {
     static var noContent: Response { Response(status: .noContent) }

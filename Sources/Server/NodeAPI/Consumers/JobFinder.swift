@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
-import MessageQueries
 import Messaging
-import Node
+import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
+import TandemNode
 import TandemThreads
 
 /// What has become of one job in one consumer.

@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Messaging
-import Node
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemNode
 import TandemThreads
 
 /// `GET /consumers/{name}/messages/{id}` and `POST /consumers/{name}/cancel`.

@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
-import Node
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 import TandemHTTPTransport
+import TandemNode
 import TandemThreads
 
 /// Wakes the requests that wait for a job to finish. Each of them has a connection, which bounds their number.

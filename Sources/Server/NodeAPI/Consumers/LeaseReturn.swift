@@ -1,12 +1,12 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Logging
 import Messaging
-import Node
-import Replica
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemNode
+import TandemReplica
 
 /// Releases the leases of a response that did not reach its client, so that they don't count as attempts.
 ///

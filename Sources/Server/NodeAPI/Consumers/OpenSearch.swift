@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
-import MessageQueries
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
 
 /// Selects failed or open messages by their state, their group, and a text in their reason.
 struct FailureSelection: Sendable {

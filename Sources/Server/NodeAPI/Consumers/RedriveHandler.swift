@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
-import MessageQueries
 import Messaging
-import Node
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
 
 /// Retries or discards dead letters, including those that were moved to `deadTo`.
 struct RedriveHandler: RouteHandler {

@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import TandemAPI
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
 
 /// The body of `POST /consumers/{name}/redrive`.
 struct RedriveRequest: Sendable {

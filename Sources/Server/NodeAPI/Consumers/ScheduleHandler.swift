@@ -1,11 +1,11 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemSecurity
 
 /// Schedules messages, and inspects and cancels them.
 struct ScheduleHandler: RouteHandler, MessageScheduler {

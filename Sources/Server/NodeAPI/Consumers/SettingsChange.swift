@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemSecurity
 
 /// The body of `PUT` or `PATCH /consumers/{name}`, including its `push`.
 struct SettingsChange: Sendable {

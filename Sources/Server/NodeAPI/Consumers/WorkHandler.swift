@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemSecurity
 
 /// The actions on a consumer: lease, ack, nack, release, extend and seek.
 struct WorkHandler: RouteHandler {

@@ -1,11 +1,11 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Raft
-import Replica
 import Synchronization
+import TandemHTTPAPI
 package import TandemHTTPClient
+import TandemHTTPServer
 package import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 
 /// Sends HTTP requests: an `HTTPClient`, or a fake in tests.
 package protocol RequestSending: Sendable {

@@ -1,7 +1,7 @@
-import Raft
-import Replica
 import Synchronization
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 
 /// Tracks forwarded requests that are safe to retry.
 ///

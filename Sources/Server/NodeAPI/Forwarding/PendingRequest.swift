@@ -1,6 +1,6 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
+import TandemHTTPAPI
+import TandemHTTPServer
 import TandemHTTPTransport
 import TandemThreads
 

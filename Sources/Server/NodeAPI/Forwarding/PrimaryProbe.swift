@@ -1,8 +1,8 @@
-import Node
-import Raft
-import Replica
 import Synchronization
 import TandemHTTPTransport
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// Finds out whether this node can connect to the primary. Heartbeats don't show that, because the primary opens
 /// their connections.

@@ -1,10 +1,10 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
-import Replica
-import Security
+import TandemHTTPAPI
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemNode
+import TandemReplica
+import TandemSecurity
 import TandemThreads
 
 /// Handles requests that this node's replica did not accept.

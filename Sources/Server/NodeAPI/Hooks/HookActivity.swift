@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 
 /// Counts the requests to each hook that this node has decided. The counts are not replicated, because a forged request
 /// must not cause a write.

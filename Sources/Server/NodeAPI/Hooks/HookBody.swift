@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
 
 /// The body of `PUT /hooks/NAME`.
 struct HookBody: Sendable {

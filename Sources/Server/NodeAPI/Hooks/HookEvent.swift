@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
 
 /// A verified webhook, as the log stores it.
 struct HookEvent: Sendable {

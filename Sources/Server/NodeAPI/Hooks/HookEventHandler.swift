@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Messaging
-import Node
-import Replica
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemReplica
 
 /// `POST /hooks/NAME`.
 ///

@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
 
 /// Creates, inspects and removes hooks. The primary answers reads too, because it has the counts.
 struct HookHandler: RouteHandler {

@@ -1,5 +1,5 @@
-import Consumers
 import FoundationEssentials
+import TandemConsumers
 
 // Secrets are stored as they are given, in the form that a provider shows or that a file has.
 extension Hook.Provider {

@@ -1,10 +1,10 @@
-import Consumers
 import FoundationEssentials
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemSecurity
 
 /// The HMAC-SHA256 signatures in a provider's request. Its errors quote nothing from the request.
 struct HookSignature {

@@ -1,6 +1,6 @@
-import Consumers
-import HTTPAPI
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
 
 /// Selects the consumers that have their own backlog metrics, so that the size of a scrape is bounded.
 struct BacklogSeries: Sendable {

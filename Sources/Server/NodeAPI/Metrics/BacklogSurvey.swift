@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
 import Logging
 import Messaging
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 import TandemThreads
 
 /// Keeps the `BacklogTable` current, at a cost that does not grow with the number of consumers.

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// The last measured backlogs. `/metrics` and `/backlogs` read them here, so that neither counts any messages.
 ///

@@ -1,11 +1,11 @@
-import HTTPAPI
-import HTTPServer
 import Messaging
-import Node
-import Raft
-import Replica
 import TandemAPI
 import TandemCoding
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// `GET /metrics` for Prometheus and similar tools.
 struct MetricsHandler: RouteHandler {

@@ -1,5 +1,5 @@
 import Messaging
-import Security
+import TandemSecurity
 
 /// A bounded table of the consumers or hooks that have their own statistics. While it is full, a holder's new entry
 /// replaces one of the holder that has the most, so that no application can keep the others out.

@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
 
 /// Why an operator should look at a consumer. The most urgent reason is first.
 enum Attention: String, CaseIterable, Sendable {

@@ -1,6 +1,6 @@
-import Consumers
-import HTTPAPI
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
 
 /// The histories of the consumers that workers have called, and the rates of all consumers together.
 struct ConsumerHistories: Sendable {

@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
 import TandemCoding
+import TandemConsumers
 
 /// The recent work of one consumer, as this node saw it while it was the primary.
 struct ConsumerHistory: Sendable {

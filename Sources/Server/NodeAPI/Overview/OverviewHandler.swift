@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
 import TandemThreads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.

@@ -1,6 +1,6 @@
-import HTTPAPI
 import Messaging
 import TandemCoding
+import TandemHTTPAPI
 
 /// How many messages were leased, were acknowledged and failed: in total, and in each step of the last minutes.
 struct Rates: Sendable {

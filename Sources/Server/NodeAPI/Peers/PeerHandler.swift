@@ -1,9 +1,9 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
-import Raft
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
 
 /// Handles peer requests: replication, votes and bootstrap.
 struct PeerHandler: Sendable {

@@ -1,10 +1,10 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
-import MessageQueries
 import Messaging
-import Node
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
 import TandemThreads
 
 /// Reads the messages of a `ScanPlan` within a time limit, and adds up their effects.

@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Replica
-import Security
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemReplica
+import TandemSecurity
 
 /// One way in which changes affect a message.
 enum MessageEffect: Hashable {

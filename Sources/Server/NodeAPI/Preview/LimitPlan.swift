@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// The part of a `ScanPlan` that finds the messages which a retention limit would newly remove.
 struct LimitPlan {

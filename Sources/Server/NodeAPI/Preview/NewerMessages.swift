@@ -1,5 +1,5 @@
 import Messaging
-import Replica
+import TandemReplica
 
 /// Adds up messages from the newest one backwards, to find those that a size limit has no space for.
 struct NewerMessages {

@@ -1,6 +1,6 @@
-import HTTPAPI
-import HTTPServer
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
 
 /// `POST /preview`: counts what changes would do to messages. It works on a snapshot, outside the replica's turns.
 struct PreviewHandler: RouteHandler {

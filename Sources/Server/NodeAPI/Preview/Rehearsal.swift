@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Replica
-import Security
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemReplica
+import TandemSecurity
 
 /// Applies requests to a copy of the set-up, with the parsers, scopes and decisions of the real routes.
 final class Rehearsal {

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// Narrows down which messages some changes can affect, so that a harmless change reads little even in a large log.
 /// The scans may overlap.

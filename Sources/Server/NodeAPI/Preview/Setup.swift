@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Node
-import Replica
+import TandemConsumers
+import TandemNode
+import TandemReplica
 
 /// Everything that decides who gets a message, and how long it stays.
 struct Setup: Sendable {

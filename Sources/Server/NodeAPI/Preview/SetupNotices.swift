@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Security
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemSecurity
 import TandemThreads
 
 /// Finds the ways in which some changes put future jobs at risk. It omits the risks that the cluster already has,

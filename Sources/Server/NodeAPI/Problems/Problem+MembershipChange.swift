@@ -1,5 +1,5 @@
-import HTTPAPI
-import Raft
+import TandemHTTPAPI
+import TandemRaft
 
 extension Problem {
     /// The problem for a refused membership change.

@@ -1,10 +1,10 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
-import Raft
-import Replica
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 extension NotAccepted {
     /// The same reason, with the primary's URL as the request's client must use it.

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// Shares a node's webhook requests, and the memory of their bodies, between consumers.
 ///

@@ -1,6 +1,6 @@
-import Consumers
-import HTTPAPI
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 import TandemHTTPClient
 import TandemHTTPTransport
 

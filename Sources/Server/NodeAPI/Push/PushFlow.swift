@@ -1,4 +1,4 @@
-import Consumers
+import TandemConsumers
 
 /// Decides how many requests one consumer may send, and which results count as attempts. It reads no clock.
 ///

@@ -1,9 +1,9 @@
-import Consumers
 import FoundationEssentials
-import HTTPAPI
 import HTTPTypes
 import Messaging
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
 import TandemHTTPTransport
 
 /// Counts webhook requests, and keeps each push consumer's last success and failure while this node is the primary.

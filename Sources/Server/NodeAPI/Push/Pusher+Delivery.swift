@@ -1,12 +1,12 @@
-import Consumers
-import HTTPAPI
 import HTTPTypes
 import Logging
 import Messaging
-import Node
-import Replica
+import TandemConsumers
+import TandemHTTPAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemNode
+import TandemReplica
 
 // Posts leased messages, and stores the results.
 extension Pusher {

@@ -1,11 +1,11 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import Logging
 import Messaging
-import Node
-import Replica
 import Synchronization
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemReplica
 
 /// The worker of all push consumers, while this node is the primary. This file leases messages, and
 /// `Pusher+Delivery.swift` posts them and stores the results.

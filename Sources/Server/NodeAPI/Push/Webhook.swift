@@ -1,8 +1,8 @@
 import FoundationEssentials
-import HTTPAPI
 import HTTPTypes
 import Messaging
-import Security
+import TandemHTTPAPI
+import TandemSecurity
 
 /// Requests and responses in the format of Standard Webhooks.
 enum Webhook {

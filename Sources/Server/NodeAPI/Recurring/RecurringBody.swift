@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
 
 /// The body of `PUT` or `PATCH /recurring/NAME`. A nil value keeps the current one, which only `PATCH` can do.
 struct RecurringBody: Sendable {

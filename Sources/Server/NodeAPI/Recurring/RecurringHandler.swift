@@ -1,11 +1,11 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Security
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemSecurity
 
 /// Creates, inspects, runs and removes recurring messages.
 struct RecurringHandler: RouteHandler {

@@ -1,8 +1,8 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
 
 /// The recurring messages in `/status` and `/metrics`. It visits all of them.
 struct RecurringReport {

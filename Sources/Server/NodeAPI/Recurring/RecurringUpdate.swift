@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
 import Messaging
-import Node
+import TandemConsumers
+import TandemHTTPAPI
+import TandemNode
 
 /// A `PUT` or `PATCH` of a recurring message, checked against the state that the primary has just read.
 ///

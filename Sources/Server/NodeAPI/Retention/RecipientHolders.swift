@@ -1,7 +1,7 @@
-import Consumers
-import HTTPAPI
-import MessageQueries
 import Messaging
+import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
 import TandemThreads
 
 /// Finds the consumers that have unhandled messages of a recipient.

@@ -1,7 +1,7 @@
-import HTTPAPI
 import Messaging
 import TandemAPI
 import TandemCoding
+import TandemHTTPAPI
 
 // Parses the bodies of `PUT /retention`, and of `PUT` and `PATCH /retention/rules/{name}`.
 

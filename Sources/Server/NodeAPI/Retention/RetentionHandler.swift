@@ -1,13 +1,13 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
 import Synchronization
 import TandemAPI
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
 
 /// `/retention`: the cluster's policy, its rules, and the disk usage of recipients.
 struct RetentionHandler: RouteHandler {

@@ -1,7 +1,7 @@
 import Messaging
-import Node
-import Replica
 import TandemAPI
+import TandemNode
+import TandemReplica
 
 // Builds the responses of `/retention` from a node's status.
 

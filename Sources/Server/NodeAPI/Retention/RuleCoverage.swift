@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// Finds out whether a rule applies to a recipient of any `keep` consumer. Otherwise `untilHandled` removes nothing.
 final class RuleCoverage {

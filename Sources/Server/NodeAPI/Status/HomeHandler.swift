@@ -1,9 +1,9 @@
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
-import Security
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemSecurity
 
 /// `GET /`: the console for browsers, and a short introduction for other clients.
 struct HomeHandler: RouteHandler {

@@ -1,6 +1,6 @@
-import HTTPAPI
-import Node
-import Replica
+import TandemHTTPAPI
+import TandemNode
+import TandemReplica
 
 extension ReplicaStatus {
     func readinessChecks(_ probe: PrimaryProbe) -> [HealthHandler.Check] {

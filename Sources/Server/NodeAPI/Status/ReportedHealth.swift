@@ -1,6 +1,6 @@
-import Raft
 import Synchronization
 import TandemAPI
+import TandemRaft
 
 /// The verdict in each peer's latest replication request.
 final class ReportedHealth: Sendable {

@@ -1,8 +1,8 @@
-import HTTPAPI
-import HTTPServer
-import Node
-import Replica
 import TandemAPI
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemReplica
 
 /// `/status`. Every node responds immediately, in any state.
 struct StatusHandler: RouteHandler {

@@ -1,8 +1,8 @@
-import Node
-import Raft
-import Replica
-import Security
 import TandemAPI
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 
 /// The body of `/status`: a `ClusterStatus`, and the fields that the client library does not have. Every field is
 /// always present; unknown values are null.

@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 /// The connection of an operator or a joining node to `/members`. Like a load balancer, it changes nodes on failure.
 final class AdminClient {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// A membership change that a scenario requests.
 package enum MemberEvent: Hashable, Sendable {

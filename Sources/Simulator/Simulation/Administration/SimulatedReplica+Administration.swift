@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 // Passes operators' requests to the replica, and returns its responses.
 extension SimulatedReplica {

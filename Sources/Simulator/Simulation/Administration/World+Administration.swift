@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import SimulatedDisk
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
 
 // Operators who start new nodes and change the membership.
 extension World {

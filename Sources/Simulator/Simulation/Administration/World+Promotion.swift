@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// An operator's request to force-promote a node.
 final class SimulatedPromotion {

@@ -1,5 +1,5 @@
 package import Messaging
-import Raft
+import TandemRaft
 
 /// All client operations and their outcomes, in chronological order.
 package struct History: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Messaging
-package import Raft
+package import TandemRaft
 
 /// Checks the clients' history against the final log. No search is needed, because the log defines the order of the
 /// messages.

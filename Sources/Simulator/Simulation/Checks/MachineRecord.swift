@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The oracle's record of one machine.
 final class MachineRecord {

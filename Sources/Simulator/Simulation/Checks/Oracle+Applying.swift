@@ -1,6 +1,6 @@
 import Messaging
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 // Checks the entries that nodes apply, and their responses to clients.
 extension Oracle {

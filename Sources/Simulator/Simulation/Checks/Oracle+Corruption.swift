@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Disk corruption: lost entries must not be served or applied, and must be restored unchanged.
 extension Oracle {

@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 // Membership checks: each node uses the membership in its own log, and all converge on the committed one.
 extension Oracle {

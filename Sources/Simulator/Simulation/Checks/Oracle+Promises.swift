@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 // Checks the write-order contract: what a node must have on disk before it sends each message.
 extension Oracle {

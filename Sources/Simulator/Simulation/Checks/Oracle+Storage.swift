@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Checks what nodes write, and what is on disk after a crash.
 extension Oracle {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 // Checks the five rules of a pair with a witness (`BackupSyncState`) against the disks and the leader's view. Raft is
 // safe without these rules. They keep a voter electable, and ensure that the reported copies exist.

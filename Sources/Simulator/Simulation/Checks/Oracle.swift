@@ -1,7 +1,7 @@
-import Consumers
-import Raft
-import Replica
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// Checks a cluster for invariant violations. It sees everything that any node sends or stores.
 ///

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The oracle's record of one leadership in a pair with a witness, used to check which members the leader may count.
 struct PairTracker {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The entries of a log, without their payloads.
 struct ShadowLog: Equatable {

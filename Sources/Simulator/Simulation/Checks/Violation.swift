@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The violation of a rule.
 package struct Violation: Hashable, Sendable, CustomStringConvertible {

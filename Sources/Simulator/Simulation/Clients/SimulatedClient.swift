@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A client that runs one operation at a time, and retries a failed one on other machines up to `attemptsMax` times.
 struct SimulatedClient {

@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 // Clients' operations and their outcomes.
 extension World {

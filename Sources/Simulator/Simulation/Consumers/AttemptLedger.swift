@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// Counts the failed deliveries of one open message, as a cross-check of its `attempt`.
 struct AttemptLedger {

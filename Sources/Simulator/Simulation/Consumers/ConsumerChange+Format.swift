@@ -1,5 +1,5 @@
-import Consumers
-import Raft
+import TandemConsumers
+import TandemRaft
 
 extension ConsumerChange {
     /// The oldest format in which a primary may write the change.

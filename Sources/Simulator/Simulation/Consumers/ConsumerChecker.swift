@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 
 /// Replays a committed log on a simple model of consumers, and checks every decision and reply against it.
 struct ConsumerChecker {

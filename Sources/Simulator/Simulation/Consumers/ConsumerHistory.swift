@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
-import Replica
+import TandemConsumers
+import TandemReplica
 
 /// The requests of simulated workers, and the replies.
 struct ConsumerHistory {

@@ -1,5 +1,5 @@
-import Consumers
 import Messaging
+import TandemConsumers
 
 /// What the `ConsumerChecker` knows about one consumer.
 struct ConsumerModel {

@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 
 extension ConsumerSettings {
     /// The current settings with this filter and, if they have `keep`, this cleanup.

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 
 /// Workers that consume the simulated clients' messages. After the faults, they drain every queue.
 final class ConsumerWorkload {

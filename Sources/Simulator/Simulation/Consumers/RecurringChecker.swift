@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// Replays a committed log, and checks that no occurrence of a recurring message is stored twice, early or not at all.
 struct RecurringChecker {

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 
 /// A client that keeps changing a few recurring messages. After the faults, it removes each once it has caught up.
 final class RecurringWorkload {

@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 extension SimulatedShell {
     func publish(_ consumers: ConsumerSnapshot) {}

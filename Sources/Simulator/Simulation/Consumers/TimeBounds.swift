@@ -1,5 +1,5 @@
 import Messaging
-import Raft
+import TandemRaft
 
 /// Computes bounds on a cluster's view of the time, from the true time and the errors of the machines' clocks.
 ///

@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 
 /// Replays a committed log, and checks that the totals of each `keep` consumer count every message exactly once that
 /// has left it without an ack, and that none of those appears as acknowledged. Other queues must count none twice.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Tests one graph by cutting all links that it lacks in a running cluster.
 package struct GraphTrial: Sendable {

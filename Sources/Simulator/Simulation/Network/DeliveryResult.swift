@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// The result of an RPC, as seen by its sender.
 enum DeliveryResult {

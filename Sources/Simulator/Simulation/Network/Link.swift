@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A one-way network link between two machines.
 struct Link {

@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 /// An RPC in flight between two simulated processes.
 final class Packet {

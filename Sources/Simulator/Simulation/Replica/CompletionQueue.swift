@@ -1,6 +1,6 @@
-import Raft
-import Replica
 import Synchronization
+import TandemRaft
+import TandemReplica
 
 /// Holds a replica's completions until the simulation delivers them at the end of the turn.
 final class CompletionQueue: Sendable {

@@ -1,5 +1,5 @@
-import Raft
-import Replica
+import TandemRaft
+import TandemReplica
 
 // Carries the requests of bootstrap and joining over the simulated network.
 extension SimulatedProcess: LifecycleShell {

@@ -1,7 +1,7 @@
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 /// A process that has opened its data directory. It schedules the work of its threads in simulated time.
 final class SimulatedProcess: BackgroundShell {

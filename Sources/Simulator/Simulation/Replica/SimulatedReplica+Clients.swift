@@ -1,7 +1,7 @@
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Passes clients' requests to the replica, and returns its responses.
 extension SimulatedReplica {

@@ -1,8 +1,8 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Reports everything that a process does to its oracle.
 extension SimulatedReplica: ReplicaObserver {

@@ -1,9 +1,9 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 /// One process: the server's replica on a simulated machine, with every step observed.
 final class SimulatedReplica {

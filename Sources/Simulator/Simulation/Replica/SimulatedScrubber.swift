@@ -1,7 +1,7 @@
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 /// Runs the `LogScrubber` in simulated time, and reports its repairs to the oracle.
 final class SimulatedScrubber {

@@ -1,9 +1,9 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 /// What a replica needs from its machine, in simulated time.
 final class SimulatedShell: ReplicaShell {

@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import SimulatedDisk
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
 
 /// Runs the `LogWriter` in simulated time. A write takes effect when it ends, or partly if a crash interrupts it.
 final class SimulatedWriter {

@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// Replays a committed log, and holds every removal to the promises of retention:
 ///

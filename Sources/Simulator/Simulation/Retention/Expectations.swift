@@ -1,6 +1,6 @@
-import Consumers
 import Messaging
-import Raft
+import TandemConsumers
+import TandemRaft
 
 /// What users have asked for and are owed, according to a committed log. It uses none of the replica's decisions.
 struct Expectations {

@@ -1,7 +1,7 @@
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Checks what nodes still store after retention.
 extension Oracle {

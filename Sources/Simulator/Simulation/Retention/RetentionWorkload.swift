@@ -1,7 +1,7 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
+import TandemConsumers
+import TandemRaft
+import TandemReplica
 
 /// An operator who keeps changing the retention rules, the policy and a queue until the faults end.
 final class RetentionWorkload {

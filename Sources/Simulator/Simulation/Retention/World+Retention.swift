@@ -1,9 +1,9 @@
-import Consumers
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemConsumers
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 // Checks that after the faults, disk usage is proportional to the live data and no content is overdue for erasure.
 extension World {

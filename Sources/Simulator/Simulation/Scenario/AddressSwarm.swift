@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Generates moves, directory copies and upgrades. It has its own random stream, so seeds without them are unchanged.
 struct AddressSwarm {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Draws the faults that matter most to consumers: wrong clocks, overlapping outages and upgrades. It uses its own
 /// random numbers, so that seeds without workers are unchanged.

@@ -1,5 +1,5 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 
 /// Generates promotions that lose entries or cause a split brain. It has its own random stream, so seeds without them
 /// are unchanged.

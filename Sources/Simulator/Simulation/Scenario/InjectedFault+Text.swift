@@ -1,5 +1,5 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 
 /// The text form of faults, such as `crash a lost 3` or `cut a b`. It round-trips.
 extension InjectedFault {

@@ -1,5 +1,5 @@
-package import Raft
-package import SimulatedDisk
+package import TandemRaft
+package import TandemSimulatedDisk
 
 /// A fault, or the end of one.
 package enum InjectedFault: Hashable, Sendable {

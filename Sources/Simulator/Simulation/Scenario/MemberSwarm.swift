@@ -1,5 +1,5 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 
 /// Generates membership changes. It has its own random stream, so seeds without them are unchanged.
 struct MemberSwarm {

@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Everything that determines a run: equal scenarios produce identical runs.
 package struct Scenario: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Adds nodes that look healthy but are not: they respond without making progress, or have lost synced entries.
 struct StallSwarm {

@@ -1,5 +1,5 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 
 /// Generates a scenario from a seed: the kinds and numbers of faults, the sizes and the speeds. Each seed enables only
 /// some features (swarm testing), so that rare combinations occur and no fault masks another.

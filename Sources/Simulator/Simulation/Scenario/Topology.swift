@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// The members of a simulated cluster: `3`, `2+w`, `3+l`.
 package struct Topology: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import HeapModule
-import Raft
+import TandemRaft
 
 /// Something that happens at one instant of simulated time.
 enum SimulationEvent {

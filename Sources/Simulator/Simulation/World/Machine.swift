@@ -1,7 +1,7 @@
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 /// One machine: its disk and clocks, which outlive its processes, and the running process, if there is one.
 final class Machine {

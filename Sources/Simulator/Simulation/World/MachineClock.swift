@@ -1,5 +1,5 @@
-import Raft
 import Synchronization
+import TandemRaft
 
 /// The clocks of one machine. They start at arbitrary times and drift, and the wall clock can jump.
 final class MachineClock: Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Derives a separate generator for each purpose from one seed, so that removing a fault changes the rest of the run as
 /// little as possible.

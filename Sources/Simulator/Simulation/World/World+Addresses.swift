@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 
 // Address changes, and copies of a directory that run alongside the original.
 extension World {

@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 
 // Disk corruption: flipped bits, and processes whose log is unreadable.
 extension World {

@@ -1,5 +1,5 @@
-import Raft
-import SimulatedDisk
+import TandemRaft
+import TandemSimulatedDisk
 
 // Fault injection.
 extension World {

@@ -1,6 +1,6 @@
 import Messaging
-import Raft
-import Storage
+import TandemRaft
+import TandemStorage
 
 // Liveness while the fault of a minority lasts: writes commit, and the healthy nodes trim their logs.
 extension World {

@@ -1,7 +1,7 @@
 import Messaging
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // Timelines: each epoch has its own history and its own oracle.
 extension World {

@@ -1,8 +1,8 @@
 import Messaging
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 /// The state of the liveness check that runs after the faults have ended.
 struct LivenessProbe {

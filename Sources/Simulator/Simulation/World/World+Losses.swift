@@ -1,6 +1,6 @@
-import Raft
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemSimulatedDisk
+import TandemStorage
 
 // Loss of synced data: a disk is wiped, partly zeroed, or rolled back to an old copy.
 extension World {

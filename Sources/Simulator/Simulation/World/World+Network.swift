@@ -1,6 +1,6 @@
-import Raft
-import Replica
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemStorage
 
 // The network: requests and replies may be delayed, lost, duplicated or refused.
 extension World {

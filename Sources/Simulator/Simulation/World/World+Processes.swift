@@ -1,7 +1,7 @@
-import Raft
-import Replica
-import SimulatedDisk
-import Storage
+import TandemRaft
+import TandemReplica
+import TandemSimulatedDisk
+import TandemStorage
 
 // Process startup and exit.
 extension World {

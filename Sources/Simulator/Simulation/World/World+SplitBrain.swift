@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 // Split brain: two nodes were promoted independently, so both stop until an operator chooses one.
 extension World {

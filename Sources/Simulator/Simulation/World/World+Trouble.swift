@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 // Determines which elections were justified by a fault.
 extension World {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A single-threaded simulation of a cluster: processes, disks, clocks, a network and clients. The scenario determines
 /// every event.

@@ -1,7 +1,7 @@
 import Foundation
 import HTTPTypes
-import Security
 import SocketTestSupport
+import TandemSecurity
 import TandemTesting
 import XCTest
 

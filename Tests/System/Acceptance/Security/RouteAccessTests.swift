@@ -1,8 +1,8 @@
 import Foundation
 import HTTPTypes
 import OpenAPITestSupport
-import Security
 import TandemClient
+import TandemSecurity
 import TandemTesting
 import TestSelection
 import XCTest

@@ -1,6 +1,6 @@
 import Foundation
-import Security
 import TandemClient
+import TandemSecurity
 import TandemTesting
 import XCTest
 

@@ -1,7 +1,7 @@
 import HTTPTypes
 import Messaging
 import OpenAPITestSupport
-import Security
+import TandemSecurity
 import TandemTesting
 import XCTest
 

@@ -1,9 +1,9 @@
 import Foundation
 import ProcessTestSupport
-import Security
 import TandemClient
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemSecurity
 import TandemTesting
 import XCTest
 

@@ -1,7 +1,7 @@
 import Foundation
-import Raft
 import Synchronization
 import TandemClient
+import TandemRaft
 import TandemTesting
 import XCTest
 

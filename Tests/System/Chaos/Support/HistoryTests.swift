@@ -1,10 +1,10 @@
 import Foundation
 import HTTPTypes
-import Raft
-import Storage
 import TandemClient
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemStorage
 import TandemTesting
 import XCTest
 

@@ -1,6 +1,6 @@
 import Foundation
-import Raft
 import TandemClient
+import TandemRaft
 import TandemTesting
 import XCTest
 

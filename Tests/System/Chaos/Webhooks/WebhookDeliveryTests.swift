@@ -1,9 +1,9 @@
 import Foundation
 import Glibc
-import Security
 import SocketTestSupport
 import Synchronization
 import TandemClient
+import TandemSecurity
 import TandemTesting
 import XCTest
 

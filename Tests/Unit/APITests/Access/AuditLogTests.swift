@@ -1,15 +1,15 @@
 import APITestSupport
-import Consumers
-import HTTPServer
 import HTTPTypes
 import Logging
 import Messaging
-import Security
 import Synchronization
+import TandemConsumers
+import TandemHTTPServer
+import TandemSecurity
 import TestSelection
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 final class AuditLogTests: SecuredTestCase {
     private let log = LogLines()

@@ -1,18 +1,18 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Node
-import Raft
-import Replica
-import Security
 import TandemAPI
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import TestSelection
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 final class AuthorizationTests: SecuredTestCase {
     private static let publicPaths = [

@@ -1,9 +1,9 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
-import Replica
-import Security
+import TandemConsumers
+import TandemReplica
+import TandemSecurity
 import XCTest
 
 final class ConsumerScopeTests: SecuredTestCase {

@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Security
+import TandemHTTPServer
+import TandemSecurity
 import TestSelection
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
-@testable import NodeAPI
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemNodeAPI
 
 final class ConsumerShareTests: SecuredTestCase {
     private func caller(_ change: (inout TokenClaims) -> Void) throws -> Caller {

@@ -1,14 +1,14 @@
 import APITestSupport
 import HTTPTypes
 import Messaging
-import Node
-import Replica
-import Security
+import TandemNode
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
-@testable import HTTPServer
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
 
 /// The default allowances and response charges, which version 0.2.0 did not have.
 final class DefaultLimitTests: SecuredTestCase {

@@ -1,16 +1,16 @@
 import APITestSupport
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
-import Security
 import TandemHTTPTransport
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
-@testable import HTTPServer
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
 
 /// Calls that settle leases are never refused. What they cost delays the next lease.
 final class LeaseDebtTests: SecuredTestCase {

@@ -1,15 +1,15 @@
 import APITestSupport
 import HTTPTypes
-import MessageQueries
 import Messaging
-import Replica
-import Security
 import TandemAPI
+import TandemMessageQueries
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import Consumers
-@testable import HTTPAPI
-@testable import HTTPServer
+@testable import TandemConsumers
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
 
 final class QuotaTests: SecuredTestCase {
     private func send(_ bytes: Int, as name: String, _ change: (inout TokenClaims) -> Void = { _ in }) throws

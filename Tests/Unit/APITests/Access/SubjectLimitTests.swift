@@ -1,14 +1,14 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
-import Security
+import TandemHTTPServer
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 final class SubjectLimitTests: SecuredTestCase {
     func testRateLimitAllowsATenSecondBurstAndRefills() throws {

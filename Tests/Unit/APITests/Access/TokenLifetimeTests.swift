@@ -1,15 +1,15 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
-import Security
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 final class TokenLifetimeTests: SecuredTestCase {
     private func waitUntil(line: UInt = #line, _ condition: () -> Bool) {

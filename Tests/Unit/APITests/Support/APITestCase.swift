@@ -2,15 +2,15 @@ import APITestSupport
 import HTTPTypes
 import Logging
 import OpenAPITestSupport
-import Raft
-import Replica
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemRaft
+import TandemReplica
 import XCTest
 
-@testable import HTTPAPI
-@testable import HTTPServer
-@testable import NodeAPI
+@testable import TandemHTTPAPI
+@testable import TandemHTTPServer
+@testable import TandemNodeAPI
 
 /// Sends requests to a server with a fake replica: directly, or over a socket if a subclass sets `isLive`.
 class APITestCase: XCTestCase {

@@ -1,16 +1,16 @@
 import APITestSupport
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Node
-import Raft
-import Replica
-import Security
 import TandemAPI
+import TandemHTTPServer
 import TandemHTTPTransport
+import TandemNode
+import TandemRaft
+import TandemReplica
+import TandemSecurity
 import XCTest
 
-@testable import HTTPAPI
+@testable import TandemHTTPAPI
 
 /// A server with a secret and a stopped clock. Requests arrive over TLS unless a test changes `transport`.
 class SecuredTestCase: APITestCase {

@@ -2,7 +2,7 @@ import CTandemGnuTLSClient
 import Foundation
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 /// A blocking TLS client session for ``RawClient``. It does not verify the server.
 final class RawTLS {

@@ -1,8 +1,8 @@
-import HTTPServer
 import HTTPTypes
 import Logging
-import Security
 import Synchronization
+import TandemHTTPServer
+import TandemSecurity
 import XCTest
 
 /// A server on a free port that records the requests that reach its handler. It stops when the test ends.

@@ -1,11 +1,11 @@
 import Foundation
-import HTTPServer
 import HTTPTypes
 import TandemHTTPClient
+import TandemHTTPServer
 import TandemHTTPTransport
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 /// `HTTPClient` against real TLS servers.
 final class ClientVerificationTests: XCTestCase {

@@ -1,4 +1,4 @@
-import HTTPServer
+import TandemHTTPServer
 import XCTest
 
 // These suites run a second time through TLS, which must not change what clients and handlers observe.

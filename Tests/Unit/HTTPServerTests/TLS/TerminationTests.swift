@@ -1,8 +1,8 @@
 import Foundation
-import HTTPServer
+import TandemHTTPServer
 import XCTest
 
-@testable import Security
+@testable import TandemSecurity
 
 final class TerminationTests: XCTestCase {
     private func makeServer(

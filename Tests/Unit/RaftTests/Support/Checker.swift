@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Checks a cluster's safety invariants, based on everything that its nodes have reported or stored.
 struct Checker {

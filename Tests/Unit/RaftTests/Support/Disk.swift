@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A machine's durable state: its term and vote, its log, and its snapshot.
 struct Disk {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Logs, memberships and nodes in a known state, for tests of single steps.
 enum Fixture {

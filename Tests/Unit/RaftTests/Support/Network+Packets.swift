@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 // Packets, time and clients.
 extension Network {

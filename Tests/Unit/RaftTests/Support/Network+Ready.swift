@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 // The test shell: processes each `Ready`, and records violations of its contract.
 extension Network {

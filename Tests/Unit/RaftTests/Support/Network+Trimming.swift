@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 extension Network {
     /// Compacts the applied log through `index`, rounded up to the end of its batch.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A simulated cluster: nodes, their disks, and the packets between them. The test drives every step, and `checker`
 /// verifies each one.

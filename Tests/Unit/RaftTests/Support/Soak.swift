@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// One random run. The seed decides the cluster, which kinds of faults occur and how often, and every single step.
 struct Soak {

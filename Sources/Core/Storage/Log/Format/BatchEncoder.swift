@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// Encodes one batch and collects the changes that it makes to the log.
 struct BatchEncoder {

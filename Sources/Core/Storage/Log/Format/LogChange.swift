@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// What one record changes in the log.
 enum LogChange: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The 32 bytes before each payload in a segment.
 ///

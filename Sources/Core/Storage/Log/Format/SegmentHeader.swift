@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The first 64 bytes of a segment. They are written when the file is created and never change.
 ///

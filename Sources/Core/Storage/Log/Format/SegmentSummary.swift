@@ -1,5 +1,5 @@
-import Raft
 import TandemCoding
+import TandemRaft
 
 /// The metadata of a sealed segment, which lets startup skip scanning it. It is stored in a derived file such as
 /// `log/0000000001.summary`, and is valid only for the exact segment contents that it was built from.

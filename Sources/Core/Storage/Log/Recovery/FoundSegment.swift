@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A segment file as recovery finds it, possibly corrupt or truncated.
 struct FoundSegment {

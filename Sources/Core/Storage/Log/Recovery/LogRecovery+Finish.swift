@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 extension LogRecovery {
     /// Whether all segments must be scanned, because the log is corrupt, was replaced by a snapshot, or does not match

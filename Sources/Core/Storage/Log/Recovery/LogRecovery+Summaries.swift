@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Startup skips a sealed segment if it has a summary and all its entries were applied. Corruption in such entries does
 /// not disqualify the node from any role, and later reads verify them anyway.

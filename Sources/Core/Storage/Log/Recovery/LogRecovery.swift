@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Recovers the log from its segments at startup.
 ///

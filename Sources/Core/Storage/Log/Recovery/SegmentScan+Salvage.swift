@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Resumes a scan after corruption. The checksum of each record header and mark covers its offset. A header or mark
 /// with a valid checksum is therefore at its original position, and describes the log correctly.

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// The state of the log after some batch.
 struct LogTip: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// A set of log indexes, read and updated as closed ranges.
 struct IndexRanges: Hashable, Sendable {

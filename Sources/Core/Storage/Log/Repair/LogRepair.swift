@@ -1,4 +1,4 @@
-package import Raft
+package import TandemRaft
 
 /// Another member that can be asked for copies of entries.
 package protocol CopySource {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Collects peers' copies of corrupt entries until they can be verified.
 struct RepairBuffer: Sendable {

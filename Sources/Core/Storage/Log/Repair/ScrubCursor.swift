@@ -1,5 +1,5 @@
-import Raft
 import Synchronization
+import TandemRaft
 
 /// Scans the log repeatedly, one chunk per call, to detect corruption while peers still have intact copies.
 package struct ScrubCursor: Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Verifies a segment incrementally, starting at its first record. Performs no I/O.
 struct SegmentCheck: Sendable {

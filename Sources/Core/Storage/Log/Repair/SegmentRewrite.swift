@@ -1,4 +1,4 @@
-import Raft
+import TandemRaft
 
 /// Builds the replacement for a corrupt segment, covering the same part of the log. Performs no I/O.
 struct SegmentRewrite {

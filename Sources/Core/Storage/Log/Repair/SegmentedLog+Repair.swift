@@ -1,5 +1,5 @@
-import Raft
 import Synchronization
+import TandemRaft
 
 /// Repairs unreadable entries from copies. Copies are accepted only if their chain values link them to the entries on
 /// both sides, which proves that they are the original entries.

@@ -1,5 +1,5 @@
-import HTTPServer
-import MessageQueries
+import TandemHTTPServer
+import TandemMessageQueries
 
 /// Where a stream begins.
 package struct StreamStart: Sendable {

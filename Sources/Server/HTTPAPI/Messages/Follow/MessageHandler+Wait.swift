@@ -1,6 +1,6 @@
-import HTTPServer
-import MessageQueries
 import Messaging
+import TandemHTTPServer
+import TandemMessageQueries
 import TandemThreads
 
 /// Long polls: `GET /messages?wait=20s` returns an empty page on timeout, or when the node can no longer learn of new

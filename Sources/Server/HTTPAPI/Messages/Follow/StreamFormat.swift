@@ -1,8 +1,8 @@
-package import HTTPServer
 import HTTPTypes
-import MessageQueries
 package import Messaging
 import TandemCoding
+package import TandemHTTPServer
+import TandemMessageQueries
 
 /// The output formats of a message stream.
 package enum StreamFormat: String, Sendable {

@@ -1,8 +1,8 @@
 import Dispatch
-package import HTTPServer
-package import MessageQueries
 package import Messaging
 import Synchronization
+package import TandemHTTPServer
+package import TandemMessageQueries
 
 /// Delivers the messages that match a filter, each once and in order: first pages of the log, then new messages as they
 /// are applied. A receiver that falls behind gets pages again, so nothing is queued for it.

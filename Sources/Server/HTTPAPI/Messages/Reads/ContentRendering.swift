@@ -1,4 +1,4 @@
-import HTTPServer
+import TandemHTTPServer
 
 /// The `content` parameter: how a response presents JSON content.
 private enum ContentRendering: String, CaseIterable { case string, json }

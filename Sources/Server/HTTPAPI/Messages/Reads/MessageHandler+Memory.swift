@@ -1,4 +1,4 @@
-package import HTTPServer
+package import TandemHTTPServer
 
 extension MessageHandler {
     /// Starts a disk read in the caller's turn. `read` must end the turn when the read is complete.

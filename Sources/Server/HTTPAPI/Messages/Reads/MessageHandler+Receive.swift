@@ -1,6 +1,6 @@
-import HTTPServer
-import MessageQueries
 import Messaging
+import TandemHTTPServer
+import TandemMessageQueries
 import TandemThreads
 
 /// A validated `GET /messages`.

@@ -1,7 +1,7 @@
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
+import TandemHTTPServer
+import TandemMessageQueries
 import TandemThreads
 
 /// `GET /messages/{id}`.

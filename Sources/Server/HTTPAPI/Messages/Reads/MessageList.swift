@@ -1,8 +1,8 @@
-import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
 import TandemCoding
+import TandemHTTPServer
+import TandemMessageQueries
 
 /// The response with one page of messages.
 struct MessageList: Sendable {

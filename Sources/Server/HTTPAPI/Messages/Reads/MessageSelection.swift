@@ -1,7 +1,7 @@
-import MessageQueries
 package import Messaging
 import TandemCoding
 import TandemHTTPTransport
+import TandemMessageQueries
 
 /// The parsed query of `GET /messages`.
 package struct MessageSelection: Hashable, Sendable {

@@ -1,6 +1,6 @@
-import HTTPServer
 import HTTPTypes
 package import Messaging
+import TandemHTTPServer
 
 /// How to interpret the body of `POST /messages`. It depends on the URL and `Content-Type`, never on the body.
 package enum BodyFormat {

@@ -1,6 +1,6 @@
-import HTTPServer
 import Messaging
 import TandemCoding
+import TandemHTTPServer
 
 /// Parses an HTML form into an object of strings, so that it is validated like a JSON message.
 enum FormFields {

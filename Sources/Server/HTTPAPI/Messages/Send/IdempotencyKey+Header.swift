@@ -1,6 +1,6 @@
-package import HTTPServer
 import HTTPTypes
 package import Messaging
+package import TandemHTTPServer
 
 extension IdempotencyKey {
     /// Parses the `Idempotency-Key` header, either quoted (RFC 8941 §3.3.3) or unquoted.

@@ -1,5 +1,5 @@
-package import HTTPServer
 package import HTTPTypes
+package import TandemHTTPServer
 
 /// The request headers that a message can keep as attributes.
 package enum KeptHeaders {

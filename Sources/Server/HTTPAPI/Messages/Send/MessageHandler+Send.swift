@@ -1,7 +1,7 @@
-package import HTTPServer
-import MessageQueries
 import Messaging
-import Security
+package import TandemHTTPServer
+import TandemMessageQueries
+import TandemSecurity
 
 /// Stores messages that have `deliver`.
 package protocol MessageScheduler: Sendable {

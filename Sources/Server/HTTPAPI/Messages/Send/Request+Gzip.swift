@@ -1,6 +1,6 @@
 import CTandemZlib
-import HTTPServer
 import HTTPTypes
+import TandemHTTPServer
 
 extension Request {
     /// The `Content-Encoding` in lower case; nil if the body is not encoded.

@@ -1,7 +1,7 @@
-package import HTTPServer
 import HTTPTypes
-package import MessageQueries
 package import Messaging
+package import TandemHTTPServer
+package import TandemMessageQueries
 
 /// Retries of writes that are already stored under their idempotency key.
 extension SendResponse {

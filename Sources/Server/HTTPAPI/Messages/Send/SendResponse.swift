@@ -1,7 +1,7 @@
-package import HTTPServer
 import HTTPTypes
 package import Messaging
 import TandemCoding
+package import TandemHTTPServer
 
 /// How safely a write is stored: the header field `Durability`.
 package enum Durability: Sendable {

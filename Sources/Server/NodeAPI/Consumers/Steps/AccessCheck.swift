@@ -1,9 +1,9 @@
-package import Consumers
-import HTTPAPI
-import HTTPServer
 package import Messaging
-import Node
-import Security
+package import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemNode
+import TandemSecurity
 
 /// Enforces the caller's scopes, shares and daily allowances.
 package struct AccessCheck: AttemptPart {

@@ -1,12 +1,12 @@
-import Consumers
-import HTTPAPI
-import HTTPServer
 import HTTPTypes
 import Messaging
-import Replica
-import Security
 import Synchronization
 import TandemCoding
+import TandemConsumers
+import TandemHTTPAPI
+import TandemHTTPServer
+import TandemReplica
+import TandemSecurity
 
 /// Responds to an ack, and adds the deliveries for its `next`.
 ///

@@ -1,7 +1,7 @@
-package import Consumers
-import HTTPAPI
-package import HTTPServer
-import MessageQueries
+package import TandemConsumers
+import TandemHTTPAPI
+package import TandemHTTPServer
+import TandemMessageQueries
 import TandemThreads
 
 /// The steps as `async` functions, for every route but sends, leases and acks, which can't afford a task.

@@ -1,13 +1,13 @@
-package import Consumers
-package import HTTPAPI
-package import HTTPServer
 import HTTPTypes
-import MessageQueries
 package import Messaging
-import Node
-import Raft
-package import Replica
-import Security
+package import TandemConsumers
+package import TandemHTTPAPI
+package import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
+package import TandemReplica
+import TandemSecurity
 
 /// One attempt at a request that may need the primary, shared by the native API and protocol adapters.
 ///

@@ -1,9 +1,9 @@
-import Consumers
-import HTTPAPI
 import Logging
-import MessageQueries
 import Messaging
-import Node
+import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
+import TandemNode
 import TandemThreads
 
 /// Finds the jobs of a queue that a rule's limit hides, so that each one counts as dropped only once.

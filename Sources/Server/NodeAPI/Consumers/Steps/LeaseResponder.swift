@@ -1,11 +1,11 @@
-package import Consumers
-import HTTPAPI
-package import HTTPServer
 import HTTPTypes
-import MessageQueries
 package import Messaging
-import Node
+package import TandemConsumers
+import TandemHTTPAPI
+package import TandemHTTPServer
 import TandemHTTPTransport
+import TandemMessageQueries
+import TandemNode
 import TandemThreads
 
 /// Sends leased messages to a worker, within the memory budget.

@@ -1,10 +1,10 @@
-package import Consumers
-package import HTTPAPI
-import HTTPServer
-import MessageQueries
 package import Messaging
-import Node
-import Security
+package import TandemConsumers
+package import TandemHTTPAPI
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNode
+import TandemSecurity
 
 /// Stores, schedules and moves messages on behalf of the caller.
 package struct MessageWriter: AttemptPart {

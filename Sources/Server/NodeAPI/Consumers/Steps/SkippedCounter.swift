@@ -1,10 +1,10 @@
-package import Consumers
-import HTTPAPI
 import Logging
-import MessageQueries
 package import Messaging
-import Node
-import Raft
+package import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
+import TandemNode
+import TandemRaft
 import TandemThreads
 
 /// Counts the unread messages that a request will skip.

@@ -1,8 +1,8 @@
-package import Consumers
-import HTTPAPI
-import MessageQueries
 import Messaging
-import Node
+package import TandemConsumers
+import TandemHTTPAPI
+import TandemMessageQueries
+import TandemNode
 import TandemThreads
 
 /// Reads stored messages, schedules and backlogs for a request.
