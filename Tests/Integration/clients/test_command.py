@@ -208,3 +208,35 @@ def test_a_crash_counts_toward_the_attempts_of_its_task(plain, queue, start):
     with pytest.raises(JobFailed, match="exited with status 3") as failure:
         job.result()
     assert failure.value.attempt == 2
+
+
+def test_preloaded_children_share_no_connection_and_no_position_in_a_file(sandbox, queue, start):
+    code = """
+import sqlite3
+listener = socket.create_server(("127.0.0.1", 0))
+connection = socket.create_connection(listener.getsockname())
+metrics = socket.socket(type=socket.SOCK_DGRAM)
+metrics.bind(("127.0.0.1", 0))
+metrics.connect(metrics.getsockname())
+table = open("table", "rb", buffering=0)
+table.read(1)
+database = sqlite3.connect("shop.db")
+database.execute("CREATE TABLE users (name)")
+
+@queue.task
+def query():
+    connection.sendall(b"query")
+
+@queue.task
+def read():
+    metrics.send(b"count")
+    return [table.read(1).decode(), metrics.recv(5).decode()]
+"""
+    sandbox.write("table", "abc")
+    query, *reads = (call(queue, name) for name in ("query", "read", "read"))
+    output = output_of(start(code, "--processes=1 --preload --max-jobs=1 --until-empty"))
+    with pytest.raises(JobFailed, match="BrokenPipeError"):
+        query.result()
+    assert [job.result() for job in reads] == [["b", "count"]] * 2
+    assert re.search(r"can't use the connections that the import has opened: 127.0.0.1:\d+\. Close them", output)
+    assert re.search("SQLite databases .*shop.db", output)

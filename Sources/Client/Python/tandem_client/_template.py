@@ -21,6 +21,7 @@ from typing import NoReturn
 
 from ._child import serve
 from ._handlers import Handler
+from ._inherited import close_idle_connections, disconnect, reopen_files, warn_of_connections
 from ._signals import handle_signals
 from ._transport import log
 
@@ -37,6 +38,8 @@ class Template:
     def __init__(self, handlers: Sequence[Handler]) -> None:
         if others := [each.name for each in threading.enumerate() if each is not threading.current_thread()]:
             log.warning("With --preload, tasks lack the threads that the import has started: %s", ", ".join(others))
+        close_idle_connections()
+        warn_of_connections()
         self._handlers = handlers
         self._socket, other_end = socket.socketpair()
         self._socket.settimeout(_RESPONSE_SECONDS)
@@ -124,6 +127,8 @@ def _serve_requests(worker: socket.socket, handlers: Sequence[Handler]) -> None:
 
 def _fork(worker: socket.socket, handler: Handler, descriptors: list[int]) -> int:
     try:
+        # The application's hooks for a fork also run in the template, so it may have new connections each time.
+        disconnect()
         pid = os.fork()
     except OSError as error:
         assert error.errno
@@ -137,6 +142,7 @@ def _fork(worker: socket.socket, handler: Handler, descriptors: list[int]) -> in
 
 
 def _serve_jobs(handler: Handler, channel: int, stacks: int, lifeline: int) -> None:
+    reopen_files()
     serve(channel, stacks, lifeline, handler)
     # The interpreter does this when it exits. Error reporters and tracers then send what they have buffered.
     threading._shutdown()  # type: ignore[attr-defined]
