@@ -37,11 +37,12 @@ def test_a_send_whose_response_is_lost_is_stored_once(plain, client):
 
 @pytest.mark.parametrize("count", [1, 2])
 def test_enqueue_declines_the_echo(plain, client, count):
-    with Proxy(plain.url, losses=1) as proxy:
+    with Proxy(plain.url) as proxy:
         queue = Tandem(proxy.url).queue(f"quiet-{count}")
+        assert all(job.due for job in queue.enqueue_many(["later"] * count, delay="1h"))
+        proxy.losses = 1
         jobs = queue.enqueue_many(["large"] * count)
         assert b"large" not in proxy.last_response
-        assert all(job.due for job in queue.enqueue_many(["later"] * count, delay="1h"))
     assert [job.id for job in jobs] == [message["id"] for message in client.messages(recipient=queue.name)]
 
 

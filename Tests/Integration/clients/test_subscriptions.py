@@ -42,3 +42,24 @@ def test_a_subscription_ends_if_the_token_function_raises_rejected(secure):
 
     with pytest.raises(Rejected, match="signed out"):
         next(Tandem(**secure | {"token": token}).subscribe(recipient="shop/logout"))
+
+
+def test_a_subscription_outlasts_a_token_that_is_renewed_in_the_revoked_second(secure, secret):
+    admin = Tandem(**secure | {"token": secret.admin})
+    revoked = secret.user_token("ann")
+    admin.request("POST", "/revocations", {"issuer": "shop", "subject": "ann"})
+    sent = admin.send("bob", "ann", "hello")
+    tokens = [secret.user_token("ann"), revoked, revoked]
+    assert next(Tandem(**secure | {"token": tokens.pop}).subscribe(recipient="ann")) == sent
+    for token in (revoked, lambda: revoked):
+        with pytest.raises(Rejected) as rejection:
+            next(Tandem(**secure | {"token": token}).subscribe(recipient="ann"))
+        assert rejection.value.type == "token-revoked"
+
+
+@pytest.mark.parametrize("rooms", [{"recipient": ["union:7", "union:9"]}, {"recipient_prefix": "union:"}])
+def test_one_subscription_has_direct_messages_and_rooms(client, rooms):
+    pairs = [("ada", "union:7"), ("bob", "eve"), ("bob", "ada"), ("bob", "union:9")]
+    first, _, *others = (client.send(sender, recipient, "hello") for sender, recipient in pairs)
+    messages = client.subscribe(participant="ada", after=first["id"] - 1, limit=2, **rooms)
+    assert [next(messages) for _ in range(3)] == [first, *others]

@@ -1,9 +1,11 @@
 """What an application declares in its code: attempts, periodic tasks and the settings of queues."""
 
+import re
 import shlex
+import threading
 
 import pytest
-from harness import TANDEM, recipe, wait_until
+from harness import TANDEM, TIMEOUT, recipe, wait_until
 from tandem_client import JobFailed, Rejected, Retry, Tandem, current_job
 from tandem_client._drift import warn_of_drift
 
@@ -54,13 +56,17 @@ def test_periodic_tasks_follow_the_code_but_keep_a_pause(sandbox, secure, caplog
     weekly = recipe("Periodic tasks", {}, name="tasks")
     hourly = "emails.task(lambda: None, name='digest', every=3600)"
     assert deploy(weekly)["timeZone"] == "Europe/Berlin"
+    assert not caplog.messages
     assert deploy(hourly)["next"] == deploy(hourly)["next"]
+    [change] = caplog.messages
+    assert re.search('Changed the periodic task shop/mail.periodic.digest from .*"0 9 .* to .*"1h"', change)
     client.request("PATCH", path, {"paused": True})
     client.request("POST", f"{path}/run")
     assert {"cron": "0 9 * * MON", "state": "paused"}.items() <= deploy(weekly).items()
     assert capsys.readouterr().out == "sending the digest\n"
     with pytest.raises(Rejected, match="periodic task digest"):
         deploy(weekly.replace("MON", "MOON"))
+    caplog.clear()
     deploy("emails.task(lambda: None, name='digest')")
     sandbox.run(*printed_command(caplog), *(f"--{name}={value}" for name, value in secure.items()))
     assert client.request("GET", "/recurring")["recurring"] == []
@@ -75,6 +81,50 @@ def test_a_worker_without_periodic_tasks_needs_only_the_scope_of_its_queue(secur
     assert not caplog.messages
 
 
+def test_the_jobs_of_a_periodic_task_expire_and_do_not_overlap(sandbox, plain, client, caplog):
+    queue = client.queue("no-overlap")
+    queue.create()
+    has_started, may_end = threading.Event(), threading.Event()
+
+    @queue.task(cron="0 0 29 2 *", expires=0.05, group="report")
+    def report():
+        has_started.set()
+        may_end.wait(TIMEOUT)
+
+    queue.work(queue.tasks, until_empty=True)
+    sandbox.run(*printed_command(caplog), f"--url={plain.url}")
+    client.request("POST", "/recurring/no-overlap.periodic.report/run")
+    report.enqueue()
+    wait_until("the expiry", lambda: not list(client.messages(recipient=queue.name)))
+
+    queue.task(report._function, cron="0 0 29 2 *", group="report")
+    queue.work(queue.tasks, until_empty=True)
+    assert not has_started.is_set()
+    client.request("POST", "/recurring/no-overlap.periodic.report/run")
+    second = report.using(expires=None).enqueue()
+    worker = threading.Thread(target=lambda: queue.work(queue.tasks, concurrency=2, until_empty=True), daemon=True)
+    worker.start()
+    assert has_started.wait(TIMEOUT)
+    assert client.request("GET", f"/consumers/no-overlap/messages/{second.id}")["waitsFor"] == "group"
+    may_end.set()
+    worker.join(TIMEOUT)
+
+
+@pytest.mark.parametrize("cause", ["gateway", "scope"])
+def test_a_worker_serves_its_queue_although_it_cannot_schedule(request, secure, secret, caplog, cause):
+    arguments = {"url": request.getfixturevalue("gateway").url} if cause == "gateway" else secure
+    sender = Tandem(**arguments).queue("shop/unscheduled")
+    sender.create()
+    sender.enqueue({"task": "tick"})
+    if cause == "scope":
+        arguments = secure | {"token": secret.token("new", "worker", "--scope", "receive:shop/unscheduled")}
+    queue = Tandem(**arguments).queue(sender.name)
+    runs = []
+    queue.task(lambda: runs.append(1), name="tick", every="1h")
+    queue.work(queue.tasks, until_empty=True)
+    assert runs == [1] and "Can't schedule the periodic task tick" in caplog.text
+
+
 def test_wrong_options_are_explained(queue):
     cases: list = [
         ({"attempts": 0}, "whole number"),
@@ -83,6 +133,8 @@ def test_wrong_options_are_explained(queue):
         ({"every": "daily"}, "not a duration"),
         ({"every": 0}, "at least 1 second"),
         ({"time_zone": "UTC"}, "only to cron"),
+        ({"expires": 0}, "longer than 0"),
+        ({"group": 7}, "must be text"),
         ({"cron": "@daily"}, "missing .* 'user'"),
     ]
     for options, text in cases:

@@ -249,8 +249,13 @@ def test_a_key_makes_one_job_whatever_the_trace(plain, queue):
     assert enqueue(direct, 1, "order-1") == enqueue(direct, 1, "order-1")
     with pytest.raises(Rejected, match="already used"):
         enqueue(direct, 2, "order-1")
-    with Proxy(plain.url, losses=100) as proxy, pytest.raises(OutcomeUnknown) as failure:
-        enqueue(Tandem(proxy.url, timeout=0.5), 3)
+    with Proxy(plain.url) as proxy:
+        lossy = Tandem(proxy.url, timeout=2)
+        # This reads the queue's recipient, so that only the responses to the send are lost.
+        enqueue(lossy, 1, "order-1")
+        proxy.losses = 100
+        with pytest.raises(OutcomeUnknown) as failure:
+            enqueue(lossy, 3)
     enqueue(direct, 3, failure.value.key)
     assert queue.status()["unread"] == 2
 

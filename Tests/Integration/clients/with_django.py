@@ -166,6 +166,51 @@ def test_a_worker_cleans_up_between_tasks(sandbox, project):
     assert queue.job(sent.json()["id"]).result(TIMEOUT)["value"] is False
 
 
+def test_preloaded_children_get_their_own_rows_from_sqlalchemy(sandbox, project):
+    code = f"""
+import sqlalchemy, tandem_client
+engine = sqlalchemy.create_engine("postgresql+psycopg://postgres@127.0.0.1:{project.database.port}")
+metadata = sqlalchemy.MetaData()
+sqlalchemy.Table("users", metadata, sqlalchemy.Column("id", sqlalchemy.Integer))
+metadata.create_all(engine)
+
+@tandem_client.Tandem().queue("rows").task
+def row(number):
+    with engine.connect() as connection:
+        return connection.scalar(sqlalchemy.select(sqlalchemy.literal(number)))
+"""
+    sandbox.write("rows.py", code)
+    queue = project.client.queue("rows")
+    queue.create(attempts=1)
+    jobs = queue.enqueue_many([{"task": "row", "args": [number]} for number in range(200)], result=True)
+    options = ["--processes=4", "--preload", "--until-empty", "--timeout=10"]
+    assert "--preload" not in project.run("-m", "tandem_client", "work", "rows", *options)
+    assert [job.result() for job in jobs] == list(range(200))
+
+
+def test_an_old_worker_costs_a_task_no_attempt(sandbox, project):
+    code = """
+from django.tasks import task
+from tandem_client.django import task_options
+
+@task
+@task_options(attempts=1, expires="1h", group="once")
+def charge(): pass
+"""
+    sandbox.write("billing.py", code)
+    project.configure("TASKS['default']['OPTIONS'] |= {'MODULES': ['billing'], 'QUEUE_SETTINGS': {'backoff': []}}")
+    project.shell("import billing; billing.charge.enqueue()")
+    [message] = project.client.messages(recipient="default")
+    assert message["group"] == "once" and message["expires"]
+    job = project.client.queue("default").enqueue({"task": "billing.charge", "args": ["newer"]}, result=True)
+    project.run("manage.py", "tandem_worker", "--queue=default", "--processes=1", "--until-empty")
+    with pytest.raises(JobFailed, match="positional argument") as failure:
+        job.result()
+    assert failure.value.attempt == 10
+    finished = re.findall(rf"default:{job.id} finished (\w+)", (sandbox.directory / "signals").read_text())
+    assert finished == ["READY"] * 9 + ["FAILED"]
+
+
 def test_a_job_is_stored_once_all_transactions_have_committed(project):
     project.configure("DATABASES['other'] = dict(DATABASES['default'])")
     project.shell("import shop.commits")

@@ -14,7 +14,8 @@ from ._errors import (
     Unavailable,
 )
 from ._handlers import Job, current_job
-from ._queue import AsyncJobHandle, AsyncQueue
+from ._job_handle import AsyncJobHandle
+from ._queue import AsyncQueue
 from ._tasks import Task
 
 __all__ = [

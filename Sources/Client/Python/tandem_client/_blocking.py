@@ -11,7 +11,8 @@ from ._client import Client
 from ._connections import shared_connections
 from ._errors import TandemError
 from ._handlers import Job
-from ._queue import AsyncJobHandle, AsyncQueue
+from ._job_handle import AsyncJobHandle
+from ._queue import AsyncQueue
 from ._runners import WorkOptions
 from ._settings import Settings
 from ._signals import Stop, stop_on_signals
@@ -87,7 +88,7 @@ class Tandem:
 
 
 class Queue(TaskQueue["JobHandle"]):
-    """A consumer, and the recipient of the same name."""
+    """A consumer, and the recipient whose messages it gets."""
 
     def __init__(self, queue: AsyncQueue) -> None:
         super().__init__(queue._transport, queue.name)
@@ -145,3 +146,7 @@ class JobHandle:
     def result(self, timeout: Duration = 30) -> Any:
         """Waits for the handler's value. Raises `JobFailed` for a dead letter, and `ResultTimeout`."""
         return run_inline(self._job.result(timeout))
+
+    def cancel(self) -> bool:
+        """Deletes a job that has not started, and makes any other a dead letter. False if it had already ended."""
+        return run_inline(self._job.cancel())

@@ -7,6 +7,7 @@ import functools
 import inspect
 import re
 import secrets
+import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
@@ -61,6 +62,27 @@ def parse_call(content: Any) -> tuple[str, list[Any], JSON]:
 def unknown_task(name: str, known: Iterable[str]) -> Retry:
     """During a deploy, a newer worker may have the task."""
     return Retry(f"unknown task {name!r}; this worker has: {', '.join(sorted(known)) or 'none'}")
+
+
+def is_mismatch(
+    error: BaseException, function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
+) -> bool:
+    """Whether a call raised the error because the function does not take these arguments."""
+    if not isinstance(error, TypeError):
+        return False
+    inner = inspect.unwrap(function)
+    code = getattr(inner, "__code__", None)
+    if any(frame.f_code is code for frame, _ in traceback.walk_tb(error.__traceback__)):
+        return False
+    try:
+        _bind(function, args, kwargs)
+    except TypeError:
+        return True
+    except ValueError:
+        # Some functions in C have no signature.
+        return False
+    # A decorator has passed the arguments on. Python's own message then names the function that refused them.
+    return code is not None and re.match(rf"(\S+\.)?{re.escape(code.co_name)}\(\) ", str(error)) is not None
 
 
 def _bind(function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> inspect.BoundArguments:

@@ -77,7 +77,7 @@ class Client:
             timeout = min(_WATCHED_TIMEOUT, self._transport.timeout) if on_open and not is_offline else None
             try:
                 path = target("/messages", {**parameters, "wait": wait})
-                page = await self._transport.call("GET", path, timeout=timeout)
+                page = await self._transport.call("GET", path, timeout=timeout, outlasts_revocation=True)
             except TandemError as error:
                 if error.type == "no-longer-kept" and "firstId" in error.problem:
                     parameters["after"] = error.problem["firstId"] - 1

@@ -7,13 +7,21 @@ import collections
 import contextlib
 import functools
 import http.client
+import io
 import os
 import selectors
+import socket
 import ssl
+import threading
 import time
+import weakref
+from collections.abc import Callable, Hashable
+from typing import Any
 from urllib.parse import urlsplit
 
-from ._transport import IDLE_SECONDS, NoResponse, NotConnected, Request, Response
+from ._health import CHECK_SECONDS
+from ._threads import run_inline
+from ._transport import IDLE_SECONDS, NodeHangs, NoResponse, NotConnected, Request, Response
 
 _IDLE_MAX = 100
 _Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
@@ -23,11 +31,12 @@ _Pool = collections.deque[tuple[http.client.HTTPConnection, float]]
 class Connections:
     """A `Network` whose coroutines block instead of suspending. Like the `tandem` command, it uses no proxy.
 
-    It has no lock, which a forked process could inherit in its locked state. A deque's operations are atomic.
+    Processes share no lock, which a fork could inherit in its locked state. A deque's operations are atomic.
     """
 
     def __init__(self) -> None:
         self._idle: dict[tuple[int, str, ssl.SSLContext | None], _Pool] = {}
+        self._slots: weakref.WeakValueDictionary[Hashable, threading.Semaphore] = weakref.WeakValueDictionary()
 
     def __reduce__(self) -> str:
         """A client that is sent to another process uses the connections of that process."""
@@ -36,13 +45,17 @@ class Connections:
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
+    async def acquire(self, key: Hashable, size: int, timeout: float) -> Callable[[], None] | None:
+        slots = self._slots.setdefault((os.getpid(), key), threading.Semaphore(size))
+        return slots.release if slots.acquire(timeout=timeout) else None
+
     async def exchange(self, request: Request) -> Response:
         deadline = time.monotonic() + request.limit
         pool = self._idle.setdefault((os.getpid(), request.node, request.tls), collections.deque())
         connection = _reuse(pool) or _connect(request)
         try:
             response = _exchange(connection, request, deadline)
-        except (OSError, http.client.HTTPException) as error:
+        except (OSError, http.client.HTTPException, NodeHangs) as error:
             connection.close()
             # A NAT that has forgotten this connection has forgotten the idle ones too.
             self.close()
@@ -103,26 +116,59 @@ def _connect(request: Request) -> http.client.HTTPConnection:
     return connection
 
 
+def _time_left(deadline: float) -> float:
+    left = deadline - time.monotonic()
+    if left <= 0:
+        raise TimeoutError("timed out")
+    return left
+
+
+class _Incoming(io.RawIOBase):
+    """Stands in for a response's socket, so that each read observes the deadline and the node's health."""
+
+    def __init__(self, source: socket.socket, request: Request, deadline: float) -> None:
+        self._source = source
+        self._is_hung = request.is_hung
+        self._deadline = deadline
+
+    def makefile(self, _: str) -> io.BufferedReader[_Incoming]:
+        return io.BufferedReader(self)
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        while True:
+            left = _time_left(self._deadline)
+            self._source.settimeout(min(left, CHECK_SECONDS) if self._is_hung else left)
+            try:
+                return self._source.recv_into(buffer)
+            except socket.timeout as error:
+                # The kernel's own timeout has a number, and has ended the connection.
+                if error.errno:
+                    raise
+            if self._is_hung and run_inline(self._is_hung()):
+                raise NodeHangs()
+
+
 def _exchange(connection: http.client.HTTPConnection, request: Request, deadline: float) -> Response:
-    socket = connection.sock
+    incoming: Any = _Incoming(connection.sock, request, deadline)
 
-    def limit_next_wait() -> None:
-        left = deadline - time.monotonic()
-        if left <= 0:
-            raise TimeoutError("timed out")
-        socket.settimeout(left)
+    def read_response(_: socket.socket, *arguments: Any, **options: Any) -> http.client.HTTPResponse:
+        return http.client.HTTPResponse(incoming, *arguments, **options)
 
-    limit_next_wait()
-    # A server that rejects a large body closes the connection early, but its response can still be read.
-    with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
-        connection.request(request.method, request.path, request.body, request.headers)
-    limit_next_wait()
-    with connection.getresponse() as response:
-        chunks = []
-        while response.length != 0 and not response.isclosed():
-            limit_next_wait()
-            chunks.append(response.read1(1 << 16))
-        if response.length:
-            raise ConnectionError("the connection ended in the middle of the response")
-        headers = {name.lower(): value for name, value in response.getheaders()}
-        return Response(response.status, headers, b"".join(chunks))
+    connection.response_class = read_response  # type: ignore[assignment]
+    connection.sock.settimeout(_time_left(deadline))
+    # The file keeps the socket open. After `Connection: close`, the connection would close it before the body.
+    with connection.sock.makefile("rb", buffering=0):
+        # A server that rejects a large body closes the connection early, but its response can still be read.
+        with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
+            connection.request(request.method, request.path, request.body, request.headers)
+        with connection.getresponse() as response:
+            chunks = []
+            while response.length != 0 and not response.isclosed():
+                chunks.append(response.read1(1 << 16))
+            if response.length:
+                raise ConnectionError("the connection ended in the middle of the response")
+            headers = {name.lower(): value for name, value in response.getheaders()}
+            return Response(response.status, headers, b"".join(chunks))

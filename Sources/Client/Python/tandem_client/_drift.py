@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 import shlex
+from collections.abc import Mapping
 from typing import Any
 
+from ._options import TaskOptions, timetable
 from ._transport import log
 from ._values import DURATION_SETTINGS, JSON, QueueSettings, seconds, settings_json
 
@@ -41,6 +43,21 @@ def warn_of_drift(queue: str, declared: QueueSettings, status: JSON, url: str) -
     if differences:
         text = "The queue %s differs from QUEUE_SETTINGS: %s. To change it, run: %s"
         log.warning(text, queue, ", ".join(differences), shlex.join(command))
+
+
+def warn_of_ineffective_options(queue: str, tasks: Mapping[str, TaskOptions], status: JSON) -> None:
+    limit = status.get("attempts")
+    limits_groups = status.get("ordered") or status.get("maxLeasedPerGroup")
+    for task, options in tasks.items():
+        if limit and (options.get("attempts") or 0) > limit:
+            text = "The task %s gets only the %d attempts of the queue %s. Raise them with tandem queue set."
+            log.warning(text, task, limit, queue)
+        if options.get("group") and timetable(options) and not limits_groups:
+            text = (
+                "The jobs of the periodic task %s can overlap, because the queue %s is not ordered. An ordered queue "
+                "also runs all jobs without a group one at a time. To order it, run: %s"
+            )
+            log.warning(text, task, queue, shlex.join(["tandem", "queue", "set", queue, "--ordered", "true"]))
 
 
 def _matches(name: str, value: Any, status: JSON) -> bool:

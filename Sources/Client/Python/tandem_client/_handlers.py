@@ -27,7 +27,7 @@ _TEXT_BYTES_MAX = 8000
 class Job:
     """What a handler gets. `cancelled` is set if the lease is lost or the time is up: stop working then."""
 
-    def __init__(self, delivery: JSON, is_last_attempt: bool = False) -> None:
+    def __init__(self, delivery: JSON, is_last_attempt: bool = False, is_last_in_queue: bool = False) -> None:
         self.message: JSON = delivery["message"]
         self.attempt: int = delivery["attempt"]
         # A delayed job keeps the ID that its sender got.
@@ -37,6 +37,10 @@ class Job:
         self.attributes: dict[str, str] = dict(self.message.get("attributes", {}))
         self.cancelled = threading.Event()
         self._is_last_attempt = is_last_attempt
+        # Whether the queue's limit ends the job, even if this attempt does not start the task.
+        self._is_last_in_queue = is_last_in_queue
+        # How many of its attempts did not start the task.
+        self._unstarted = 0
         # Passes a cancellation on to the task or the process that runs the job.
         self._interrupt: Callable[[], object] | None = None
         # The attempt's reason, if the cancellation is a timeout.
@@ -80,6 +84,8 @@ class Outcome:
     error: BaseException | None = None
     # False for a failure that the worker has decided, and that the handler's hooks have thus not seen.
     is_from_handler: bool = False
+    # False for a failure before the task began, such as in a worker that lacks the task.
+    has_started: bool = True
 
 
 RELEASE = Outcome("release")
@@ -105,6 +111,10 @@ class Handler:
     def reason(self, error: BaseException) -> str:
         text = error_text(error)
         return text if text and isinstance(error, (Fail, Retry)) else f"{type(error).__name__}: {text}"
+
+    def has_started(self, job: Job, error: BaseException) -> bool:
+        """False if the job failed because this worker lacks its task or one of its arguments."""
+        return True
 
     async def announce_failure(self, job: Job, outcome: Outcome) -> None:
         """Runs in the worker's process after a failure that the worker has decided, such as a crash."""
@@ -132,7 +142,7 @@ class Handler:
             if job._timeout_reason:
                 fields = failure(job._timeout_reason, detail=traceback_text(error)).fields
                 return Outcome("nack", fields, error=error, is_from_handler=True)
-            return RELEASE if job.cancelled.is_set() else self._failure(error)
+            return RELEASE if job.cancelled.is_set() else self._failure(job, error)
 
     async def _call(self, job: Job, bridge: Bridge | None) -> object:
         value = self._function(job)
@@ -142,12 +152,13 @@ class Handler:
                 raise error
         return value
 
-    def _failure(self, error: BaseException) -> Outcome:
+    def _failure(self, job: Job, error: BaseException) -> Outcome:
         fields = failure(self.reason(error), isinstance(error, Fail), traceback_text(error)).fields
         # A subclass may have skipped the initializer.
         if isinstance(error, Retry) and (after := getattr(error, "after", None)) is not None:
             fields["delay"] = duration(after)
-        return Outcome("nack", fields, error=error, is_from_handler=True)
+        has_started = isinstance(error, Fail) or self.has_started(job, error)
+        return Outcome("nack", fields, error=error, is_from_handler=True, has_started=has_started)
 
 
 def _copy_mutable_context(stack: contextlib.ExitStack) -> None:

@@ -36,6 +36,8 @@ def worker_name() -> str:
 
 
 class _WorkerTransport(Transport):
+    _outlasts_revocation = True
+
     def __init__(self, settings: Settings, network: Network) -> None:
         super().__init__(settings, network)
         self._name = worker_name()

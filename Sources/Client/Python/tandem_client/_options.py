@@ -13,6 +13,13 @@ class TaskOptions(TypedDict, total=False):
     cron: str | None
     every: Duration | None
     time_zone: str | None
+    expires: Duration | None
+    group: str | None
+
+
+class JobOptions(TypedDict):
+    expires: Duration | None
+    group: str | None
 
 
 def check_options(options: TaskOptions) -> None:
@@ -28,6 +35,15 @@ def check_options(options: TaskOptions) -> None:
             raise ValueError(f"every must be at least 1 second, not {every!r}.")
     if options.get("time_zone") and not has_cron:
         raise ValueError("time_zone applies only to cron. Set that too, or omit it.")
+    if (expires := options.get("expires")) is not None and seconds(expires) == 0:
+        raise ValueError("expires must be longer than 0 seconds. Omit it to keep the task's jobs until they run.")
+    if (group := options.get("group")) is not None and not (isinstance(group, str) and group):
+        raise ValueError(f"group must be text that is not empty, not {group!r}.")
+
+
+def job_options(options: TaskOptions) -> JobOptions:
+    """What each job of the task gets, whether it is periodic or enqueued."""
+    return {"expires": options.get("expires"), "group": options.get("group")}
 
 
 def check_count(name: str, count: object, is_optional: bool = True) -> None:

@@ -213,7 +213,8 @@ class _Child:
             raise RuntimeError(f"A child process can't load the handler. {remedy}\n{problem}")
 
     def run(self, job: Job) -> None:
-        self._writer.write(frame(({"message": job.message, "attempt": job.attempt}, job._is_last_attempt)))
+        delivery = {"message": job.message, "attempt": job.attempt}
+        self._writer.write(frame((delivery, job._is_last_attempt, job._is_last_in_queue)))
         job._interrupt = lambda: self._writer.write(frame(job._timeout_reason))
 
     def interrupt(self) -> None:

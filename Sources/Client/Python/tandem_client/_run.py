@@ -6,6 +6,7 @@ import asyncio
 import math
 import time
 from collections.abc import Callable
+from dataclasses import replace
 
 from ._handlers import RELEASE, Job, Outcome, failure
 from ._runners import Runner
@@ -40,7 +41,7 @@ class Run:
             execution = self._runner.run(self.job, lambda: self._start_timer(timeout))
         except RuntimeError as error:
             # The process has reached its limit of threads.
-            return failure(f"the worker can't start the handler: {error}")
+            return replace(failure(f"the worker can't start the handler: {error}"), has_started=False)
         execution.add_done_callback(lambda _: self.has_ended.set())
         stack = ""
         try:

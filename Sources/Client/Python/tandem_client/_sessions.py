@@ -5,14 +5,17 @@ from __future__ import annotations
 import asyncio
 import collections
 import socket
-from collections.abc import AsyncGenerator
+import sys
+import weakref
+from collections.abc import AsyncGenerator, Awaitable, Callable, Hashable
 
 import aiohttp
 from aiohttp.abc import AbstractResolver, ResolveResult
 from yarl import URL
 
+from ._health import CHECK_SECONDS, SILENCE_SECONDS
 from ._threads import DaemonThreads
-from ._transport import IDLE_SECONDS, NoResponse, NotConnected, Request, Response
+from ._transport import IDLE_SECONDS, NodeHangs, NoResponse, NotConnected, Request, Response
 
 
 class Sessions:
@@ -20,6 +23,7 @@ class Sessions:
 
     def __init__(self) -> None:
         self._pools: dict[asyncio.AbstractEventLoop, tuple[_Pool, AsyncGenerator[None, None]]] = {}
+        self._slots: weakref.WeakValueDictionary[Hashable, asyncio.Semaphore] = weakref.WeakValueDictionary()
 
     def __reduce__(self) -> tuple[type[Sessions], tuple[()]]:
         """A client that is sent to another process makes new connections."""
@@ -28,7 +32,18 @@ class Sessions:
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
+    async def acquire(self, key: Hashable, size: int, timeout: float) -> Callable[[], None] | None:
+        slots = self._slots.setdefault((asyncio.get_running_loop(), key), asyncio.Semaphore(size))
+        try:
+            await asyncio.wait_for(slots.acquire(), timeout if slots.locked() else None)
+        except asyncio.TimeoutError:
+            return None
+        return slots.release
+
     async def exchange(self, request: Request) -> Response:
+        if request.method != "GET":
+            # A pending cancellation takes effect here. aiohttp can write a whole request before it first suspends.
+            await asyncio.sleep(0)
         loop = asyncio.get_running_loop()
         if loop not in self._pools:
             for other in list(self._pools):
@@ -72,7 +87,10 @@ class _Pool:
         session = self._session
         self._requests[session] += 1
         try:
-            return await _exchange(session, request)
+            if not request.is_hung:
+                return await _exchange(session, request)
+            with _HangWatch(request.is_hung):
+                return await _exchange(session, request)
         except NoResponse:
             # A NAT that has forgotten this connection has forgotten the idle ones too.
             if self._session is session:
@@ -83,6 +101,38 @@ class _Pool:
             if session is not self._session and not self._requests[session]:
                 del self._requests[session]
                 await session.close()
+
+
+class _HangWatch:
+    """Interrupts the current task's request if its node hangs. A request that ends soon costs only a timer."""
+
+    def __init__(self, is_hung: Callable[[], Awaitable[bool]]) -> None:
+        task = asyncio.current_task()
+        assert task
+        self._task = task
+        self._is_hung = is_hung
+        self._earlier_cancellations = task.cancelling() if sys.version_info >= (3, 11) else 0
+        self._has_interrupted = False
+        self._pending: asyncio.TimerHandle | asyncio.Task[None]
+
+    def __enter__(self) -> None:
+        self._pending = asyncio.get_running_loop().call_later(SILENCE_SECONDS, self._start)
+
+    def __exit__(self, *_: object) -> None:
+        self._pending.cancel()
+        if self._has_interrupted:
+            is_also_cancelled = sys.version_info >= (3, 11) and self._task.uncancel() > self._earlier_cancellations
+            if not is_also_cancelled:
+                raise NodeHangs() from None
+
+    def _start(self) -> None:
+        self._pending = asyncio.ensure_future(self._watch())
+
+    async def _watch(self) -> None:
+        while not await self._is_hung():
+            await asyncio.sleep(CHECK_SECONDS)
+        self._has_interrupted = True
+        self._task.cancel()
 
 
 async def _exchange(session: aiohttp.ClientSession, request: Request) -> Response:

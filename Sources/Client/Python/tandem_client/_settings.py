@@ -11,6 +11,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from ._health import Health
+from ._routes import Route
 from ._values import Duration, seconds
 
 
@@ -40,6 +42,12 @@ class Settings:
         self.nodes = [_node(each.strip(), has_ca=bool(ca), has_token=bool(self._token)) for each in urls]
         if not self.nodes:
             raise ValueError("The list of URLs is empty. Name at least one node.")
+        self.health = Health()
+        self.routes: dict[str, Route] = {}
+
+    @property
+    def can_renew_token(self) -> bool:
+        return callable(self._token)
 
     def effective(self) -> Settings:
         """A client that read the environment before a test began must not send that test's jobs to a real cluster."""

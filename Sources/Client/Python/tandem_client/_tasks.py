@@ -12,10 +12,11 @@ import weakref
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 
-from ._calls import call_content, continue_trace, key_and_trace, parse_call, unknown_task
+from ._calls import call_content, continue_trace, is_mismatch, key_and_trace, parse_call, unknown_task
 from ._discovery import import_tree
+from ._errors import Fail
 from ._handlers import Handler, Hook, Job, check_function
-from ._options import TaskOptions, check_options, timetable
+from ._options import TaskOptions, check_options, job_options, timetable
 from ._runners import WorkOptions
 from ._signals import Stop
 from ._transport import Transport
@@ -60,7 +61,7 @@ class Task(Generic[P, R, Handle]):
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Handle:
         """Stores a job that calls the function. The arguments must be JSON."""
-        options = self._options.copy()
+        options: EnqueueOptions = {**job_options(self._declared), **self._options}
         options["key"], trace = key_and_trace(options.get("key"))
         options["attributes"] = {**trace, **(options.get("attributes") or {})}
         return self._queue.enqueue(call_content(self.name, self._function, args, kwargs), **options)
@@ -94,6 +95,7 @@ class TaskQueue(abc.ABC, Generic[Handle]):
         """A decorator that registers a function, under its own name by default.
 
         `timeout` replaces the worker's, and `attempts` lowers the queue's. `cron` or `every` makes the task periodic.
+        Each of its jobs gets `expires` and `group`.
         """
         options = cast(TaskOptions, {"timeout": timeout, **others})
         check_options(options)
@@ -171,10 +173,18 @@ class TaskHandler(Handler):
             self.task_options[name] = task._declared
             if times := timetable(task._declared):
                 content = call_content(name, task._function, [], {})
-                self.periodic_tasks[name] = {**times, "message": message(self.queue.name, self.queue.name, content)}
+                job = message(self.queue.name, self.queue.name, content, **job_options(task._declared))
+                self.periodic_tasks[name] = {**times, "message": job}
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _load_in_child, (self._modules, self._searches, self.queue.name, set(self.tasks), len(self._hooks))
+
+    def has_started(self, job: Job, error: BaseException) -> bool:
+        try:
+            name, args, kwargs = parse_call(job.content)
+        except Fail:
+            return False
+        return name in self.tasks and not is_mismatch(error, self.tasks[name]._function, args, kwargs)
 
     def _call_task(self, job: Job) -> object:
         name, args, kwargs = parse_call(job.content)

@@ -5,17 +5,19 @@ This plan does no I/O of its own. It awaits a `Network`, which suspends for asyn
 
 from __future__ import annotations
 
+import functools
 import logging
 import re
 import ssl
 import time
 import uuid
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Hashable, Mapping
 from dataclasses import dataclass
 from typing import Any, Protocol
 from urllib.parse import parse_qs, quote, urlencode, urlsplit
 
 from ._errors import Intercepted, OutcomeUnknown, Rejected, TandemError, Unavailable
+from ._health import PROBE_SECONDS, Probe
 from ._settings import Settings
 from ._values import decode, encode, seconds, without_none
 
@@ -27,6 +29,10 @@ LAST_PAUSE = 1.0
 ATTEMPT_SECONDS = 7.0
 # How long a connection may be idle and still be reused.
 IDLE_SECONDS = 15.0
+# The pauses before each new token. A revocation covers its whole second, and the signer's clock may lag.
+_RENEWAL_PAUSES = {"token-revoked": (0, 1, 1, 1), "token-expired": (0,)}
+# Some firewalls refuse a request without this header.
+_USER_AGENT = {"User-Agent": "tandem-client-python"}
 
 
 @dataclass(repr=False)
@@ -38,6 +44,8 @@ class Request:
     headers: dict[str, str]
     tls: ssl.SSLContext | None
     limit: float
+    # While the node is silent, the network calls this. If it returns True, the request ends with `NodeHangs`.
+    is_hung: Callable[[], Awaitable[bool]] | None = None
 
     @property
     def connect_limit(self) -> float:
@@ -64,10 +72,18 @@ class NoResponse(Exception):
     """The request may have arrived."""
 
 
+class NodeHangs(NoResponse):
+    def __init__(self) -> None:
+        super().__init__("it hangs, while another node responds")
+
+
 class Network(Protocol):
     async def exchange(self, request: Request) -> Response: ...
 
     async def sleep(self, seconds: float) -> None: ...
+
+    async def acquire(self, key: Hashable, size: int, timeout: float) -> Callable[[], None] | None:
+        """Waits for one of the key's `size` slots. Returns the function that releases it, or None after the timeout."""
 
 
 def target(path: str, parameters: Mapping[str, Any]) -> str:
@@ -105,6 +121,7 @@ class _Call:
     headers: dict[str, str]
     is_write: bool
     is_repeatable: bool
+    retries: bool
     wait: float
     deadline: float
     # Whether an earlier attempt may have been stored. A later rejection can't rule that out.
@@ -119,6 +136,9 @@ class _Call:
 
 
 class Transport:
+    # Whether every call waits for a new token beyond its timeout.
+    _outlasts_revocation = False
+
     def __init__(self, settings: Settings, network: Network) -> None:
         self._settings = settings
         self.network = network
@@ -138,8 +158,13 @@ class Transport:
         headers: Mapping[str, str] | None = None,
         is_repeatable: bool = False,
         timeout: float | None = None,
+        retries: bool = True,
+        outlasts_revocation: bool = False,
     ) -> Any:
-        """Returns the response's JSON. The `wait` of a long poll is added to the timeout."""
+        """Returns the response's JSON. The `wait` of a long poll is added to the timeout.
+
+        Without `retries`, each node is tried only once.
+        """
         route, _, query = path.partition("?")
         wait_text = parse_qs(query).get("wait", ["0"])[0]
         wait = seconds(int(wait_text) if wait_text.isdecimal() else wait_text)
@@ -148,6 +173,7 @@ class Transport:
         if key is not None and not (isinstance(key, str) and re.fullmatch("[ -~]{1,255}", key)):
             raise ValueError(f"The key {key!r} is not a text of 1 to 255 printable ASCII characters.")
         fields = {"Content-Type": None if body is None else "application/json", "Idempotency-Key": key}
+        limit = wait + (timeout or self.timeout)
         call = _Call(
             method,
             path,
@@ -155,9 +181,26 @@ class Transport:
             without_none({**fields, **(headers or {})}),
             is_write=method != "GET",
             is_repeatable=is_repeatable or key is not None or method != "POST",
+            retries=retries,
             wait=wait,
-            deadline=time.monotonic() + wait + (timeout or self.timeout),
+            deadline=time.monotonic() + limit,
         )
+        renewals = 0
+        while True:
+            try:
+                return await self._try_nodes(call)
+            except TandemError as error:
+                pauses = _RENEWAL_PAUSES.get(error.type, ())[renewals:]
+                if not pauses or not self.settings.can_renew_token or error._is_token_refusal:
+                    raise
+                if outlasts_revocation or self._outlasts_revocation:
+                    call.deadline = time.monotonic() + pauses[0] + limit
+                if time.monotonic() + pauses[0] >= call.deadline:
+                    raise
+            await self.network.sleep(pauses[0])
+            renewals += 1
+
+    async def _try_nodes(self, call: _Call) -> Any:
         pause = FIRST_PAUSE
         while True:
             failures: list[_Failure] = []
@@ -172,7 +215,8 @@ class Transport:
                     break
             error = _most_informative([failure.error for failure in failures])
             delay = max(pause, *(failure.retry_after for failure in failures))
-            if not isinstance(error, Unavailable) or time.monotonic() + delay >= call.deadline:
+            may_pass = call.retries and isinstance(error, Unavailable)
+            if not may_pass or time.monotonic() + delay >= call.deadline:
                 raise call.final(error)
             await self.network.sleep(delay)
             pause = min(pause * 2, LAST_PAUSE)
@@ -184,6 +228,10 @@ class Transport:
         limit = min(left, call.wait + max(ATTEMPT_SECONDS, self.timeout / max(len(settings.nodes), 2)))
         headers = self._headers(call)
         request = Request(call.method, node, call.path, call.body, headers, settings.tls, limit)
+        if call.is_repeatable and len(settings.nodes) > 1:
+            request.is_hung = functools.partial(
+                settings.health.is_hung, node, time.monotonic(), settings.nodes, self._probe
+            )
         try:
             response = await self.network.exchange(request)
         except NotConnected as error:
@@ -193,6 +241,7 @@ class Transport:
             self._demote(node)
             cause = str(error) or f"timed out after {limit:.1f} s"
             return self._doubt(call, _Failure(Unavailable(f"No response from {node}: {cause}")))
+        settings.health.record_response(node)
         if response.status >= 300:
             return self._refusal(call, node, response)
         value = _json(response)
@@ -203,6 +252,15 @@ class Transport:
         self._prefer(response.headers.get("primary", node))
         return value
 
+    async def _probe(self, node: str) -> Probe:
+        request = Request("GET", node, "/livez", None, _USER_AGENT, self.settings.tls, PROBE_SECONDS)
+        began = time.monotonic()
+        try:
+            await self.network.exchange(request)
+        except (NotConnected, NoResponse):
+            return Probe.TIMED_OUT if time.monotonic() - began > 0.9 * request.connect_limit else Probe.FAILED
+        return Probe.RESPONDED
+
     def _headers(self, call: _Call) -> dict[str, str]:
         try:
             return {**call.headers, **self._identity()}
@@ -211,8 +269,7 @@ class Transport:
             raise call.final(error) from error.__cause__
 
     def _identity(self) -> dict[str, str]:
-        # Some firewalls refuse a request without a User-Agent.
-        return {"User-Agent": "tandem-client-python", **self.settings.authorization()}
+        return {**_USER_AGENT, **self.settings.authorization()}
 
     def _refusal(self, call: _Call, node: str, response: Response) -> _Failure:
         body = _json(response)

@@ -10,15 +10,14 @@ import functools
 import logging
 import time
 from collections.abc import Sequence
-from dataclasses import replace
 
-from ._calls import task_name
+from ._attempts import Attempts
+from ._drift import warn_of_ineffective_options
 from ._errors import TandemError
 from ._handlers import RELEASE, Handler, Job, Outcome, failure
 from ._job_log import JobLog
 from ._leases import Consumer, LeaseKeeper, are_empty
 from ._lookahead import Lookahead, can_spare_attempt
-from ._options import TaskOptions
 from ._periodic import store_periodic_tasks
 from ._run import CLEANUP_SECONDS, Run
 from ._runners import WorkOptions
@@ -57,6 +56,7 @@ class Worker:
         self._consumer = Consumer(settings, self._sessions, name, self._accept, self._wanted)
         self._slots = options.processes or options.concurrency
         self._lookahead = Lookahead(self._slots, self._consumer.release)
+        self._attempts = Attempts(self._consumer, handler)
         self._log = JobLog(name, handler.task_options)
         self._runs: dict[int, Run] = {}
         # The IDs of the runs whose handlers have not ended.
@@ -128,24 +128,14 @@ class Worker:
 
     async def _declare_tasks(self) -> None:
         """Runs beside the jobs, because a full disk may accept a periodic task only after their acks."""
-        limit = self._consumer.status.get("attempts")
-        for task, options in self._handler.task_options.items():
-            if limit and (options.get("attempts") or 0) > limit:
-                text = "The task %s gets only the %d attempts of the queue %s. Raise them with tandem queue set."
-                log.warning(text, task, limit, self._name)
-        if self._handler.periodic_tasks is not None:
+        status, periodic = self._consumer.status, self._handler.periodic_tasks
+        warn_of_ineffective_options(self._name, self._handler.task_options, status)
+        if periodic is not None:
             try:
-                await store_periodic_tasks(self._consumer.transport, self._name, self._handler.periodic_tasks)
+                await store_periodic_tasks(self._consumer.transport, self._name, status, periodic)
             except Exception:
                 self.stop()
                 raise
-
-    def _task_options(self, message: JSON) -> TaskOptions:
-        return self._handler.task_options.get(task_name(message["content"]) or "", {})
-
-    def _attempt_limit(self, delivery: JSON) -> int | None:
-        limits = [self._consumer.status.get("attempts"), self._task_options(delivery["message"]).get("attempts")]
-        return min(filter(None, limits), default=None)
 
     # Leasing
 
@@ -222,7 +212,7 @@ class Worker:
             else:
                 self._start(delivery)
         free = max(self._slots - len(self._unhandled), 0)
-        may_hold = all(can_spare_attempt(each["attempt"], self._attempt_limit(each)) for each in new)
+        may_hold = all(can_spare_attempt(each["attempt"], self._attempts.limit(each["message"])) for each in new)
         if not may_hold:
             self._lookahead.reset()
         if len(new) > free and (self._is_stopping or not may_hold):
@@ -245,8 +235,7 @@ class Worker:
             # After an outage, the cluster may deliver a message that this worker is still handling.
             previous.lease = delivery["lease"]
             return
-        is_last_attempt = 0 < (self._attempt_limit(delivery) or 0) <= delivery["attempt"]
-        run = self._runs[id] = Run(Job(delivery, is_last_attempt), delivery["lease"], previous, self._runner)
+        run = self._runs[id] = Run(Job(delivery), delivery["lease"], previous, self._runner)
         self._unhandled.add(id)
         run.task = asyncio.ensure_future(self._supervise(id, run))
 
@@ -308,12 +297,12 @@ class Worker:
             return RELEASE
         if isinstance(run.job.message, WithLongInteger):
             return failure("the content has an integer with more digits than Python parses", is_final=True)
-        options = self._task_options(run.job.message)
-        attempts = options.get("attempts")
-        if attempts and run.job.attempt > attempts:
-            # The cluster knows only the queue's limit, so it retries a job whose lease has run out.
-            return failure(f"the task has no attempt left (attempts={attempts})", is_final=True)
-        return await run.execute(time_limit(options.get("timeout")) or self._timeout)
+        refusal = await self._attempts.admit(run.job)
+        if self._is_stopping or run.is_lost:
+            return RELEASE
+        timeout = time_limit(self._attempts.options(run.job.message).get("timeout")) or self._timeout
+        outcome = refusal or await run.execute(timeout)
+        return outcome if outcome.has_started else await self._attempts.count_refusal(run.job, outcome)
 
     def _pass_slot_on(self, id: int) -> None:
         self._unhandled.discard(id)
@@ -340,12 +329,8 @@ class Worker:
                 self._log.write(job, "can't announce its failure", error=error)
 
     def _fail(self, run: Run, outcome: Outcome) -> None:
-        is_final = run.job.attempt == self._task_options(run.job.message).get("attempts")
-        if is_final:
-            fields = {name: value for name, value in outcome.fields.items() if name != "delay"}
-            outcome = replace(outcome, fields={**fields, "dead": True})
-        run.outcome = outcome
-        self._log.failure(run.job, outcome)
+        run.outcome = self._attempts.settle(run.job, outcome)
+        self._log.failure(run.job, run.outcome)
 
     async def _report(self, run: Run) -> None:
         while True:

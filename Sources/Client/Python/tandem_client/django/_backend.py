@@ -30,7 +30,7 @@ from .._calls import call_content, parse_call, trace_attributes, unknown_task
 from .._command import create_if_allowed
 from .._discovery import import_tree
 from .._errors import Fail, Retry, TandemError
-from .._options import TaskOptions, timetable
+from .._options import TaskOptions, job_options, timetable
 from .._settings import Settings
 from .._threads import run_inline
 from .._values import JSON, message
@@ -112,6 +112,7 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
             delay=task.run_after.astimezone() if is_deferred else None,
             attributes=trace | ({ENQUEUED_ATTRIBUTE: record["enqueued"]} if is_deferred else {}),
             result=self.options["KEEP_RESULTS"] if _readable_results[self._tandem] else False,
+            **job_options(options_of(task)),
         )
         object.__setattr__(result, "id", f"{task.queue_name}:{job.id}")
         task_enqueued.send(type(self), task_result=result)
@@ -148,9 +149,10 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
         name = self.queue(queue_name).name
         found = {}
         for path, task in _tasks.items():
-            times = timetable(options_of(task), settings.TIME_ZONE)
+            options = options_of(task)
+            times = timetable(options, settings.TIME_ZONE)
             if times and (task.backend, task.queue_name) == (self.alias, queue_name):
-                job = message(name, name, _content(task, [], {}), priority=_priority(task))
+                job = message(name, name, _content(task, [], {}), priority=_priority(task), **job_options(options))
                 found[path] = {**times, "message": job}
         return found
 

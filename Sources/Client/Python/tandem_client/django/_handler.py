@@ -18,7 +18,7 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .._calls import continue_trace
+from .._calls import continue_trace, is_mismatch, parse_call
 from .._errors import Fail, Retry
 from .._handlers import Handler, Job, Outcome, error_text, json_result, settle, traceback_text
 from .._leases import worker_name
@@ -44,6 +44,14 @@ class DjangoHandler(Handler):
     def reason(self, error: BaseException) -> str:
         """A `TaskError` needs the full name of the class."""
         return f"{type(error).__module__}.{type(error).__qualname__}: {error_text(error)}"
+
+    def has_started(self, job: Job, error: BaseException) -> bool:
+        try:
+            task = self._backend.find_task(job.content, self._queue_name)
+        except (Fail, Retry):
+            return False
+        _, args, kwargs = parse_call(job.content)
+        return not is_mismatch(error, task.func, [None, *args] if task.takes_context else args, kwargs)
 
     async def announce_failure(self, job: Job, outcome: Outcome) -> None:
         # Receivers may use the database, which Django forbids on an event loop.
@@ -84,7 +92,8 @@ class DjangoHandler(Handler):
         except BaseException as error:
             record.update(reason=job._timeout_reason or self.reason(error), detail=traceback_text(error))
             if not job.cancelled.is_set():
-                self._finish_failed(task, job, record, job._is_last_attempt or isinstance(error, Fail))
+                is_last = job._is_last_attempt if self.has_started(job, error) else job._is_last_in_queue
+                self._finish_failed(task, job, record, is_last or isinstance(error, Fail))
             elif not job._timeout_reason:
                 self._finish_failed(task, job, record, is_final=False)
             elif not job._is_abandoned:

@@ -18,7 +18,8 @@ from django.utils import timezone
 
 from .._calls import parse_call
 from .._errors import TandemError
-from .._queue import AsyncJobHandle, AsyncQueue
+from .._job_handle import AsyncJobHandle
+from .._queue import AsyncQueue
 from .._values import JSON
 
 # The timestamp of a delayed job is the time of its delivery, so the job carries the time when it was enqueued.
@@ -68,7 +69,7 @@ async def has_readable_results(queue: AsyncQueue) -> bool:
 
 
 async def read_job(job: AsyncJobHandle) -> tuple[TaskResultStatus, JSON]:
-    deadline = time.monotonic() + job._queue._transport.timeout
+    deadline = time.monotonic() + job._transport.timeout
     state = await _read_state(job, deadline)
     record = message_record(state["message"]) if "message" in state else {}
     record = {**state, **record, "finished": state.get("deadSince")}
@@ -85,13 +86,13 @@ async def read_job(job: AsyncJobHandle) -> tuple[TaskResultStatus, JSON]:
 
 
 async def _read_state(job: AsyncJobHandle, deadline: float, may_repeat: bool = True) -> JSON:
-    transport = job._queue._transport
+    transport = job._transport
     state = await job._read_state(deadline, waits=False)
     if state is None:
         raise NotImplementedError("A gateway can't tell the state of a job, so task results need a cluster.")
     if state and state.get("waitsFor") != "due":
         # The first response has only a preview of the content.
-        return dict(await transport.call("GET", f"{job._queue._path}/messages/{state['id']}"))
+        return dict(await transport.call("GET", f"{job._path}/messages/{state['id']}"))
     try:
         message = (await transport.call("GET", f"/scheduled/{job.id}"))["message"]
     except TandemError as error:

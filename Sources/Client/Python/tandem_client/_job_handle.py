@@ -1,0 +1,229 @@
+"""Follows a job to its result, or cancels it."""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+from ._errors import JobFailed, Rejected, ResultTimeout, TandemError, Unavailable
+from ._routes import find_route, queues_of, recipient_of, time_left
+from ._transport import Transport, target
+from ._values import JSON, Duration, consumer_path, duration, result_recipient, seconds
+
+_RESULT_WAIT = 10.0
+_BLIND_SEARCH_SECONDS = 1.0
+# Each request needs a connection. Without these limits, many waiting calls would leave sends and acks no descriptor.
+_LONG_POLLS_MAX = 128
+_READS_MAX = 16
+# A call that gets no long poll in this time reads without waiting, so slow jobs can't hide the end of another.
+_POLL_SECONDS = 1.0
+_OPEN_STATES = ("unread", "leased", "waiting")
+_ABSENT = ("no-such-consumer", "no-such-message")
+
+
+class AsyncJobHandle:
+    """A job, as its sender sees it."""
+
+    def __init__(
+        self, transport: Transport, queue: str, id: int, due: str | None, has_result: bool, recipient: str | None = None
+    ) -> None:
+        self.id = id
+        self.due = due
+        self._transport = transport
+        # After a rename or a split, this becomes the queue that has the job.
+        self._queue = queue
+        self._recipient = recipient
+        self._has_result = has_result
+        # A delayed job becomes a message with another ID. Only for a cluster of 0.4.0 does the client search for that.
+        self._message_id = id
+        start: JSON = {"since": due} if due else {"after": id, "skip_gaps": "true"}
+        self._search = target("/messages", {"recipient": recipient or queue, **start, "preview": 1, "limit": 1000})
+        self._is_searching = False
+
+    def __repr__(self) -> str:
+        return f"<job {self.id} of {self._queue}>"
+
+    @property
+    def _path(self) -> str:
+        return consumer_path(self._queue)
+
+    async def result(self, timeout: Duration = 30) -> Any:
+        """Waits for the handler's value. Raises `JobFailed` for a dead letter, and `ResultTimeout`."""
+        if not self._has_result:
+            raise ValueError(f"Job {self.id} has no result. Enqueue it with result=True.")
+        deadline = time.monotonic() + seconds(timeout)
+        # This is None if the server can't tell a job's state, so that only the result can be awaited.
+        state: JSON | None = {}
+        is_last_round = False
+        while True:
+            is_open = (state or {}).get("state") in _OPEN_STATES
+            if not is_open and (stored := await self._stored_result(deadline, waits=state is None)):
+                return stored["value"]
+            self._check(state or {})
+            if is_last_round:
+                due = (state or {}).get("due") or (self._is_searching and self.due)
+                cause = f"It is due at {due}." if due else "Check that a worker runs."
+                raise ResultTimeout(f"Job {self.id} of {self._queue} has not finished in time. {cause}")
+            if state is not None:
+                state = await self._read_state(deadline, waits=True)
+            is_last_round = time.monotonic() >= deadline
+
+    async def cancel(self) -> bool:
+        """Deletes a job that has not started, and makes any other a dead letter. False if it had already ended."""
+        deadline = time.monotonic() + self._transport.timeout
+        attempted: tuple[str, str] | None = None
+        refusal: TandemError | None = None
+        while True:
+            state = await self._read_state(deadline, waits=False)
+            if state is None:
+                raise Rejected("Cancelling a job needs a cluster of version 0.5.0 or newer, not a gateway.")
+            if state and state["state"] not in _OPEN_STATES:
+                return attempted is not None and state.get("outcome") != "acked"
+            is_scheduled = not state or state.get("waitsFor") == "due"
+            if is_scheduled:
+                request = "DELETE", f"/scheduled/{self.id}"
+            elif state["state"] == "unread":
+                request = "DELETE", f"/messages/{state['id']}"
+            else:
+                request = "POST", f"{self._path}/cancel"
+            if refusal and request == attempted:
+                raise Rejected(f"Can't cancel job {self.id}. The token must be able to send as its sender. {refusal}")
+            if time.monotonic() >= deadline and attempted:
+                raise Unavailable(f"Can't cancel job {self.id} of {self._queue} in time. Try again.")
+            attempted, refusal = request, None
+            # The job can start or end in the meantime, so the next round checks the effect.
+            try:
+                body = {"ids": [state["id"]]} if request[0] == "POST" else None
+                await self._transport.call(*request, body, is_repeatable=True, timeout=time_left(deadline))
+                if is_scheduled:
+                    return True
+            except Rejected as error:
+                if error.type != "no-such-message" and error.status != 410:
+                    raise
+                refusal = error
+
+    async def _stored_result(self, deadline: float, waits: bool) -> JSON | None:
+        filters = {"recipient": result_recipient(self._queue, self.id), "sender": self._queue, "content": "json"}
+        page: JSON = {"next": target("/messages", filters), "more": True}
+        while page["more"]:
+            page = await self._get(page["next"], deadline, waits)
+            if page["messages"]:
+                return dict(page["messages"][0]["content"])
+        return None
+
+    def _check(self, state: JSON) -> None:
+        if state.get("state") in ("dead", "moved"):
+            reason = state.get("reason") or "the reason is no longer kept"
+        elif state.get("outcome") == "acked":
+            reason = "no result: the job succeeded, but its result was not asked for or has expired"
+        elif state.get("state") == "done":
+            reason = state.get("reason") or "no result: not asked for, expired, or the job was discarded or collapsed"
+        else:
+            return
+        raise JobFailed(f"Job {self.id} of {self._queue} failed: {reason}", reason, state.get("attempt"))
+
+    async def _read_state(self, deadline: float, waits: bool) -> JSON | None:
+        """The state is empty for a job that a cluster of 0.4.0 has yet to deliver."""
+        if self._is_searching and not await self._find_message(deadline, waits):
+            return {}
+        may_have_other_id = self._message_id == self.id
+        try:
+            state = await self._get(self._state_path(self._queue), deadline, waits)
+        except TandemError as error:
+            if error.type in _ABSENT and await self._follow(deadline):
+                return await self._read_state(deadline, waits)
+            if error.type == "not-on-this-engine" and self.due and waits:
+                cause = "A gateway runs a delayed job under a new ID, so it can't find the result."
+                raise Rejected(f"{cause} Let the handler send its value instead.", error.problem) from error
+            if error.type in ("no-such-path", "not-on-this-engine"):
+                return None
+            if error.type not in _ABSENT:
+                raise
+            if error.type == "no-such-consumer" or not may_have_other_id:
+                raise _with_remedy(error) from None
+            self._is_searching = bool(self.due) or "is a scheduled message" in str(error)
+            if not self._is_searching and not await self._was_delayed():
+                raise _with_remedy(error) from None
+        else:
+            # After compaction, version 0.4.0 reports any ID as done.
+            is_doubtful = state["state"] == "done" and "outcome" not in state
+            if not (is_doubtful and may_have_other_id and self.due):
+                return state
+            self._is_searching = True
+        return await self._read_state(deadline, waits)
+
+    def _state_path(self, queue: str) -> str:
+        return f"{consumer_path(queue)}/messages/{self._message_id}?preview=1"
+
+    async def _follow(self, deadline: float) -> bool:
+        """Looks for the job in the other queues of its recipient, and returns whether one has it."""
+        route = await find_route(self._transport, self._queue)
+        if route.successor and await self._is_in(route.successor, deadline):
+            self._queue = route.successor
+            return True
+        try:
+            recipient = self._recipient = self._recipient or recipient_of(self._queue, route.settings)
+        except Rejected:
+            return False
+        others = [name for name in await queues_of(self._transport, recipient, deadline) if name != self._queue]
+        owners = [name for name in others if await self._is_in(name, deadline)]
+        if len(owners) > 1:
+            raise Rejected(
+                f"Job {self.id} is not in {self._queue}, but in each of {', '.join(owners)}. "
+                "Pass the name of the one that you mean to queue()."
+            )
+        if owners:
+            self._queue = route.successor = owners[0]
+        return bool(owners)
+
+    async def _is_in(self, queue: str, deadline: float) -> bool:
+        try:
+            await self._get(self._state_path(queue), deadline, waits=False)
+        except TandemError as error:
+            if error.type not in _ABSENT:
+                raise
+            return False
+        return True
+
+    async def _was_delayed(self) -> bool:
+        """The ID may just be wrong, so this search is brief."""
+        try:
+            return await self._find_message(time.monotonic() + _BLIND_SEARCH_SECONDS, waits=False)
+        except TandemError as error:
+            is_beyond_the_log = error.status == 410
+            if is_beyond_the_log:
+                return False
+            raise
+
+    async def _find_message(self, deadline: float, waits: bool) -> bool:
+        while True:
+            page = await self._get(self._search, deadline, waits)
+            self._search = page["next"]
+            for each in page["messages"]:
+                if each.get("scheduled") == self.id:
+                    self._message_id, self._is_searching = each["id"], False
+                    return True
+            if not page["more"] or time.monotonic() >= deadline:
+                return False
+
+    async def _get(self, path: str, deadline: float, waits: bool) -> JSON:
+        network = self._transport.network
+        patience = min(deadline - time.monotonic(), _POLL_SECONDS)
+        release = await network.acquire("long polls", _LONG_POLLS_MAX, patience) if waits and patience > 0 else None
+        has_long_poll = release is not None
+        release = release or await network.acquire(id(self._transport.settings), _READS_MAX, time_left(deadline) + 2)
+        if not release:
+            raise ResultTimeout(f"Can't check job {self.id} of {self._queue} in time, because many other calls wait.")
+        try:
+            left = max(deadline - time.monotonic(), 0)
+            wait = min(left, _RESULT_WAIT) if has_long_poll else 0
+            path = "&".join(part for part in path.split("&") if not part.startswith("wait="))
+            path += f"&wait={duration(wait)}" if wait else ""
+            # An outage may last until the deadline. After that, a request still gets a moment.
+            return dict(await self._transport.call("GET", path, timeout=left - wait + 2))
+        finally:
+            release()
+
+
+def _with_remedy(error: TandemError) -> Rejected:
+    return Rejected(f"{error} After a rename or a split, use the name of the queue that has the job.", error.problem)

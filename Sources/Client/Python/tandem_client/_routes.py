@@ -1,0 +1,123 @@
+"""Finds the recipient of a queue, and the queues of a recipient. The names differ after a rename."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ._errors import Intercepted, Rejected, TandemError, Unavailable
+from ._values import JSON, consumer_path
+
+if TYPE_CHECKING:
+    from ._transport import Transport
+
+_REFRESH_SECONDS = 10.0
+_ROUTES_MAX = 10_000
+_LAST_REQUEST_SECONDS = 1.0
+
+
+@dataclass
+class Route:
+    """What a client remembers about a queue's name."""
+
+    # The latest settings that the client could read.
+    settings: JSON
+    read_at: float
+    # The queue that had the latest job which this one lacked.
+    successor: str | None = None
+
+    @property
+    def is_fresh(self) -> bool:
+        return 0 <= time.monotonic() - self.read_at < _REFRESH_SECONDS
+
+
+def receives(settings: JSON, recipient: str) -> bool:
+    """Ignores `sender` and `match`, by which several queues can split one recipient."""
+    if recipients := _recipients(settings):
+        return recipient in recipients
+    return recipient.startswith(settings.get("recipientPrefix") or "")
+
+
+def recipient_of(queue: str, settings: JSON) -> str:
+    if receives(settings, queue):
+        return queue
+    recipients = _recipients(settings)
+    if len(recipients) == 1:
+        return recipients[0]
+    covered = ", ".join(recipients) or f"every recipient that starts with {settings['recipientPrefix']}"
+    raise Rejected(
+        f"The queue {queue} gets the messages to {covered}, so a job has no single recipient. "
+        "Pass one of those names to queue(), or use send."
+    )
+
+
+def _recipients(settings: JSON) -> list[str]:
+    return [settings["recipient"]] if settings.get("recipient") else list(settings.get("recipients") or [])
+
+
+async def find_route(transport: Transport, queue: str) -> Route:
+    """Reads the queue's settings at most once in 10 seconds."""
+    routes = transport.settings.routes
+    route = routes.get(queue)
+    if route is None:
+        return await _first_route(transport, queue)
+    if not route.is_fresh:
+        # Concurrent sends continue with the known settings, and so does this one during an outage.
+        route.read_at = time.monotonic()
+        with contextlib.suppress(Unavailable):
+            route.settings = await _read(transport, queue, transport.timeout, retries=False) or route.settings
+    return route
+
+
+async def _first_route(transport: Transport, queue: str) -> Route:
+    routes = transport.settings.routes
+    deadline = time.monotonic() + transport.timeout
+    release = await transport.network.acquire((id(routes), queue), 1, transport.timeout)
+    try:
+        if route := routes.get(queue):
+            return route
+        try:
+            settings = await _read(transport, queue, time_left(deadline), retries=False)
+        except Unavailable:
+            if time.monotonic() >= deadline:
+                raise
+            settings = await _read(transport, queue, deadline - time.monotonic(), retries=True)
+        if len(routes) >= _ROUTES_MAX:
+            routes.clear()
+        route = routes[queue] = Route(settings, time.monotonic())
+        return route
+    finally:
+        if release:
+            release()
+
+
+def time_left(deadline: float) -> float:
+    """After the deadline, a request still gets a moment."""
+    return max(deadline - time.monotonic(), _LAST_REQUEST_SECONDS)
+
+
+async def _read(transport: Transport, queue: str, timeout: float, retries: bool) -> JSON:
+    """Empty if the queue is missing, or if the token or a proxy allows only sends."""
+    try:
+        status = await transport.call("GET", consumer_path(queue), timeout=timeout, retries=retries)
+    except Rejected as error:
+        if isinstance(error, Intercepted) or error.status not in (None, 401):
+            return {}
+        raise
+    return {name: status.get(name) for name in ("recipient", "recipients", "recipientPrefix")}
+
+
+async def queues_of(transport: Transport, recipient: str, deadline: float) -> list[str]:
+    """Empty if the token can't list queues."""
+    names: list[str] = []
+    page: JSON = {"next": "/consumers?limit=1000", "more": True}
+    try:
+        while page["more"]:
+            page = await transport.call("GET", page["next"], timeout=time_left(deadline))
+            names += [each["name"] for each in page["consumers"] if receives(each, recipient)]
+    except TandemError as error:
+        if error.type != "scope-missing":
+            raise
+    return names
