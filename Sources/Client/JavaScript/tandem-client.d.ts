@@ -77,7 +77,10 @@ export interface Filter extends CallOptions {
   recipient?: string | string[];
   recipientPrefix?: string;
   sender?: string;
-  /** One name for the messages from or to it, or two for the messages between them. */
+  /**
+   * One name for the messages from or to it, or two for the messages between them. With one name, `recipient` or
+   * `recipientPrefix` adds the messages to those recipients, such as a user's rooms.
+   */
   participant?: string | string[];
   attributes?: Record<string, string>;
   after?: number | "latest";
@@ -205,6 +208,7 @@ export interface Queue<C = any, R = any> {
   readonly name: string;
   /** Resolves to false if the queue exists. It never changes an existing queue. */
   create(settings?: QueueSettings): Promise<boolean>;
+  /** Sends the job to the queue's recipient. */
   enqueue(content: C, options?: EnqueueOptions): Promise<JobHandle<R>>;
   /** Stores all jobs or none. */
   enqueueMany(contents: C[], options?: EnqueueOptions): Promise<JobHandle<R>[]>;
@@ -228,6 +232,11 @@ export interface JobHandle<R = any> {
    * @throws {JobFailed | ResultTimeout}
    */
   result(options?: CallOptions & { timeout?: Duration }): Promise<R>;
+  /**
+   * Deletes a job that has not started, for every queue of its recipient. A job that runs or waits for a retry becomes
+   * a dead letter. Resolves to false if the job had already ended.
+   */
+  cancel(options?: CallOptions): Promise<boolean>;
 }
 
 /** The argument of a handler. */

@@ -12,6 +12,7 @@ def test_javascript_package(sandbox, plain, secure, secret, gateway):
     environment = {"TANDEM_URL": plain.url, "GATEWAY_URL": gateway.url, "TESTED_TANDEM": TANDEM}
     environment |= {f"SECURE_{name.upper()}": value for name, value in secure.items()}
     environment["READ_TOKEN"] = secret.token("new", "shop/app", "--scope", "read:shop/news")
+    environment["CHAT_KEY"] = secret.token("key", "chat")
     files = sorted(HERE.glob("javascript/*.test.mjs"))
     assert files
     assert sandbox.start(NODE, "--test", *files, env=environment).wait(3 * TIMEOUT) == 0

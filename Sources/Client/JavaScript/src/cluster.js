@@ -2,8 +2,10 @@ import { origins, Token } from "./credentials.js";
 import { OutcomeUnknown, Rejected, Unavailable } from "./errors.js";
 import { isOutage, tokenRefusals } from "./failures.js";
 import { decode, encode } from "./json.js";
-import { after, now, onAbort, sleep } from "./timers.js";
+import { pollSparingly } from "./polling.js";
+import { abortable, after, now, onAbort, sleep } from "./timers.js";
 import { check, duration, seconds } from "./values.js";
+import { Watchdog } from "./watchdog.js";
 
 /**
  * @typedef {import("./errors.js").TandemError} TandemError
@@ -11,6 +13,7 @@ import { check, duration, seconds } from "./values.js";
  *
  * @typedef {object} Platform What Node.js replaces.
  * @property {(url: string, init: RequestInit) => Promise<Response>} [fetch]
+ * @property {boolean} [hasManyConnections] Unlike a browser.
  * @property {Crypto} [crypto]
  * @property {() => string} [workerName]
  * @property {() => Isolate} [captureContext]
@@ -26,6 +29,7 @@ import { check, duration, seconds } from "./values.js";
  * @property {string} [key] The idempotency key.
  * @property {boolean} [isHarmless] A write that is retried like a read, because repeating it does no harm.
  * @property {boolean} [isStream] Returns the `node` and the body's `reader` instead of its JSON.
+ * @property {boolean} [isVital] A rejection ends a subscription or worker, so it outwaits a revocation even if late.
  * @property {number} [wait] The seconds of a long poll, which are added to the timeout. Default: the path's `wait`.
  * @property {number} [timeout]
  * @property {AbortSignal} [signal]
@@ -45,6 +49,12 @@ export const lastPause = 1;
 const attemptTimeoutMin = 6;
 /** An attempt that the deadline cuts off at once would hide the cause, and leave a write in doubt. */
 const lastAttemptTimeout = 0.5;
+/** A revocation also covers the tokens that are signed later in its second, or by a server whose clock is behind. */
+const revocationPause = 1;
+const revocationPausesMax = 3;
+const browserLimit =
+  "the browser may have no connection left: without HTTP/2, all tabs share six to a host, and each subscription " +
+  "uses one; otherwise check the network and the node";
 const waitParameter = /([?&])wait=([^&]*)&?/;
 const notConnected = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
 const handshakeFailed = /CERT|UNABLE_TO_VERIFY|WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|^EPROTO$/;
@@ -66,6 +76,17 @@ export class Cluster {
     this.platform = platform;
     /** Lets a node of another cluster refuse the calls. */
     this.id = "?";
+    this.watchdog = new Watchdog(this);
+    /** @type {Map<string, import("./routes.js").Route>} By the name of the queue. */
+    this.routes = new Map();
+  }
+
+  /**
+   * A page can't tell a request that waits inside the browser from one that a node ignores.
+   * @param {string} symptom
+   */
+  describeSilence(symptom) {
+    return this.platform.hasManyConnections ? symptom : `${symptom} (${browserLimit})`;
   }
 
   randomKey() {
@@ -85,16 +106,25 @@ export class Cluster {
    * @param {Call} call
    * @returns {Promise<any>}
    */
-  async call(call) {
+  call(call) {
+    if (!call.wait || this.platform.hasManyConnections) return this.retry(call);
+    return pollSparingly(call.wait, call.signal, (wait) => this.retry({ ...call, wait }));
+  }
+
+  /**
+   * @param {Call} call
+   * @returns {Promise<any>}
+   */
+  async retry(call) {
     const isValidKey = call.key === undefined || (typeof call.key === "string" && /^[ -~]{1,255}$/.test(call.key));
     check(isValidKey, "key must be a text of 1 to 255 printable ASCII characters");
     const body = call.body === undefined ? undefined : encode(call.body);
-    const isRepeatable = call.method !== "POST" || call.key !== undefined;
     const waitText = waitParameter.exec(call.path)?.[2] ?? "0";
     const waitEnd = now() + (call.wait ?? seconds("wait", waitText.replace(/^\d+$/, "$&s")));
     const deadline = waitEnd + (call.timeout ?? this.timeout);
     let isInDoubt = false;
     let hasNewToken = false;
+    let revocationPauses = 0;
     /** A rejection says nothing about an earlier attempt, which may have been stored. */
     const final = (/** @type {TandemError} */ error) => {
       if (!isInDoubt || error.type === "key-reused") return error;
@@ -117,7 +147,17 @@ export class Cluster {
           round.unshift(node);
           continue;
         }
-        const mayRepeat = isRepeatable || call.isHarmless || !(isUnknown || result.kind === "foreign");
+        const isRevoked = result.kind === "token" && result.error.type === "token-revoked";
+        const hasTime = call.isVital || now() + revocationPause < deadline;
+        if (isRevoked && hasTime && revocationPauses < revocationPausesMax) {
+          revocationPauses += 1;
+          await this.outwaitRevocation(call.signal);
+          // The next attempt must happen even after the deadline.
+          failures.length = 0;
+          round.unshift(node);
+          continue;
+        }
+        const mayRepeat = isRepeatable(call) || !(isUnknown || result.kind === "foreign");
         if (["final", "token"].includes(result.kind) || !mayRepeat) throw final(result.error);
         // Follow one redirect a round, because the nodes may disagree about the primary.
         if (result.primary && !isRedirected) {
@@ -143,6 +183,13 @@ export class Cluster {
     }
   }
 
+  /** @param {AbortSignal} [signal] */
+  async outwaitRevocation(signal) {
+    await sleep(revocationPause, signal);
+    // Another call may have fetched a token early in the pause.
+    this.token.discard(this.token.current);
+  }
+
   /**
    * @param {string} node
    * @param {Call} call
@@ -160,15 +207,18 @@ export class Cluster {
     const left = Math.max(deadline - now(), lastAttemptTimeout);
     const limit = Math.min(wait + Math.max(attemptTimeoutMin, 0.4 * this.timeout), left);
     const abort = new AbortController();
-    const cancelTimer = after(limit, () => abort.abort(new Error(`no response within ${limit.toFixed(1)} s`)));
-    const removeListener = onAbort(call.signal, () => abort.abort());
+    let hasToken = false;
+    const giveUp = (/** @type {string} */ why) => abort.abort(new Error(hasToken ? this.describeSilence(why) : why));
+    const cleanups = [
+      after(limit, () => giveUp(`no response within ${limit.toFixed(1)} s`)),
+      onAbort(call.signal, () => abort.abort()),
+    ];
     const token = this.token.get();
     const isWrite = call.method !== "GET" && !call.isHarmless;
-    let hasToken = false;
     try {
-      const aborted = new Promise((_, reject) => onAbort(abort.signal, () => reject(abort.signal.reason)));
-      const bearer = await Promise.race([token, aborted]);
+      const bearer = await abortable(token, abort.signal);
       hasToken = true;
+      if (isRepeatable(call)) cleanups.push(this.watchdog.watch(node, () => giveUp("no response to a health check")));
       this.token.latest = bearer;
       const headers = {
         "Tandem-Cluster": this.id,
@@ -181,6 +231,7 @@ export class Cluster {
       // `fetch` would drop the token when it follows a redirect.
       const init = { method: call.method, headers, body, signal: abort.signal };
       const response = await send(node + path + query, { ...init, redirect: "manual" });
+      this.watchdog.recordResponse(node);
       if (this.id === "?") this.id = response.headers.get("Tandem-Cluster") ?? "?";
       const result = await read(response, call, label, isWrite);
       if (!("error" in result)) this.preferred = node;
@@ -197,11 +248,13 @@ export class Cluster {
       }
       return { error: new Unavailable(`can't get a token: ${error}`, { cause: error }), kind: "connection" };
     } finally {
-      cancelTimer();
-      removeListener();
+      for (const cleanup of cleanups) cleanup();
     }
   }
 }
+
+/** @param {Call} call */
+const isRepeatable = (call) => call.method !== "POST" || call.key !== undefined || call.isHarmless;
 
 /**
  * @param {Response} response

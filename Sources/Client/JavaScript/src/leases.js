@@ -168,7 +168,7 @@ export class Leases {
     this.requests.add(request);
     const headers = { ...this.headers, ...call.headers };
     return this.queue.cluster
-      .call({ signal: request.signal, fetch: this.standby?.fetch, ...call, headers })
+      .call({ signal: request.signal, fetch: this.standby?.fetch, isVital: true, ...call, headers })
       .finally(() => this.requests.delete(request));
   }
 

@@ -11,7 +11,7 @@ export const messageOptions = ["group", "priority", "attributes", "expires", "de
  * Stores a batch.
  * @param {Cluster} cluster
  * @param {import("../tandem-client").Draft[]} drafts
- * @param {Pick<import("./cluster.js").Call, "key" | "signal" | "headers">} options
+ * @param {Pick<import("./cluster.js").Call, "key" | "signal" | "headers" | "timeout">} options
  * @returns {Promise<any[]>}
  */
 export async function store(cluster, drafts, options) {

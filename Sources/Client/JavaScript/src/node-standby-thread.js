@@ -15,7 +15,7 @@ class Keeper {
     this.port = port;
     this.limit = limit;
     this.fetch = directFetch(ca);
-    this.cluster = new Cluster({ url: nodes, token }, { fetch: this.fetch });
+    this.cluster = new Cluster({ url: nodes, token }, { fetch: this.fetch, hasManyConnections: true });
     this.cluster.preferred = preferred;
     this.leases = new Leases(new Queue(this.cluster, name), () => {}, () => false);
     this.leases.seconds = lease;

@@ -22,7 +22,7 @@ export class Tandem extends Client {
     const isEmulated = Boolean(versions.bun ?? versions.deno);
     const prefersBuiltIn = isEmulated && ca === undefined;
     /** @type {import("./cluster.js").Platform} */
-    const platform = { crypto: webcrypto, workerName, captureContext };
+    const platform = { hasManyConnections: true, crypto: webcrypto, workerName, captureContext };
     if (!prefersBuiltIn && !given.fetch) {
       const certificates = ca === undefined ? undefined : readCA(ca);
       platform.fetch = certificates === undefined ? defaultFetch : directFetch(certificates);

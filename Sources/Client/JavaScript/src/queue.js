@@ -1,6 +1,8 @@
 import { TandemError } from "./errors.js";
 import { messageOptions, store } from "./messages.js";
 import { JobHandle, resultAttribute } from "./results.js";
+import { queuePath, Route } from "./routes.js";
+import { now } from "./timers.js";
 import { check, checkOptions, duration, seconds } from "./values.js";
 import { Worker } from "./worker.js";
 
@@ -10,7 +12,7 @@ import { Worker } from "./worker.js";
  */
 
 /**
- * A consumer, and the recipient with the same name.
+ * A consumer, and its recipient.
  * @implements {Interface}
  */
 export class Queue {
@@ -23,7 +25,7 @@ export class Queue {
     check(typeof name === "string" && !/^\.{0,2}$/.test(name), 'the name of a queue must be a text, such as "emails"');
     this.cluster = cluster;
     this.name = name;
-    this.path = `/consumers/${encodeURIComponent(name)}`;
+    this.path = queuePath(name);
   }
 
   /**
@@ -46,6 +48,8 @@ export class Queue {
       if (error.status === 412) return false;
       const isGateway = error.type === "not-on-this-engine";
       if (!isGateway || settings.removeHandled !== undefined) throw error;
+    } finally {
+      this.cluster.routes.delete(this.name);
     }
     try {
       // removeHandled implies keep, which stays unless the gateway's stream has limits.
@@ -82,9 +86,13 @@ export class Queue {
       check(kept > 0 && kept <= seconds("result", "3650d"), "result must be more than 0 seconds, and up to 3650 days");
       fields.attributes = { ...fields.attributes, [resultAttribute]: lifetime };
     }
-    const drafts = contents.map((content) => ({ sender, recipient: this.name, content, deliver: delay, ...fields }));
-    const receipts = await store(this.cluster, drafts, { key, signal, headers: { Prefer: "return=minimal" } });
-    return receipts.map(({ id, scheduled, due }) => new JobHandle(this, scheduled ?? id, due, Boolean(result)));
+    if (contents.length === 0) return [];
+    const deadline = now() + this.cluster.timeout;
+    const recipient = await Route.of(this.cluster, this.name).recipient(signal);
+    const drafts = contents.map((content) => ({ sender, recipient, content, deliver: delay, ...fields }));
+    const headers = { Prefer: "return=minimal" };
+    const receipts = await store(this.cluster, drafts, { key, signal, headers, timeout: deadline - now() });
+    return receipts.map(({ id, scheduled, due }) => new JobHandle(this, scheduled ?? id, due, !!result, recipient));
   }
 
   /**

@@ -1,13 +1,22 @@
 // A result is a message that the ack stores for a recipient of its own. Only a job with the attribute gets one.
-import { Fail, JobFailed, Rejected, ResultTimeout } from "./errors.js";
+import { Fail, JobFailed, Rejected, ResultTimeout, Unavailable } from "./errors.js";
 import { decode, encode } from "./json.js";
+import { isJobMissing, jobPath, queuePath, Route } from "./routes.js";
 import { now } from "./timers.js";
 import { check, checkOptions, seconds, target } from "./values.js";
 
 /**
  * @typedef {import("../tandem-client").JobHandle} Interface
  * @typedef {import("../tandem-client").Message} Message
- * @typedef {{state: string, outcome?: string, reason?: string, leaseExpired?: boolean, attempt?: number}} JobState
+ *
+ * @typedef {object} JobState
+ * @property {number} id
+ * @property {string} state
+ * @property {string} [outcome]
+ * @property {string} [reason]
+ * @property {boolean} [leaseExpired]
+ * @property {number} [attempt]
+ * @property {string} [due]
  */
 
 /** Its value is the result's time to live. */
@@ -52,14 +61,30 @@ export class JobHandle {
    * @param {number} id
    * @param {string | null | undefined} due
    * @param {boolean} mayHaveResult
+   * @param {string} [recipient]
    */
-  constructor(queue, id, due, mayHaveResult) {
+  constructor(queue, id, due, mayHaveResult, recipient) {
     this.id = id;
     this.due = due ?? null;
     this.queue = queue;
     this.mayHaveResult = mayHaveResult;
+    this.recipient = recipient;
     // Applications log and serialize handles, and the queue leads to the token.
-    Object.defineProperties(this, { queue: { enumerable: false }, mayHaveResult: { enumerable: false } });
+    const hidden = { enumerable: false };
+    Object.defineProperties(this, { queue: hidden, mayHaveResult: hidden, recipient: hidden });
+  }
+
+  /** @param {import("../tandem-client").CallOptions} options */
+  async cancel(options = {}) {
+    checkOptions(options, ["signal"]);
+    const watch = new Watch(this, now() + this.queue.cluster.timeout, options.signal);
+    // The job can change its state between the two requests.
+    do {
+      const job = await watch.lookUp(this.id, false);
+      if (!["unread", "leased", "waiting"].includes(job.state)) return false;
+      if (await watch.cancel(job)) return true;
+    } while (now() < watch.deadline);
+    throw new Unavailable(`can't cancel job ${this.id} of ${watch.owner}, because its state keeps changing; try again`);
   }
 
   /** @param {{timeout?: number | string, signal?: AbortSignal}} options */
@@ -88,15 +113,18 @@ export class JobHandle {
   }
 }
 
-/** The reads of one wait for a result. */
+/** The requests of one wait for a result, or of one cancellation. */
 class Watch {
   /**
    * @param {JobHandle} handle
    * @param {number} deadline
    * @param {AbortSignal} [signal]
    */
-  constructor({ queue, id, due }, deadline, signal) {
+  constructor({ queue, id, due, recipient }, deadline, signal) {
     this.queue = queue;
+    this.recipient = recipient;
+    /** The name of the queue that has the job. */
+    this.owner = queue.name;
     this.id = id;
     this.deadline = deadline;
     this.signal = signal;
@@ -104,14 +132,14 @@ class Watch {
     this.messageId = id;
     /** Up to version 0.4.0, a cluster knows a delayed job only by the ID that it gets when it is due. */
     this.mayNeedSearch = Boolean(due);
-    this.duePage = target("/messages", { recipient: queue.name, since: due, preview: 1, limit: 1000 });
+    this.duePage = target("/messages", { recipient: recipient ?? queue.name, since: due, preview: 1, limit: 1000 });
     /** Gateways and old clusters don't report the state of a job. */
     this.hasStates = true;
   }
 
   /** @returns {Promise<Message | undefined>} */
   async result() {
-    const { name } = this.queue;
+    const name = this.owner;
     const filter = { recipient: resultRecipient(name, this.id), sender: name, content: "json", limit: 1 };
     let page = await this.get(target("/messages", filter), !this.hasStates);
     while (page.more && page.messages.length === 0) page = await this.get(page.next, false);
@@ -129,7 +157,7 @@ class Watch {
       if (this.messageId === undefined) return undefined;
     }
     try {
-      const job = await this.get(`${this.queue.path}/messages/${this.messageId}?preview=1`, true);
+      const job = await this.lookUp(this.messageId, true);
       // Such a cluster reports every ID before its first message as done.
       const isUnreliable = this.mayNeedSearch && job.state === "done" && job.outcome === undefined;
       if (!isUnreliable) return job;
@@ -143,6 +171,54 @@ class Watch {
       else throw error;
     }
     return undefined;
+  }
+
+  /**
+   * Follows the job to another queue after a rename or a split.
+   * @param {number} id
+   * @param {boolean} waits
+   * @returns {Promise<JobState>}
+   */
+  async lookUp(id, waits) {
+    try {
+      const job = await this.get(jobPath(this.owner, id), waits);
+      // The queue may have started after the job. An outcome also becomes unknown as time passes.
+      if (job.outcome !== "unknown" || !(await this.follow(id))) return job;
+    } catch (error) {
+      if (!(error instanceof Rejected) || !isJobMissing(error)) throw error;
+      const remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs.";
+      if (!(await this.follow(id))) throw new Rejected(`${error.message} ${remedy}`, error);
+    }
+    return this.get(jobPath(this.owner, id), false);
+  }
+
+  /** @param {number} id */
+  async follow(id) {
+    const route = Route.of(this.queue.cluster, this.queue.name);
+    const owner = await route.findOwner(id, this.recipient, (path) => this.get(path, false));
+    this.owner = owner ?? this.owner;
+    return owner !== undefined;
+  }
+
+  /**
+   * @param {JobState} job
+   * @returns {Promise<boolean>} false if the job has changed its state
+   */
+  async cancel({ id, state, due }) {
+    const { cluster } = this.queue;
+    const { signal } = this;
+    if (state !== "unread") {
+      const path = `${queuePath(this.owner)}/cancel`;
+      return (await cluster.call({ method: "POST", path, body: { ids: [id] }, signal })).count > 0;
+    }
+    try {
+      await cluster.call({ method: "DELETE", path: due ? `/scheduled/${this.id}` : `/messages/${id}`, signal });
+    } catch (error) {
+      if (error instanceof Rejected && [404, 410].includes(error.status ?? 0)) return false;
+      throw error;
+    }
+    // A worker may have finished the job just before the deletion.
+    return (await this.lookUp(this.id, false)).outcome !== "acked";
   }
 
   startSearch() {

@@ -90,7 +90,7 @@ class Connection {
   async watch(step) {
     if (!this.onOpen || this.state === "offline" || this.graceEnd === undefined) return;
     if (now() < this.graceEnd && (await settlesWithin(this.graceEnd - now(), step))) return;
-    this.report(new Unavailable(`no node has opened the stream within ${reconnectGrace} s`));
+    this.report(new Unavailable(this.cluster.describeSilence(`the stream has not opened within ${reconnectGrace} s`)));
   }
 
   /**
@@ -121,7 +121,7 @@ class Connection {
    * @returns {Promise<Stream>}
    */
   async request(filter, start) {
-    const call = { method: "GET", signal: this.signal };
+    const call = { method: "GET", signal: this.signal, isVital: true };
     // A node without a primary still opens streams, but can't serve this empty list.
     if (this.onOpen) await this.cluster.call({ ...call, path: listPath({ ...filter, follow: undefined, before: 1 }) });
     const headers = { Accept: "text/event-stream" };
@@ -170,33 +170,31 @@ class Connection {
   async read(stream) {
     const chunk = stream.reader.read().then(({ value }) => value, ignore);
     const cancelTimer = after(silenceMax, () => close(stream));
+    const unwatch = this.cluster.watchdog.watch(stream.node, () => close(stream));
     try {
       await this.watch(chunk);
       while (this.onOpen && !(await settlesWithin(probeInterval, chunk))) {
         if (await Promise.race([chunk.then(() => true), this.responds(stream.node)])) continue;
-        this.report(new Unavailable(`${stream.node} has stopped responding`));
+        this.report(new Unavailable(this.cluster.describeSilence(`no response from ${stream.node}`)));
         return undefined;
       }
-      return await chunk;
+      const bytes = await chunk;
+      if (bytes) this.cluster.watchdog.recordResponse(stream.node);
+      return bytes;
     } finally {
       cancelTimer();
+      unwatch();
     }
   }
 
-  /**
-   * Any response counts, because a proxy may not forward this path. It needs no token, and no rate limit applies.
-   * @param {string} node
-   */
+  /** @param {string} node */
   async responds(node) {
+    const { watchdog } = this.cluster;
+    if (watchdog.silence(node) < probeInterval / 2) return true;
     const abort = new AbortController();
     const cleanups = [after(probeTimeout, () => abort.abort()), onAbort(this.signal, () => abort.abort())];
-    const send = this.cluster.platform.fetch ?? fetch;
     try {
-      const response = await send(`${node}/livez`, { mode: "no-cors", cache: "no-store", signal: abort.signal });
-      await response.text();
-      return true;
-    } catch {
-      return false;
+      return await watchdog.responds(node, abort.signal);
     } finally {
       for (const cleanup of cleanups) cleanup();
     }

@@ -55,3 +55,17 @@ export async function sleep(seconds, signal) {
   });
   for (const cleanup of cleanups) cleanup();
 }
+
+/**
+ * Throws the signal's reason if it is aborted first. The work behind the promise continues.
+ * @template T
+ * @param {Promise<T> | T} promise
+ * @param {AbortSignal | undefined} signal
+ * @returns {Promise<T>}
+ */
+export function abortable(promise, signal) {
+  return new Promise((resolve, reject) => {
+    const removeListener = onAbort(signal, () => reject(signal?.reason));
+    Promise.resolve(promise).then(resolve, reject).finally(removeListener);
+  });
+}
