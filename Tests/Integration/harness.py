@@ -192,6 +192,11 @@ class Node:
         self.launch()
         wait_for_http(f"http://{self.address}/readyz")
 
+    def stop_and_restart(self):
+        self.process.terminate()
+        assert self.process.wait(TIMEOUT) == 0
+        self.restart()
+
     def use_tls(self, ca, token):
         """Makes the test's own requests to this node use HTTPS and a token."""
         self.url = f"https://{self.address}"

@@ -29,11 +29,12 @@ class Secret:
         claims = {"iss": "shop", "sub": name, "iat": now, "exp": now + 3600}
         return jwt.encode(claims | {"scope": [f"send:{name}", f"receive:{name}"]}, self.token("key", "shop"))
 
-    def trust_in_chromium(self):
+    def trust_in_chromium(self, ca=None):
         """Applies to a browser whose HOME is the sandbox."""
         store = self.sandbox.directory / ".pki/nssdb"
         store.mkdir(parents=True, exist_ok=True)
-        self.sandbox.run("certutil", "-d", f"sql:{store}", "-A", "-t", "C,,", "-n", "tandem", "-i", self.ca)
+        ca = ca or self.ca
+        self.sandbox.run("certutil", "-d", f"sql:{store}", "-A", "-t", "C,,", "-n", ca, "-i", ca)
 
     def copy_to(self, node):
         return shutil.copy(self.path, f"{self.path}.{node.endpoint[1]}")
