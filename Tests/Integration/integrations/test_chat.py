@@ -1,17 +1,24 @@
 """The chat example in Chromium, served over plain HTTP from a host other than localhost."""
 
+import re
 import signal
 import time
+from urllib.parse import urlsplit
 
 import pytest
+import requests
 from harness import EXAMPLES, TIMEOUT, find_primary, kill, launch_chromium, wait_for_http
 from playwright.sync_api import expect, sync_playwright
 from secured import Secret
+from test_proxies import HOST, issue_certificate, start_proxy
 
 expect.set_options(timeout=TIMEOUT * 1000)
 MARKUP = '<img src=x onerror="window.injected=1"> & <b>bold</b>'
-NEXT_TEXT = """element => new Promise((resolve) =>
-    new MutationObserver(() => resolve(element.textContent)).observe(element, { childList: true }))"""
+OPEN_STREAMS = """async (url) => {
+    const { token } = await (await fetch("/session/bob")).json();
+    const path = `${url}/messages?recipient=user:bob&access_token=${token}`;
+    window.streams = [1, 2, 3, 4, 5].map(() => new EventSource(path));
+}"""
 
 
 class Chat:
@@ -22,10 +29,10 @@ class Chat:
         self.port = sandbox.port()
         self.flags = ["--cors-origin", f"http://app.test:{self.port}"]
 
-    def serve(self, *urls):
+    def serve(self, *urls, **more):
         settings = {"TANDEM_URL": ",".join(urls), "PORT": str(self.port), "TOKEN_SECONDS": "8"}
         settings["CHAT_KEY"] = self.secret.token("key", "chat")
-        self.sandbox.start("python", EXAMPLES / "chat/server.py", env=settings)
+        self.sandbox.start("python", EXAMPLES / "chat/server.py", env=settings | {"TANDEM_CA": self.secret.ca} | more)
         wait_for_http(f"http://127.0.0.1:{self.port}")
 
     def start(self):
@@ -44,6 +51,7 @@ class Chat:
 def chat(sandbox):
     secret = Secret(sandbox)
     secret.trust_in_chromium()
+    secret.trust_in_chromium(issue_certificate(sandbox))
     with sync_playwright() as playwright, launch_chromium(playwright, env={"HOME": str(sandbox.directory)}) as browser:
         # The tabs of one context share the six connections to each node.
         context = browser.new_context(viewport={"width": 960, "height": 600})
@@ -59,6 +67,20 @@ def expect_texts(tabs, texts):
     for tab in tabs:
         expect(tab.locator("li p")).to_have_text(texts)
         assert not tab.evaluate("window.injected")
+
+
+def track_streams(context):
+    """The requests of the streams that are open."""
+    streams = set()
+
+    def on_request(request):
+        if request.headers.get("accept") == "text/event-stream":
+            streams.add(request)
+
+    context.on("request", on_request)
+    for event in ["requestfinished", "requestfailed"]:
+        context.on(event, lambda request: streams.discard(request))
+    return streams
 
 
 def submit(tab, text):
@@ -94,8 +116,8 @@ def test_five_tabs_show_each_message_once_through_failures(chat, report):
     [hung] = [node for node in nodes if stream.url.startswith(node.url)]
     hung.process.send_signal(signal.SIGSTOP)
     began = time.monotonic()
-    assert tabs[0].get_by_role("status").evaluate(NEXT_TEXT) == "offline"
-    report(f"offline {time.monotonic() - began:.1f} s after a node hung")
+    tabs[0].wait_for_event("response", lambda response: response.ok and "lastEventId" in response.url)
+    report(f"a new stream {time.monotonic() - began:.1f} s after a node hung")
     talk()
     hung.process.send_signal(signal.SIGCONT)
     talk()
@@ -107,6 +129,70 @@ def test_five_tabs_show_each_message_once_through_failures(chat, report):
     for count in range(30, 230, 30):
         expect_texts(tabs[:1], texts[-count:])
         tabs[0].locator("main").evaluate("main => main.scrollTop = -main.scrollHeight")
+
+
+@pytest.mark.timeout(900)
+def test_eight_tabs_with_30_rooms_behind_nginx(chat, sandbox):
+    nodes = chat.secret.cluster("--proxy", "127.0.0.1", "--host", HOST, *chat.flags)
+    url = str(start_proxy("nginx", sandbox, nodes, tls=True).base_url)
+    rooms = [f"team-{number}" for number in range(30)]
+    chat.serve(url, CHAT_ROOMS=",".join(rooms), TOKEN_SECONDS="600", TANDEM_CA=str(issue_certificate(sandbox)))
+    streams = track_streams(chat.context)
+    users = ["alice", "bob", "carol"]
+    team = [chat.open(user, "room:team-0") for user in users]
+    other = [chat.open(user, "room:team-29") for user in users]
+    direct = [chat.open("alice", "carol"), chat.open("carol", "alice")]
+    groups: list[tuple[list, list[str]]] = [(team, []), (other, []), (direct, [])]
+
+    def talk():
+        for tabs, texts in groups:
+            for tab in tabs:
+                texts.append(f"Message {sum(len(said) for _, said in groups)}")
+                say(tab, texts[-1])
+
+    talk()
+    for node in nodes:
+        node.stop_and_restart()
+        talk()
+    primary = find_primary(nodes)
+    kill(primary.process)
+    talk()
+    primary.restart()
+
+    removed = team.pop()
+    token = requests.get(f"http://127.0.0.1:{chat.port}/session/carol", timeout=TIMEOUT).json()["token"]
+    with removed.expect_response("**/session/carol/*") as leaving:
+        removed.get_by_text("Leave room").click()
+    assert leaving.value.status == 204
+    talk()
+    for tabs, texts in groups:
+        expect_texts(tabs, texts)
+    # The tab falls back to her first conversation.
+    expect_texts([removed], groups[2][1])
+    expect(removed.locator("nav a")).to_have_count(31)
+    renewed = requests.get(f"http://127.0.0.1:{chat.port}/session/carol", timeout=TIMEOUT).json()["token"]
+    for bearer, status in [(token, 401), (renewed, 403)]:
+        assert primary.request("GET", "/messages?recipient=room:team-0", auth=("", bearer)).status_code == status
+    assert len({request.frame for request in streams}) == len(streams) == 8
+    assert sum("team-0&" in urlsplit(request.url).query for request in streams) == 5
+
+    team[1].fill("input", "Shall we")
+    expect(team[0].locator("#typing")).to_have_text("bob is typing…")
+    expect(team[0].locator("nav .online")).to_have_text(["bob", "carol"])
+    for width in [960, 360]:
+        team[0].set_viewport_size({"width": width, "height": 600})
+        team[0].screenshot(path=sandbox.directory / f"rooms-{width}.png")
+        assert team[0].evaluate("document.documentElement.scrollWidth") == width
+    expect(team[0].locator("#typing")).to_be_empty()
+
+
+def test_a_tab_without_a_connection_names_the_browsers_limit(chat, sandbox):
+    [node] = sandbox.cluster(1, "--secret", chat.secret.path, "--proxy", "127.0.0.1", *chat.flags)
+    chat.serve(node.url, TOKEN_SECONDS="600")
+    tab = chat.open("alice", "bob")
+    # These streams occupy the other five connections, as five more tabs would.
+    tab.evaluate(OPEN_STREAMS, node.url)
+    expect(tab.get_by_role("status")).to_have_attribute("title", re.compile("browser may have no connection left"))
 
 
 def test_unread_counts_edits_and_retractions_agree_across_tabs(chat, sandbox):
@@ -136,7 +222,7 @@ def test_unread_counts_edits_and_retractions_agree_across_tabs(chat, sandbox):
     later.locator("nav a").first.click()
     expect_texts([alice, bob, later], ["Dinner at eight?", "Message retracted", MARKUP, "Eight is fine."])
     node.call("POST", "/messages", {"sender": "user:carol", "recipient": "user:alice", "content": "Hi"})
-    expect(alice.locator("nav a").last).to_have_attribute("data-unread", "1")
+    expect(alice.locator("nav a").nth(1)).to_have_attribute("data-unread", "1")
     for width in [960, 360]:
         alice.set_viewport_size({"width": width, "height": 600})
         alice.screenshot(path=sandbox.directory / f"chat-{width}.png")

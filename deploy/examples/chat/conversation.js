@@ -1,3 +1,5 @@
+import { Signals } from "./signals.js";
+
 /**
  * @typedef {import("tandem-client").Message} Message
  * @typedef {{message: Message, text: string, state: "sent" | "edited" | "retracted"}} Line
@@ -5,14 +7,17 @@
 
 const pageSize = 30;
 
-/** The messages between two users. Every tab derives the same lines and the same unread count from them. */
+/** The messages of a room or of two users. Every tab derives the same lines and the same unread count from them. */
 export class Conversation {
-  /** @param {import("tandem-client").Tandem} tandem @param {string} user @param {string} contact */
-  constructor(tandem, user, contact) {
+  /** @param {import("tandem-client").Tandem} tandem @param {string} user @param {string} partner A user or room. */
+  constructor(tandem, user, partner) {
     this.tandem = tandem;
     this.me = `user:${user}`;
-    this.partner = `user:${contact}`;
-    this.markerName = `seen:${user}:${contact}`;
+    this.partner = partner;
+    this.isRoom = partner.startsWith("room:");
+    this.name = partner.replace(/^user:/, "");
+    this.markerName = `seen:${user}:${this.name}`;
+    this.typing = new Signals(6);
     /** @type {Map<number, Message>} By ID, because the history and the stream can overlap. */
     this.messages = new Map();
     /** The latest read marker. Its content is the last ID that the user has seen. */
@@ -23,9 +28,14 @@ export class Conversation {
     this.isLoaded = false;
   }
 
-  /** @param {Message} message Any message from or to the user. */
+  /** @param {Message} message Any message of the user's stream. */
   add(message) {
-    if ([message.sender, message.recipient].includes(this.partner)) this.messages.set(message.id, message);
+    const { sender, recipient, content } = message;
+    if (recipient === this.partner || (sender === this.partner && recipient === this.me)) {
+      if (content?.signal) return this.typing.record(sender);
+      this.typing.arrivals.delete(sender);
+      this.messages.set(message.id, message);
+    }
     if (message.recipient === this.markerName && message.id > this.marker.id) this.marker = message;
   }
 
@@ -38,7 +48,8 @@ export class Conversation {
   }
 
   async loadEarlier() {
-    const filter = { participant: [this.me, this.partner], order: "desc", before: this.before, limit: pageSize };
+    const parties = this.isRoom ? { recipient: this.partner } : { participant: [this.me, this.partner] };
+    const filter = { ...parties, order: "desc", before: this.before, limit: pageSize };
     let count = 0;
     for await (const message of this.tandem.messages(filter)) {
       this.add(message);
@@ -66,7 +77,7 @@ export class Conversation {
 
   get unread() {
     if (!this.isLoaded) return [];
-    return this.lines.filter(({ message }) => message.sender === this.partner && message.id > this.marker.content);
+    return this.lines.filter(({ message }) => message.sender !== this.me && message.id > this.marker.content);
   }
 
   async markRead() {
