@@ -93,7 +93,7 @@ package final class DataDirectory: Sendable {
     /// Opens or creates the directory and recovers its contents. The recovered state is durable on return.
     ///
     /// - Parameters:
-    ///   - node: this node's name. Throws `.foreign` if the directory belongs to another node.
+    ///   - node: this node's name. Throws `.foreign` if the directory belongs to another member of a cluster.
     ///   - incarnation: a random number, used only if the directory is new.
     ///   - start: a random boot ID, which lets peers distinguish this directory from a clone. Zero disables that check.
     package static func open(

@@ -25,7 +25,7 @@ struct OpenedDirectory: Sendable {
         try disk.settleNames(in: "")
         let segments = try LogRecovery.segments(on: disk)
         let found = try disk.contents(of: IdentityFile.path)
-        let identity =
+        var identity =
             if let found { try IdentityFile.decode(found, reads: settings.reads) } else {
                 try make(DirectoryIdentity(node: node, incarnation: incarnation), on: disk, segments: segments)
             }
@@ -54,6 +54,7 @@ struct OpenedDirectory: Sendable {
         corruption += log.corruption
         // Repair the corruption that needs no copies from peers. A full disk postpones that.
         try ignoring(\.isShortage, log.repair([], withoutPayloads: false))
+        if identity.node != node { try rename(&identity, to: node, on: disk) }
         let reserve = ReserveFile(disk: disk, bytes: settings.reserveBytes)
         try reserve.remake(for: base.map { MirroredFile<SnapshotFile>.bytesNeeded(for: $0) } ?? 0)
         try vote.countBoot(id: start)
@@ -80,14 +81,27 @@ struct OpenedDirectory: Sendable {
         )
     }
 
+    /// Only a member's name is permanent. A node without a cluster has cast no vote and stored no entry.
     private static func checkOwner(of identity: DirectoryIdentity, is node: NodeID) throws(StorageError) {
-        guard identity.node == node else {
+        guard identity.node == node || identity.cluster == nil else {
             throw StorageError(
                 .foreign,
                 "The data directory belongs to node \(identity.node), not \(node). Use --id \(identity.node), or a "
-                    + "different --data directory."
+                    + "different --data directory. A member can't be renamed: to start again as \(node), without "
+                    + "this node's messages, move the directory aside."
             )
         }
+    }
+
+    /// Keeps the incarnation, so that a wrong name can be undone even if a cluster has already recorded this node.
+    private static func rename(
+        _ identity: inout DirectoryIdentity,
+        to node: NodeID,
+        on disk: any Disk
+    ) throws(StorageError) {
+        precondition(identity.cluster == nil, "\(identity.node) is a member, and can't become \(node)")
+        identity.node = node
+        try disk.replace(IdentityFile.path, with: IdentityFile.encode(identity))
     }
 
     /// The last entry that a file outside the log shows as applied, even if that file is otherwise outdated.
