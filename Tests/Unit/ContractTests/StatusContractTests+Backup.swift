@@ -7,6 +7,7 @@ import TandemReplica
 extension StatusContractTests {
     private struct OneByte: BackupStream {
         func next(_ completion: @escaping @Sendable ([UInt8], Bool) -> Void) { completion([1], true) }
+        func confirmSent() {}
     }
 
     static var backupWays: [String: (ContractNode) throws -> Reply] {

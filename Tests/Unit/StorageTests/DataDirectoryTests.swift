@@ -58,9 +58,41 @@ final class DataDirectoryTests: StorageTestCase {
 
     func testFailedOpenReleasesLock() throws {
         let disk = FaultyDisk(seed: 1)
-        try open(disk, node: "b").close()
+        let directory = try open(disk, node: "b")
+        try directory.adopt(cluster: cluster, bootstrap: nil)
+        try directory.close()
         assertThrows("foreign", try open(disk, node: "a"))
         _ = try open(disk, node: "b")
+    }
+
+    func testNodeWithoutAClusterCanBeRenamed() throws {
+        let disk = FaultyDisk(seed: 1)
+        let directory = try open(disk, node: "b")
+        var expected = directory.identity
+        try directory.close()
+        expected.node = "c"
+        XCTAssertEqual(try open(disk, node: "c").identity, expected)
+        XCTAssertEqual(try DataDirectory.openExisting(on: disk.reboot(.lost), start: 1).identity, expected)
+    }
+
+    func testBackupTimeIsKeptUnlessItsFileIsCorruptOrForeign() throws {
+        let disk = FaultyDisk(seed: 1)
+        let directory = try openFormed(disk)
+        XCTAssertNil(try directory.savedBackupTime())
+        directory.saveBackupTime(1_800_000_000_123)
+        try directory.close()
+        XCTAssertEqual(try openFormed(disk.copy()).savedBackupTime(), 1_800_000_000_123)
+
+        let bytes = try XCTUnwrap(disk.bytes(of: "last-backup"))
+        let truncated = disk.copy()
+        truncated.plant(Array(bytes.dropLast()), at: "last-backup")
+        XCTAssertNil(try openFormed(truncated).savedBackupTime())
+
+        let otherDisk = FaultyDisk(seed: 2)
+        let other = try DataDirectory.open(on: otherDisk, node: "b", incarnation: 99, settings: settings())
+        try other.adopt(cluster: cluster, bootstrap: nil)
+        otherDisk.plant(bytes, at: "last-backup")
+        XCTAssertNil(try other.savedBackupTime())
     }
 
     func testVoteSurvivesPowerCut() throws {

@@ -12,6 +12,8 @@ struct BackupEncoder {
     /// The last entry that was read.
     private(set) var position: LogIndex
     private(set) var isFinished = false
+    /// The backup's time, in milliseconds since 1970. Nil until the last frame is encoded, and after a failure.
+    private(set) var timeIfComplete: UInt64?
 
     private static let frameBytes = 256 << 10
     /// How many bytes larger an entry is in the log than in a backup, on average.
@@ -54,6 +56,7 @@ struct BackupEncoder {
             frame = BackupFrame(kind: .failure, payload: Array(reason.utf8))
         }
         (hasStarted, isFinished) = (true, frame.kind == .end || frame.kind == .failure)
+        if frame.kind == .end { timeIfComplete = header.createdAt }
         return prefix + frame.encoded(updating: &checksum)
     }
 

@@ -19,6 +19,9 @@ package enum BackupOutcome: Sendable {
 package protocol BackupStream: Sendable {
     /// Reads the next bytes in the background. Don't call it after the last ones.
     func next(_ completion: @escaping @Sendable (_ bytes: [UInt8], _ isLast: Bool) -> Void)
+
+    /// Reports that the client was still connected for the last bytes.
+    func confirmSent()
 }
 
 /// A backup in progress. It delays trims of the log until it is finished or deallocated.
@@ -26,6 +29,7 @@ final class BackupSession: BackupStream {
     private let node: NodeRuntime
     private let queue = DispatchQueue(label: "tandem.backup")
     private let encoder = Mutex<BackupEncoder?>(nil)
+    private let timeIfComplete = Mutex<UInt64?>(nil)
     private let isReleased = Atomic(false)
     private let logEnd = Atomic<UInt64>(0)
     /// When the node stops counting as busy, in `DispatchTime` nanoseconds.
@@ -91,6 +95,7 @@ final class BackupSession: BackupStream {
                 if error.isCorruption { node.scrubber.reportCorruption() }
             }
             guard !current.isFinished else {
+                timeIfComplete.withLock { [current] in $0 = current.timeIfComplete }
                 release()
                 return completion(bytes, true)
             }
@@ -98,6 +103,11 @@ final class BackupSession: BackupStream {
             encoder.withLock { [current] in $0 = current }
             queue.asyncAfter(deadline: endOfPause(workingSince: start)) { completion(bytes, false) }
         }
+    }
+
+    func confirmSent() {
+        guard let time = timeIfComplete.withLock({ $0 }) else { return }
+        node.lastBackup.record(milliseconds: time)
     }
 
     private func endOfPause(workingSince start: UInt64) -> DispatchTime {

@@ -36,6 +36,7 @@ package final class NodeRuntime: Sendable {
     let feed: MessageFeed
     let throttle: WriteThrottle
     let isServingBackup = Atomic(false)
+    let lastBackup: LastBackup
     private let tlsMaintenance = TLSMaintenance()
     private let thread = WorkerThread(name: "replica")
 
@@ -89,6 +90,7 @@ package final class NodeRuntime: Sendable {
         )
         feed = MessageFeed(time: { [reader] in reader.now }, isCutOff: { [published] in published.status().isCutOff })
         own = directory.owner
+        lastBackup = LastBackup(in: directory, logger: logger)
         replyEncoder = ReplyEncoder(
             own: own,
             ownBoots: EncodedBoots(directory.recovered.boots),
@@ -195,6 +197,7 @@ package final class NodeRuntime: Sendable {
     package func measuredStatus() -> ReplicaStatus {
         var status = published.measuredStatus(directory: directory)
         status.problems += configuration.credentials.statusProblems
+        status.lastBackupMilliseconds = lastBackup.milliseconds
         return status
     }
 }

@@ -132,13 +132,15 @@ package struct ReplicaStatus: Sendable {
     package var isIndexing = false
     /// How often the message index was found corrupt since startup. Set only by `measuredStatus`.
     package var indexCorruptions: Int = 0
+    /// When the last complete backup from this node began, in milliseconds since 1970. Set only by `measuredStatus`.
+    package var lastBackupMilliseconds: UInt64?
     /// Whether this node's log differs from the majority's, or differs from a peer's and no majority can decide. If so,
     /// the node serves nothing.
     package var historyDiffers = false
     package var problems: [Problem] = []
     /// The notices about members that are too far away for the election timeout.
     package var distanceNotices: [Problem] = []
-    /// The notices that come from the consumer state.
+    /// The notices that come from the consumer state and from tokens.
     package var consumerNotices: [Problem] = []
 
     /// Whether the node has restored its state. False while a log that was corrupt at startup awaits repair.

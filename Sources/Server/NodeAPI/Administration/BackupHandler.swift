@@ -37,8 +37,10 @@ struct BackupHandler: RouteHandler {
     /// Holds one frame at a time. If the client disconnects, the session is deallocated.
     private static func send(_ session: any BackupStream, to stream: any StreamWriting) {
         session.next { bytes, isLast in
-            if isLast { return stream.finish(with: bytes) }
-            if stream.write(bytes, holding: nil) { stream.whenDrained { send(session, to: stream) } }
+            guard stream.write(bytes, holding: nil) else { return }
+            guard isLast else { return stream.whenDrained { send(session, to: stream) } }
+            session.confirmSent()
+            stream.finish()
         }
     }
 }

@@ -73,6 +73,12 @@ struct MetricsHandler: RouteHandler {
             "Times that the message index was found corrupt and rebuilt.",
             Double(status.indexCorruptions)
         )
+        metrics.add(
+            "last_backup_timestamp_seconds",
+            .gauge,
+            "The Unix time of the last complete backup that this node served; 0 if there is none.",
+            Double((status.lastBackupMilliseconds ?? 0) / 1000)
+        )
         if let free = status.freeBytes {
             metrics.add("storage_free_bytes", .gauge, "Free disk space.", Double(free))
         }
