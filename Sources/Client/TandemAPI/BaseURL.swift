@@ -18,7 +18,7 @@ package struct BaseURL: Hashable, Sendable {
 
     /// Parses `http[s]://HOST[:PORT]` or `HOST:PORT`.
     package init(parsing argument: String) throws {
-        guard !argument.contains(",") else { throw AddressError("For several nodes, repeat the option.") }
+        guard !argument.contains(",") else { throw AddressError("Expected one URL, not a list.") }
         let (scheme, address) = try Self.split(argument)
         (isHTTPS, hasScheme) = (scheme == "https", scheme != nil)
         authority = try Authority(parsing: address)

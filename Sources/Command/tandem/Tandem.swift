@@ -87,6 +87,9 @@ struct Tandem: AsyncParsableCommand {
         let excluded = commandLineOnly(of: command, in: arguments).union(["yes"])
         // This is the only short option. Everywhere else, a word with one dash is text.
         let spelledOut = command is Apply.Type ? arguments.map { $0 == "-f" ? "--file" : $0 } : arguments
+        for warning in IgnoredValues.warnings(in: spelledOut, options: description.options) {
+            StandardError.write(warning)
+        }
         do {
             return try EnvironmentArguments(
                 try TextArguments(spelledOut, words: words, command: description).arguments,
@@ -116,6 +119,8 @@ struct Tandem: AsyncParsableCommand {
         case is ConsumerCommand.Dead.Type, is ConsumerCommand.Jobs.Type, is ConsumerCommand.Redrive.Type:
             Set(ConsumerCommand.SearchOptions.commandLineOnly)
         case is Apply.Type: Set(Apply.commandLineOnly)
+        // TANDEM_CHECK belongs to restore, and must not change the exit status that a released script sees.
+        case is Status.Type: ["check"]
         case is Migrate.Type: ["dry-run", "force"]
         case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
         case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)

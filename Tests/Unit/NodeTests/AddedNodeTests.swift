@@ -18,7 +18,7 @@ final class AddedNodeTests: XCTestCase {
     private let cluster = ClusterID(high: 3, low: 4)
 
     func testJoiningNodeAdoptsClusterOnceAnRPCAddressesItsIncarnation() throws {
-        try withNode(joining: JoinRequest(url: "http://127.0.0.1:1", kind: .voter)) { replica, directory in
+        try withNode(joining: JoinRequest(urls: ["http://127.0.0.1:1"], kind: .voter)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
             XCTAssertFalse(directory.identity.isWitness)
@@ -27,7 +27,7 @@ final class AddedNodeTests: XCTestCase {
 
     /// The cluster must have removed the former member, or it would not address the new incarnation.
     func testRejoiningNodeAdoptsClusterOnceAnRPCAddressesItsNewIncarnation() throws {
-        let joinRequest = JoinRequest(url: "http://127.0.0.1:1", kind: .voter, replacesSameName: true)
+        let joinRequest = JoinRequest(urls: ["http://127.0.0.1:1"], kind: .voter, replacesSameName: true)
         try withNode(joining: joinRequest) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
@@ -35,7 +35,7 @@ final class AddedNodeTests: XCTestCase {
     }
 
     func testJoiningNodeReportsRevocationsAsIncompleteUntilItHasTheLog() throws {
-        try withNode(joining: JoinRequest(url: "http://127.0.0.1:1", kind: .voter)) { replica, _ in
+        try withNode(joining: JoinRequest(urls: ["http://127.0.0.1:1"], kind: .voter)) { replica, _ in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntil { replica.status.role == .follower }
             XCTAssertFalse(replica.revocations.isComplete)
@@ -43,7 +43,7 @@ final class AddedNodeTests: XCTestCase {
     }
 
     func testJoiningWitnessPersistsItsKind() throws {
-        try withNode(joining: JoinRequest(url: "http://127.0.0.1:1", kind: .witness)) { replica, directory in
+        try withNode(joining: JoinRequest(urls: ["http://127.0.0.1:1"], kind: .witness)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
             XCTAssertTrue(directory.identity.isWitness)
@@ -52,7 +52,7 @@ final class AddedNodeTests: XCTestCase {
 
     func testRejectedJoiningNodeRetriesWithoutAdoptingCluster() throws {
         try withServer(answering: .unprocessableContent) { server in
-            try withNode(joining: JoinRequest(url: server.url, kind: .voter)) { replica, directory in
+            try withNode(joining: JoinRequest(urls: [server.url], kind: .voter)) { replica, directory in
                 XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
                 let asked = server.questions.count
                 waitUntil { server.questions.count >= asked + 2 }
@@ -66,7 +66,7 @@ final class AddedNodeTests: XCTestCase {
     func testJoiningNodeAdoptsAClusterThatHasNoPrimaryAndKeepsRequestingToJoin() throws {
         let server = try MembersServer(of: cluster) { _ in Response(status: .serviceUnavailable) }
         defer { server.stop() }
-        try withNode(joining: JoinRequest(url: server.url, kind: .voter)) { replica, directory in
+        try withNode(joining: JoinRequest(urls: [server.url], kind: .voter)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
             let asked = server.questions.count
@@ -78,7 +78,7 @@ final class AddedNodeTests: XCTestCase {
     /// The change that added the node was never committed, and its log is empty, so it joins as a new node.
     func testNodeUnknownToItsClusterRequestsToJoinAgain() throws {
         try withServer(answering: .unprocessableContent) { server in
-            try withNode(joining: JoinRequest(url: server.url, kind: .voter), of: cluster) { _, _ in
+            try withNode(joining: JoinRequest(urls: [server.url], kind: .voter), of: cluster) { _, _ in
                 waitUntil { server.questions.count >= 1 }
                 XCTAssertEqual(server.questions, [.init(id: "d", url: "http://d:1", incarnation: "00000000000000ff")])
             }

@@ -10,7 +10,7 @@ final class LifecycleTests: XCTestCase {
 
     private func joiner(_ kind: Membership.Member.Kind = .voter, rejoin: Bool = false) throws -> ScriptedLifecycle {
         let node = try ScriptedLifecycle()
-        node.joining = JoinRequest(url: "http://a", kind: kind, replacesSameName: rejoin)
+        node.joining = JoinRequest(urls: ["http://a"], kind: kind, replacesSameName: rejoin)
         return node
     }
 
@@ -48,6 +48,18 @@ final class LifecycleTests: XCTestCase {
             XCTAssertEqual(node.updates, [MemberUpdate("d", 9, url: "http://d"), MemberUpdate("d", 9, kind: .voter)])
             XCTAssertTrue(node.directory.identity.hasFinishedJoining)
             XCTAssertEqual(node.started.count, 1)
+        }
+    }
+
+    func testJoiningNodeTriesEachAddress() throws {
+        let failures: [MemberReply] = [.unreachable("refused"), .unavailable("503"), .refused("404", isFinal: true)]
+        for failure in failures {
+            for node in [try joiner(), try restarted(after: [.learner])] {
+                node.joining = JoinRequest(urls: ["http://x", "http://a", "http://y"], kind: .voter)
+                node.fixedReplies = ["http://x": failure, "http://y": failure]
+                try node.run()
+                XCTAssertTrue(node.directory.identity.hasFinishedJoining, "\(failure)")
+            }
         }
     }
 

@@ -17,6 +17,8 @@ final class ScriptedLifecycle: LifecycleShell {
     var memberList: (cluster: ClusterID?, members: [Membership.Member]) = (cluster, [])
     var onUpdate: (MemberUpdate) -> MemberReply = { .member(of: cluster, $0.kind ?? .learner) }
     var formReply = Result<BootstrapReply, NoReply>.failure(NoReply(message: "connection refused"))
+    /// Replaces `onUpdate` at these addresses.
+    var fixedReplies: [String: MemberReply] = [:]
     private(set) var updates: [MemberUpdate] = []
     private(set) var started: [FormedCluster] = []
     private(set) var failure: String?
@@ -51,7 +53,7 @@ final class ScriptedLifecycle: LifecycleShell {
 
     func send(_ update: MemberUpdate, to url: String, then: @escaping (MemberReply) throws -> Void) {
         updates.append(update)
-        queue.append { try then(self.onUpdate(update)) }
+        queue.append { try then(self.fixedReplies[url] ?? self.onUpdate(update)) }
     }
 
     func listMembers(at url: String, then: @escaping Handler<(cluster: ClusterID?, members: [Membership.Member])>) {

@@ -46,6 +46,10 @@ final class EnvironmentArgumentsTests: XCTestCase {
         )
     }
 
+    func testSpacesAfterCommasAreIgnored() throws {
+        XCTAssertEqual(try completed(["serve"], ["TANDEM_VOTER": "a, b c, "]), ["serve", "--voter=a", "--voter=b c"])
+    }
+
     func testFlagVariableMustBeABoolean() throws {
         XCTAssertEqual(try completed(["serve"], ["TANDEM_INSECURE": "true"]), ["serve", "--insecure"])
         XCTAssertEqual(try completed(["serve"], ["TANDEM_INSECURE": "0"]), ["serve"])

@@ -153,7 +153,7 @@ final class ServeOptionsTests: XCTestCase {
         {
             let parsed = try Tandem.parseAsRoot(["serve", "--join", join] + flags)
             let configuration = try XCTUnwrap(parsed as? Serve).serverConfiguration
-            XCTAssertEqual(configuration.replica.joining, JoinRequest(url: join, kind: kind))
+            XCTAssertEqual(configuration.replica.joining, JoinRequest(urls: [join], kind: kind))
             XCTAssertEqual(configuration.replica.members, [])
             XCTAssertEqual(configuration.replica.url, kind == .witness ? "http://h:9" : "http://127.0.0.1:12345")
         }
@@ -161,6 +161,14 @@ final class ServeOptionsTests: XCTestCase {
         assertRefused("--join", join, "--witness", "w=http://h:2", saying: "only this node")
         assertRefused("--join", join, "--learner", "--witness", "a=http://h:2", saying: "can't be combined")
         assertRefused("--learner", saying: "requires --join")
+    }
+
+    func testJoinListMayIncludeThisNode() throws {
+        let own = "http://127.0.0.1:12345"
+        let parsed = try Tandem.parseAsRoot(["serve", "--join", "h:1", "--join", own, "--join", "h:2"])
+        let configuration = try XCTUnwrap(parsed as? Serve).serverConfiguration
+        XCTAssertEqual(configuration.replica.joining?.urls, ["http://h:1", "http://h:2"])
+        assertRefused("--join", own, saying: "points to this node")
     }
 
     /// A reader could never get past a page that exceeds its limit.

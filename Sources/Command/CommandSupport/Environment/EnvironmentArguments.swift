@@ -45,7 +45,7 @@ package struct EnvironmentArguments {
                 default: throw EnvironmentError(variable: variable, value: value)
                 }
             case .option where option.isRepeating && !unsplit.contains(option.name):
-                for part in value.split(separator: ",") { added.append("\(option.flag)=\(part)") }
+                for part in Self.values(in: value) { added.append("\(option.flag)=\(part)") }
             case .option:
                 added.append("\(option.flag)=\(value)")
             case .positional:
@@ -59,6 +59,13 @@ package struct EnvironmentArguments {
     /// Leaves the command line unchanged.
     package init(unchanged arguments: [String]) {
         self.arguments = arguments
+    }
+
+    /// Splits a list at its commas. Spaces after a comma belong to the separator.
+    private static func values(in list: String) -> [Substring] {
+        let parts = list.split(separator: ",", omittingEmptySubsequences: false)
+        let later: [Substring] = parts.dropFirst().map { $0.drop(while: \.isWhitespace) }
+        return (Array(parts.prefix(1)) + later).filter { !$0.isEmpty }
     }
 
     /// The name of an option's variable: `max-message` becomes `TANDEM_MAX_MESSAGE`.

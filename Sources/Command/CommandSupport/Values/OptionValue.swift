@@ -40,7 +40,13 @@ extension Option {
     }
 
     package init<Element: OptionValue>(wrappedValue: [Element], _ help: String) where Value == [Element] {
-        self.init(wrappedValue: wrappedValue, help: Element.help(help, default: nil)) { try Element(parsing: $0) }
+        self.init(wrappedValue: wrappedValue, help: Element.help(help, default: nil)) { argument in
+            do {
+                return try Element(parsing: argument)
+            } catch let error where argument.contains(",") {
+                throw ValidationError("\(error) For several values, repeat the option.")
+            }
+        }
     }
 }
 

@@ -49,7 +49,7 @@ struct Serve: AsyncParsableCommand {
     @OptionGroup(title: "Log") var log: LogOptions
 
     func validate() throws {
-        let urls = [node.advertise, node.join].compactMap { $0 } + node.listed.map(\.url)
+        let urls = [node.advertise].compactMap { $0 } + node.join + node.listed.map(\.url)
         try security.validate(listen: node.listen, urls: urls)
         if node.listen.isWildcard, node.advertise == nil, node.own == nil {
             throw ValidationError("A wildcard --listen address requires --advertise URL.")
@@ -109,9 +109,7 @@ struct Serve: AsyncParsableCommand {
             id: NodeID(node.id.text),
             url: node.url,
             members: members,
-            joining: node.join.map {
-                JoinRequest(url: $0.memberURL, kind: node.requestedKind, replacesSameName: node.rejoin)
-            },
+            joining: joinRequest,
             settings: RaftSettings(
                 heartbeatInterval: behaviour.heartbeat,
                 idleHeartbeatInterval: behaviour.idleHeartbeat,
@@ -139,8 +137,13 @@ struct Serve: AsyncParsableCommand {
         )
     }
 
+    private var joinRequest: JoinRequest? {
+        guard !node.join.isEmpty else { return nil }
+        return JoinRequest(urls: node.joinURLs, kind: node.requestedKind, replacesSameName: node.rejoin)
+    }
+
     private var members: [ListedMember] {
-        if node.join != nil { return [] }
+        if !node.join.isEmpty { return [] }
         guard !node.listed.isEmpty else {
             return [ListedMember(id: NodeID(node.id.text), kind: .voter, url: node.url)]
         }

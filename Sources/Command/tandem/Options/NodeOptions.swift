@@ -52,11 +52,11 @@ struct NodeOptions: ParsableArguments {
 
     @Option(
         """
-        Join the cluster of the node at this URL. This node starts as a learner and becomes a voter once it has \
-        caught up. Afterwards, change its role with tandem member.
+        Join the cluster of the node at this URL. Repeat it to try several members in turn. This node starts as a \
+        learner and becomes a voter once it has caught up. Afterwards, change its role with tandem member.
         """
     )
-    var join: BaseURL?
+    var join: [BaseURL] = []
 
     @Flag(help: "With --join: remain a learner, which stores messages but does not vote.")
     var learner = false
@@ -85,6 +85,9 @@ struct NodeOptions: ParsableArguments {
     /// The kind that this node asks for with --join.
     var requestedKind: Membership.Member.Kind { witness.isEmpty ? (learner ? .learner : .voter) : .witness }
 
+    /// The --join URLs without this node's own, so that all nodes can share one list.
+    var joinURLs: [String] { join.map(\.memberURL).filter { $0 != url && $0 != listen.url } }
+
     /// The URL advertised to peers and clients.
     var url: String { advertise?.memberURL ?? own?.url.memberURL ?? listen.url }
 
@@ -100,9 +103,9 @@ struct NodeOptions: ParsableArguments {
     }
 
     func validate() throws {
-        if rejoin, join == nil { throw ValidationError("--rejoin requires --join.") }
-        if learner, join == nil { throw ValidationError("--learner requires --join.") }
-        if join != nil { return try validateJoining() }
+        if rejoin, join.isEmpty { throw ValidationError("--rejoin requires --join.") }
+        if learner, join.isEmpty { throw ValidationError("--learner requires --join.") }
+        if !join.isEmpty { return try validateJoining() }
         if !witness.isEmpty && voter.count != 2 {
             throw ValidationError(
                 "--witness requires exactly two voters, but --voter lists \(voter.count)."
@@ -124,7 +127,7 @@ struct NodeOptions: ParsableArguments {
         guard voter.isEmpty else {
             throw ValidationError("Use either --join for an existing cluster or --voter for a new one.")
         }
-        guard let join, join.memberURL != url, join.memberURL != listen.url else {
+        guard !joinURLs.isEmpty else {
             throw ValidationError("--join points to this node. Use the URL of another member.")
         }
         guard witness.allSatisfy({ $0.name == id }), witness.count <= 1 else {

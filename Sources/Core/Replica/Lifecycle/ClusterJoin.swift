@@ -3,15 +3,16 @@ import TandemStorage
 
 /// The parameters with which a node joins a cluster.
 package struct JoinRequest: Hashable, Sendable {
-    /// The address of any node of that cluster.
-    package var url: String
+    /// The addresses of nodes of that cluster, which are tried in turn.
+    package var urls: [String]
     /// The requested role. A future voter starts as a learner, and is promoted once it has caught up.
     package var kind: Membership.Member.Kind
     /// Whether this node has lost its data directory, so that the member with its name is removed first.
     package var replacesSameName: Bool
 
-    package init(url: String, kind: Membership.Member.Kind, replacesSameName: Bool = false) {
-        self.url = url
+    package init(urls: [String], kind: Membership.Member.Kind, replacesSameName: Bool = false) {
+        precondition(!urls.isEmpty, "a join request needs an address")
+        self.urls = urls
         self.kind = kind
         self.replacesSameName = replacesSameName
     }
@@ -35,8 +36,18 @@ final class ClusterJoin {
     /// The committed roles that the primary has reported to this process.
     private var granted: Set<Membership.Member.Kind> = []
     private var hasLoggedRefusal = false
+    /// The addresses that may still help, in the order in which they are tried. Never empty.
+    private var targets: [String]
+    /// The latest failure at each address.
+    private var blockers: [String: BootstrapBlocker] = [:]
 
-    init(_ node: NodeLifecycle, _ request: JoinRequest) { (self.node, self.request) = (node, request) }
+    private var target: String { targets[0] }
+
+    init(_ node: NodeLifecycle, _ request: JoinRequest) {
+        self.node = node
+        self.request = request
+        targets = request.urls
+    }
 
     private func state() throws -> State {
         let (directory, identity) = (node.directory, node.directory.identity)
@@ -67,14 +78,29 @@ final class ClusterJoin {
         }
     }
 
-    private func retry(_ blocker: BootstrapBlocker? = nil) {
-        node.retry(after: node.settings.tuning.joinRetry, because: blocker)
+    private func retry() { node.retry(after: node.settings.tuning.joinRetry) }
+
+    /// Continues with the next address. Operators see the failures of all addresses.
+    private func retry(_ blocker: BootstrapBlocker) {
+        blockers[target] = blocker
+        targets.append(targets.removeFirst())
+        let failures = request.urls.compactMap { blockers[$0] }
+        node.retry(after: node.settings.tuning.joinRetry, because: .joinFailures(failures))
     }
 
-    private func retry(because reason: String) { retry(.joining(url: request.url, reason: reason)) }
+    /// Continues without the current address. Returns false, and schedules nothing, if that is the last one.
+    @discardableResult
+    private func dropTarget() -> Bool {
+        guard targets.count > 1 else { return false }
+        targets.removeFirst()
+        retry()
+        return true
+    }
+
+    private func retry(because reason: String) { retry(.joining(url: target, reason: reason)) }
 
     private func listMembers(then handle: @escaping (ClusterID, [Membership.Member]) -> Void) {
-        node.shell.listMembers(at: request.url) { [self] result in
+        node.shell.listMembers(at: target) { [self] result in
             switch result {
             case .success((let cluster?, let members)): handle(cluster, members)
             case .success: retry(because: "That node has no cluster yet.")
@@ -95,10 +121,10 @@ final class ClusterJoin {
                     + "first, or give this node a different --id"
                 return node.shell.report(.failed(reason))
             }
-            node.shell.send(MemberUpdate(old.id, old.incarnation, isRemoval: true), to: request.url) { [self] reply in
+            node.shell.send(MemberUpdate(old.id, old.incarnation, isRemoval: true), to: target) { [self] reply in
                 switch reply {
                 case .member: requestAdmission()
-                case .unreachable(let reason): retry(.joinTargetUnreachable(url: request.url, reason: reason))
+                case .unreachable(let reason): retry(.joinTargetUnreachable(url: target, reason: reason))
                 case .unavailable(let reason), .refused(let reason, _):
                     let remedy = "If the cluster has lost quorum, promote a surviving node first."
                     retry(because: "Can't remove the existing member with this node's name: \(reason) \(remedy)")
@@ -115,7 +141,7 @@ final class ClusterJoin {
     }
 
     private func send(_ update: MemberUpdate) {
-        node.shell.send(update, to: request.url) { [self] reply in
+        node.shell.send(update, to: target) { [self] reply in
             switch (reply, node.cluster, addressedBy) {
             case (.member(let cluster, _), let own?, _) where cluster != own: stop(at: cluster)
             case (.member(let cluster, let kind), let own, _):
@@ -124,9 +150,9 @@ final class ClusterJoin {
             // Start without confirmation, because the cluster may need this node's vote to elect a primary.
             case (.unreachable, nil, let cluster?), (.unavailable, nil, let cluster?):
                 try enter(cluster, as: update.kind ?? .learner)
-            case (.unreachable(let reason), _, _): retry(.joinTargetUnreachable(url: request.url, reason: reason))
+            case (.unreachable(let reason), _, _): retry(.joinTargetUnreachable(url: target, reason: reason))
             case (.unavailable(let reason), _, _), (.refused(let reason, _), nil, _): retry(because: reason)
-            case (.refused(let reason, isFinal: true), _, _): stop(because: reason)
+            case (.refused(let reason, isFinal: true), _, _): if !dropTarget() { stop(because: reason) }
             case (.refused(let reason, _), _, _):
                 let text = "this node remains a learner until the cluster promotes it"
                 if !hasLoggedRefusal { node.shell.log(.notice, text, ["wished": request.kind.name, "reason": reason]) }
@@ -149,13 +175,18 @@ final class ClusterJoin {
     }
 
     private func stop(at other: ClusterID) {
-        let details = ["url": request.url, "its": "\(other)", "own": node.cluster?.description ?? "none"]
+        let details = ["url": target, "its": "\(other)", "own": node.cluster?.description ?? "none"]
         node.shell.log(.error, "the --join node belongs to a different cluster", details)
+        dropTarget()
     }
 
     /// Exits if this node belongs to a cluster other than `other`. Messages accepted here would never reach `other`.
     private func exitUnlessOwn(_ other: ClusterID) {
-        guard let own = node.cluster, own != other else { return }
+        guard let own = node.cluster, own != other else {
+            // This address may be another name of this node.
+            dropTarget()
+            return
+        }
         let reason =
             "--join points to cluster \(other), but this node bootstrapped its own cluster, \(own), when it first "
             + "started without --join. To join, empty its data directory, which deletes its messages. To keep its own "

@@ -56,4 +56,6 @@ package enum BootstrapBlocker: Sendable {
     /// The cluster responded to the join request, but did not admit this node.
     case joining(url: String, reason: String)
     case joinTargetUnreachable(url: String, reason: String)
+    /// One of the two cases above for each address that was tried.
+    case joinFailures([BootstrapBlocker])
 }

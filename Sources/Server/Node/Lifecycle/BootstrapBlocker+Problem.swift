@@ -11,7 +11,7 @@ extension BootstrapBlocker {
         case .differentLists, .anotherNode: .differentMembers
         case .claimed, .clusterExists: .notAMember
         case .diskFull: .diskFull
-        case .joining, .joinTargetUnreachable: .joining
+        case .joining, .joinTargetUnreachable, .joinFailures: .joining
         }
     }
 
@@ -39,6 +39,7 @@ extension BootstrapBlocker {
         case .joinTargetUnreachable(let url, let reason):
             "The --join node at \(url) is unreachable: \(reason). Start that node, or set --join to the "
                 + "URL of another member. This node keeps retrying."
+        case .joinFailures(let failures): failures.map(\.detail).joined(separator: " ")
         case .clusterExists(let peer, let cluster):
             "\(peer.id) already belongs to cluster \(cluster), but this node's data directory is new. If "
                 + "this node's data is elsewhere, correct --data. If the data is lost, replace --voter with "

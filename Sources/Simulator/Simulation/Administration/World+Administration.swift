@@ -13,7 +13,7 @@ extension World {
             machine.id = id
             machine.kind = kind
             machine.isInUse = true
-            machine.joining = JoinRequest(url: "http://cluster", kind: kind, replacesSameName: rejoin)
+            machine.joining = JoinRequest(urls: ["http://cluster"], kind: kind, replacesSameName: rejoin)
             start(machine)
         case .remove(let id):
             guard let member = (id ?? leader?.id).flatMap({ members[$0] }) else { return }
