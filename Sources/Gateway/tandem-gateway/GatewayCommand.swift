@@ -40,15 +40,22 @@ struct GatewayCommand: AsyncParsableCommand {
     @OptionGroup(title: "Limits") var limits: RequestLimitOptions
     @OptionGroup(title: "Log") var log: LogOptions
 
+    /// How long a service's start waits for NATS to accept the credentials and the partitions. The start then succeeds
+    /// anyway, because NATS may be started later.
+    private static let setupWait = Duration.seconds(3)
+
     /// Adds options from the environment, and uses the exit statuses of `tandem`.
     static func main() async {
         ProcessStart.occupyStandardDescriptors()
         var variables: [String] = []
         do {
+            let arguments = try RawArguments.commandLine()
+            let options = try CommandDescription(of: Self.self).options
+            for warning in IgnoredValues.warnings(in: arguments, options: options) { StandardError.write(warning) }
             let completed = try EnvironmentArguments(
-                RawArguments.commandLine(),
+                arguments,
                 words: 0,
-                options: CommandDescription(of: Self.self).options,
+                options: options,
                 environment: RawArguments.variable
             )
             variables = completed.variables
@@ -91,11 +98,21 @@ struct GatewayCommand: AsyncParsableCommand {
             directory: nil
         )
         defer { for refresher in refreshers { refresher.stop() } }
+        let manager = ServiceManager(logger: logger)
         engine.start(upgradingStreams: nats.upgradeStreams) { [partitions = nats.partitions] error in
-            guard let error else { return logger.notice("ready", metadata: ["partitions": "\(partitions)"]) }
-            end.yield(.failure(error))
+            if let error {
+                end.yield(.failure(error))
+            } else {
+                logger.notice("ready", metadata: ["partitions": "\(partitions)"])
+                manager.reportReady()
+            }
+        }
+        let setupTimer = Task {
+            try await Task.sleep(for: Self.setupWait)
+            manager.reportReady()
         }
         for await reason in ends {
+            setupTimer.cancel()
             if case .success(let signal) = reason { logger.notice("stopping", metadata: ["because": "\(signal)"]) }
             engine.leave()
             gateway.stop(grace: configuration.requestTimeout)

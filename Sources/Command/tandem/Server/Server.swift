@@ -34,6 +34,8 @@ struct Server {
 
         let parts = try start { end.yield(.failure($0)) }
         defer { for refresher in parts.refreshers { refresher.stop() } }
+        // Don't wait for a primary: the peers may be started only after this node's start has returned.
+        ServiceManager(logger: logger).reportReady()
         announce(parts.replica)
         for await reason in ends {
             switch reason {
