@@ -22,9 +22,11 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case memberStalled = "member-stalled"
     case memberUnreachable = "member-unreachable"
     case mixedVersions = "mixed-versions"
+    case noFaultTolerance = "no-fault-tolerance"
     case noPrimary = "no-primary"
     case noReserve = "no-reserve"
     case notAMember = "not-a-member"
+    case oldSecretInUse = "old-secret-in-use"
     case overloaded
     case promotedApart = "promoted-apart"
     case providerUnavailable = "provider-unavailable"
@@ -40,6 +42,9 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
 
     /// Whether `/status` lists it in `notices`. Scripts and alerts treat a node with any `problems` as unhealthy.
     package var isNotice: Bool {
-        [.keepHoldsLog, .memberDistant, .recipientFull, .recurringBlocked, .subjectRefused].contains(self)
+        [
+            .keepHoldsLog, .memberDistant, .noFaultTolerance, .oldSecretInUse, .recipientFull, .recurringBlocked,
+            .subjectRefused,
+        ].contains(self)
     }
 }

@@ -79,8 +79,9 @@ function summary({ members }, { leader, term, role, messages, lastId, storage })
 export function problemList(monitor) {
   const all = [...monitor.reports].flatMap(([id, { status }]) => {
     // The other notices are about queues and retention, not about the cluster's health.
-    const distant = status.notices?.filter(({ name }) => name === "member-distant") ?? []
-    return [...status.problems, ...distant].map((problem) => ({ id, ...problem }))
+    const shown = ["member-distant", "no-fault-tolerance", "old-secret-in-use"]
+    const notices = status.notices?.filter(({ name }) => shown.includes(name)) ?? []
+    return [...status.problems, ...notices].map((problem) => ({ id, ...problem }))
   })
   return [...new Set(all.map(({ name }) => name))].map((name) => {
     const page = explanation(name)

@@ -82,8 +82,12 @@ def test_status_shows_round_trips_and_advises_a_timeout_that_works(sandbox):
         return 300 <= (times.get("c") or 0) < 500 and times
 
     assert (wait_until("the round trip", round_trips)["b"] or 0) < 75
-    (notice,) = wait_until("a notice", lambda: find_primary(near).status()["notices"])
-    assert notice["name"] == "member-distant" and "node c " in notice["detail"]
+
+    def distance_notices():
+        return [notice for notice in find_primary(near).status()["notices"] if notice["name"] == "member-distant"]
+
+    (notice,) = wait_until("a notice", distance_notices)
+    assert "node c " in notice["detail"]
 
     for node in network.nodes:
         kill(node.process)

@@ -57,7 +57,9 @@ class OperationTests: APITestCase {
                 + #""stalled":null,"url":"http://b:1"}],"messages":1,"#
                 + #""node":{"id":"a","incarnation":"0000000000000000","kind":"voter","uptimeSeconds":0,"#
                 + #""url":"http://127.0.0.1:12345","version":"1.2.3"},"#
-                + #""notices":[],"problems":[{"detail":"Make room.","name":"disk-full"}],"role":"primary","#
+                + #""notices":[{"detail":"A write needs both voters, a and b, so writes stop if either fails. Add a "#
+                + #"third voter or a witness with tandem serve --join.","name":"no-fault-tolerance"}],"#
+                + #""problems":[{"detail":"Make room.","name":"disk-full"}],"role":"primary","#
                 + #""security":{"generations":[],"mode":"off"},"state":"leader","#
                 + #""storage":{"bytes":100,"cleaning":false,"damagedEntries":2,"freeBytes":200,"fsyncMsP99":0.5,"#
                 + #""liveBytes":null,"oldestIndex":1,"repairedEntries":4,"scrubs":3},"term":3}"#

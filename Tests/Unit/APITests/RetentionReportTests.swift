@@ -98,6 +98,7 @@ final class RetentionReportTests: APITestCase {
     func testStatusDoesNotListRetentionNoticesAsProblems() async throws {
         replica.update { state in
             state.status.format = .fourth
+            state.status.members.removeLast()
             state.status.keepHoldsLog = true
             state.status.cleaning.fullRecipients = ["jobs", "mail"]
         }

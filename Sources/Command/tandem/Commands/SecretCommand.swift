@@ -65,7 +65,9 @@ struct SecretCommand: ParsableCommand {
         @OptionGroup var target: Target
 
         func run() throws {
-            let advice = "Then replace all tokens and application keys, and run 'tandem secret drop'."
+            let advice =
+                "Then replace all tokens and application keys, and run 'tandem secret drop'. Until then, "
+                + "'tandem status' names the subjects that still use old ones."
             try target.replace(with: target.file.read().switching(), then: advice)
         }
     }

@@ -21,6 +21,8 @@ package final class Authorizer: Sendable {
     let quotaRejections = Atomic(0)
     let ledger: SubjectLedger
     let refused = RefusedSubjects()
+    private let oldSecretUsers = OldSecretUsers()
+    private let credentials: Credentials
     let isScarce: @Sendable (Quota) -> Bool
     let providerNames: Set<String>
     /// The memory of all requests that only a signature of their body authenticates.
@@ -35,6 +37,11 @@ package final class Authorizer: Sendable {
 
     var uptime: Duration { ContinuousClock.now - startedAt }
 
+    /// Names the subjects that the last step of a rotation would lock out; nil if this node has seen none.
+    package var oldSecretNotice: String? {
+        credentials.secret?.retiring.flatMap { oldSecretUsers.notice(about: $0.fingerprint, now: uptime) }
+    }
+
     /// - Parameter isScarce: whether the cluster is running out of what an allowance protects.
     package init?(
         configuration: APIConfiguration,
@@ -43,6 +50,7 @@ package final class Authorizer: Sendable {
     ) {
         let credentials = configuration.server.credentials
         guard credentials.mode != .off else { return nil }
+        self.credentials = credentials
         self.authority = authority
         self.isScarce = isScarce
         providerNames = Set(credentials.providers.map { $0.settings.name })
@@ -124,6 +132,7 @@ package final class Authorizer: Sendable {
         let token: VerifiedToken
         do { token = try verifier.verify(text, now: authority.time.seconds) } catch { throw Problem(error) }
         if let problem = revocation(of: token) { throw problem }
+        recordUse(of: token)
         return .token(token)
     }
 
@@ -136,7 +145,15 @@ package final class Authorizer: Sendable {
 
     private func denial(of token: VerifiedToken, at time: Timestamp? = nil) -> Problem? {
         do { try verifier.recheck(token, now: (time ?? authority.time).seconds) } catch { return Problem(error) }
-        return revocation(of: token)
+        if let problem = revocation(of: token) { return problem }
+        // A stream may have been opened before the rotation, and its client sends no further request.
+        recordUse(of: token)
+        return nil
+    }
+
+    private func recordUse(of token: VerifiedToken) {
+        guard let generation = token.retiringGeneration else { return }
+        oldSecretUsers.record(token.claims, signedBy: generation, now: uptime)
     }
 
     private func revocation(of token: VerifiedToken) -> Problem? {

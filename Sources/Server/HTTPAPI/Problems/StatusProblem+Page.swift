@@ -109,6 +109,22 @@ extension StatusProblemName {
                 remedy: "Run `tandem status` to see whether the member's disk is stalled or full. Otherwise check the "
                     + "bandwidth of its link. The member catches up automatically."
             )
+        case .noFaultTolerance:
+            ProblemPage(
+                title: "The cluster can't survive a failure",
+                meaning: "The cluster has two voters and no witness, for example after the third was removed. A write "
+                    + "needs both voters, so writes stop if either fails or restarts.",
+                remedy: "Start a third voter with `--join`, or a witness with `--join` and `--witness`."
+            )
+        case .oldSecretInUse:
+            ProblemPage(
+                title: "Clients still use the old secret",
+                meaning: "A rotation has reached `tandem secret switch`, and this node has since accepted tokens of "
+                    + "the old secret. `tandem secret drop` would lock their clients out. `detail` lists each subject "
+                    + "for about an hour after its last request.",
+                remedy: "Give each subject a new token, and each application a new key. Restart clients that read "
+                    + "theirs only once."
+            )
         case .noReserve:
             ProblemPage(
                 title: "The disk reserve is missing",

@@ -16,6 +16,8 @@ struct EngineReports: Sendable {
     func status(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let status = engine.status
+        var warnings = status.warnings + (http.authorizer?.refusals ?? [])
+        if let notice = http.authorizer?.oldSecretNotice { warnings.append(notice) }
         let report = GatewayStatus(
             engine: "jetstream",
             version: version,
@@ -23,7 +25,7 @@ struct EngineReports: Sendable {
             connected: status.isConnected,
             partitions: status.partitions,
             problems: status.problems + credentials.problems.map(\.detail),
-            warnings: status.warnings + (http.authorizer?.refusals ?? [])
+            warnings: warnings
         )
         try call.respond(Self.verdict(of: status, problemCount: report.problems.count), details: report)
     }

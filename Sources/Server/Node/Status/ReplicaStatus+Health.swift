@@ -19,6 +19,17 @@ extension ReplicaStatus {
         return addingProblems(to: role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary))
     }
 
+    /// Set on the voters of a pair without a witness. A single node's summary says that it has the only copy, and a
+    /// voter that has only a witness reports `degraded`.
+    var faultToleranceNotice: Problem? {
+        let isPair = voters.count == 2 && voters.allSatisfy { $0.kind == .voter }
+        guard isPair, kind == .voter else { return nil }
+        let detail =
+            "A write needs both voters, \(voters[0].id) and \(voters[1].id), so writes stop if either fails. Add a "
+            + "third voter or a witness with tandem serve --join."
+        return Problem(name: .noFaultTolerance, detail: detail)
+    }
+
     private func addingProblems(to verdict: HealthVerdict) -> HealthVerdict {
         guard !problems.isEmpty else { return verdict }
         let names = problems.map { $0.name.rawValue + ($0.member.map { " (\($0))" } ?? "") }

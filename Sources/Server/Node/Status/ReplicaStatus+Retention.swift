@@ -49,6 +49,7 @@ extension ReplicaStatus {
                 + "To continue as before, use --keep log."
             found.append(Problem(name: .keepHoldsLog, detail: detail))
         }
+        if let faultToleranceNotice { found.append(faultToleranceNotice) }
         return found
     }
 }

@@ -58,6 +58,9 @@ struct ConsumerReport: RouteHandler {
         for detail in authorizer?.refusals ?? [] {
             status.consumerNotices.append(.init(name: .subjectRefused, detail: detail))
         }
+        if let detail = authorizer?.oldSecretNotice {
+            status.consumerNotices.append(.init(name: .oldSecretInUse, detail: detail))
+        }
         let removals = status.metrics.unhandledRemovals.recent.sorted { $0.key < $1.key }
         for (name, count) in removals.prefix(Self.namedMax) {
             let detail =

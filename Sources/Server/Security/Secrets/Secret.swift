@@ -44,6 +44,9 @@ package struct Secret: Equatable, Sendable {
     /// The generation that signs new certificates and tokens.
     package var signer: Generation { generations[0] }
 
+    /// The generation that the next step of a rotation drops; nil unless the new one already signs.
+    package var retiring: Generation? { rotation == .switched ? generations[1] : nil }
+
     /// The public certificates of all authorities, as PEM.
     package var authorities: String { generations.map(\.authority.certificate).joined() }
 

@@ -16,6 +16,14 @@ package final class VerifiedToken: Sendable {
     /// The value that the verifier's `attach` returned.
     package let attachment: (any AnyObject & Sendable)?
     fileprivate let signer: Signer
+    /// Set by each check, so that a request needs no second look at the secret.
+    fileprivate let isRetiring = Atomic(false)
+
+    /// The fingerprint of the token's generation of the secret, if a rotation is about to drop that.
+    package var retiringGeneration: String? {
+        guard isRetiring.load(ordering: .relaxed), case .generation(let fingerprint) = signer else { return nil }
+        return fingerprint
+    }
 
     fileprivate var hasWithdrawnKey: Bool { if case .provider(let key) = signer { key.isWithdrawn } else { false } }
 
@@ -73,6 +81,7 @@ package final class TokenVerifier: Sendable {
         let signed = try JWT.verify(text, secret: secret(), providers: providers)
         try recheck(signed, now: now)
         let token = VerifiedToken(signed.claims, signer: signed.signer, attachment: attach?(signed))
+        token.isRetiring.store(signed.isRetiring.load(ordering: .relaxed), ordering: .relaxed)
         cache.withLock { cache in
             // Clear a full cache. Tokens that are still in use are cached again on their next request.
             if cache.bytes + text.utf8.count > cacheBytesMax { cache = Cache() }
@@ -104,9 +113,10 @@ package final class TokenVerifier: Sendable {
     package func recheck(_ token: VerifiedToken, now: UInt64) throws(TokenError) {
         switch token.signer {
         case .generation(let fingerprint):
-            guard secret()?.generations.contains(where: { $0.fingerprint == fingerprint }) == true else {
+            guard let secret = secret(), secret.generations.contains(where: { $0.fingerprint == fingerprint }) else {
                 throw .invalid("it was signed with a generation of the secret that has been dropped; get a new token")
             }
+            token.isRetiring.store(secret.retiring?.fingerprint == fingerprint, ordering: .relaxed)
         case .provider(let key):
             if key.isWithdrawn { throw .invalid("its provider has withdrawn the signing key; get a new token") }
         }
