@@ -10,7 +10,8 @@ struct Status: AsyncParsableCommand {
         abstract: "Show the status of each node in a cluster.",
         discussion: """
             Queries the given nodes and their peers, or the given gateways. Exit status 75: no reachable node reports \
-            a primary, or no gateway has all its partitions.
+            a primary, or no gateway has all its partitions. With --check, anything but the health ok gives that \
+            status.
             """
     )
 
@@ -21,6 +22,13 @@ struct Status: AsyncParsableCommand {
 
     @Flag(help: "Print a JSON array with each node's URL and its status or error.")
     var json = false
+
+    @Flag(help: "Fail unless the health is ok, and every member or gateway in --url responds.")
+    var check = false
+
+    func validate() throws {
+        if check, watch { throw ValidationError("--check can't be combined with --watch.") }
+    }
 
     func run() async throws {
         let configuration = try cluster.credentials.configuration(timeout: cluster.timeout)
@@ -33,6 +41,7 @@ struct Status: AsyncParsableCommand {
             let reports = await survey.reports(within: min(cluster.timeout, .seconds(2)))
             try StandardOutput.print(try text(of: reports))
             if let failure = Self.failure(in: reports) { throw failure }
+            if check, let failure = HealthCheck(survey: survey, reports: reports).failure { throw failure }
             return
         }
         // Moves the cursor to the top left, and clears everything below.

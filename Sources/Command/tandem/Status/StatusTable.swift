@@ -25,7 +25,7 @@ struct StatusTable {
     }
 
     /// Looks up an unresponsive node's name in the other nodes' member lists.
-    private func name(of url: String) -> String? {
+    func name(of url: String) -> String? {
         reports.lazy.compactMap(\.status).flatMap(\.members).first { $0.url == url }?.id
     }
 
@@ -39,16 +39,17 @@ struct StatusTable {
         return reports.compactMap(\.status).max { rank($0) < rank($1) }
     }
 
-    private var verdict: [String] {
+    /// The health of the cluster and its summary; nil if no node reports them.
+    var verdict: (health: String, summary: String)? {
         let verdicts = ([latest] + reports.map(\.status)).compactMap { status in
             status?.health.map { (health: $0, summary: status?.summary ?? "") }
         }
-        guard let best = verdicts.first else { return [] }
+        guard let best = verdicts.first else { return nil }
         // A backup can have a problem that the primary does not know.
         if best.health == "ok", let other = verdicts.first(where: { $0.health != "ok" }) {
-            return ["warning: \(other.summary)"]
+            return ("warning", other.summary)
         }
-        return ["\(best.health): \(best.summary)"]
+        return best
     }
 
     private var summary: [String] {
@@ -56,11 +57,12 @@ struct StatusTable {
         let epoch = status.cluster.epoch > 0 ? ", epoch \(status.cluster.epoch)" : ""
         let primary = status.leader.map { "primary \($0.id) at \($0.url)" } ?? "no primary"
         let degraded = status.degraded ? ", DEGRADED: reduced redundancy" : ""
-        return ["", "cluster \(status.cluster.id ?? "not formed yet")\(epoch), \(primary)\(degraded)"] + verdict
+        let health = verdict.map { ["\($0.health): \($0.summary)"] } ?? []
+        return ["", "cluster \(status.cluster.id ?? "not formed yet")\(epoch), \(primary)\(degraded)"] + health
     }
 
     /// Warns if the nodes belong to different clusters, which no single node can detect.
-    private var strangers: [String] {
+    var strangers: [String] {
         let statuses = reports.compactMap(\.status)
         let nodes = Dictionary(grouping: statuses.filter { $0.cluster.id != nil }) { $0.cluster.id ?? "" }
         guard nodes.count > 1 else { return [] }
