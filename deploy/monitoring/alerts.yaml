@@ -2,16 +2,28 @@
 groups:
   - name: tandem
     rules:
+      # A ready node follows a primary, even if Prometheus can't scrape that one.
       - alert: TandemNoPrimary
         expr: |
           max by (job) (tandem_primary) == 0
-          or max by (job) (up{job=~".*tandem.*"}) == 0
+          unless (max by (job) (tandem_ready) == 1 and min by (job) (up) == 0)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no reachable primary"
           description: Writes are failing. Start the stopped nodes, or repair the network.
           runbook_url: docs/operate/alerts.md#tandemnoprimary
+
+      - alert: TandemScrapeFailing
+        expr: max by (job) (up{job=~".*tandem.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus cannot scrape any node of {{ $labels.job }}"
+          description: >-
+            The nodes reject the scrape's token, Prometheus rejects their certificates, or all of them are down. See the
+            error under Status > Targets, and run `tandem status`.
+          runbook_url: docs/operate/alerts.md#tandemscrapefailing
 
       - alert: TandemNodeDown
         expr: up{job=~".*tandem.*"} == 0
@@ -109,6 +121,22 @@ groups:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           description: Add space, or limit the log with `tandem retention set`.
           runbook_url: docs/operate/alerts.md#tandemdiskwillfill
+
+      # The range remembers a node that is gone, and abs() keeps a clock that was ahead from hiding the alert. The last
+      # two lines spare a cluster that is new or no longer scraped.
+      - alert: TandemBackupOld
+        expr: |
+          min by (job) (abs(time() - max_over_time(tandem_last_backup_timestamp_seconds[2d]))) > 26 * 3600
+          and on (job) count_over_time(tandem_last_backup_timestamp_seconds[1d] offset 26h)
+          and on (job) tandem_last_backup_timestamp_seconds
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ if lt $value 1e9 }}The last complete backup of {{ $labels.job }} is {{ $value | humanizeDuration }}
+            old{{ else }}{{ $labels.job }} has no complete backup{{ end }}
+          description: Run `tandem backup`, and check the job that should run it.
+          runbook_url: docs/operate/alerts.md#tandembackupold
 
       - alert: TandemCleaningPaused
         expr: max by (job) (tandem_problem{name="cleaning-paused"}) == 1

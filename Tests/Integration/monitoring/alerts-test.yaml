@@ -8,13 +8,52 @@ tests:
       - { series: 'tandem_primary{job="healthy",instance="a"}', values: 0x9 }
       - { series: 'tandem_primary{job="healthy",instance="b"}', values: 1x9 }
       - { series: 'up{job="tandem-down",instance="a"}', values: 1 0x9 }
+      - { series: 'up{job="unscraped",instance="a"}', values: 0x9 }
+      - { series: 'tandem_primary{job="unscraped",instance="b"}', values: 0x9 }
+      - { series: 'tandem_ready{job="unscraped",instance="b"}', values: 1x9 }
+      - { series: 'up{job="tandem",instance="b"}', values: 1 0x9 }
+      - { series: 'tandem_ready{job="tandem",instance="a"}', values: 1 0x9 }
     alert_rule_test: [{ alertname: TandemNoPrimary, eval_time: 1m, exp_alerts: [] }]
     promql_expr_test:
       - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemNoPrimary",alertstate="firing"})
         eval_time: 2m
         exp_samples:
           - { labels: '{job="tandem",severity="critical"}', value: 1 }
-          - { labels: '{job="tandem-down",severity="critical"}', value: 1 }
+
+  - name: TandemScrapeFailing
+    interval: 1m
+    input_series:
+      - { series: 'up{job="tandem",instance="a"}', values: 1 0x9 }
+      - { series: 'up{job="tandem",instance="b"}', values: 1 0x9 }
+      - { series: 'up{job="tandem-partly",instance="a"}', values: 0x9 }
+      - { series: 'up{job="tandem-partly",instance="b"}', values: 1x9 }
+      - { series: 'up{job="other",instance="a"}', values: 0x9 }
+    alert_rule_test: [{ alertname: TandemScrapeFailing, eval_time: 1m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemScrapeFailing",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{job="tandem",severity="critical"}', value: 1 }
+
+  # The test's clock starts in 1970, so the value 3600 is a backup after one hour.
+  - name: TandemBackupOld
+    interval: 5m
+    input_series:
+      - { series: 'tandem_last_backup_timestamp_seconds{job="old",instance="a"}', values: 0x11 3600x330 }
+      - { series: 'tandem_last_backup_timestamp_seconds{job="never",instance="a"}', values: 0x340 }
+      - { series: 'tandem_last_backup_timestamp_seconds{job="new",instance="a"}', values: _x100 0x240 }
+      - { series: 'tandem_last_backup_timestamp_seconds{job="retired",instance="a"}', values: 0x100 }
+      - { series: 'tandem_last_backup_timestamp_seconds{job="replaced",instance="a"}', values: 0x340 }
+      - { series: 'tandem_last_backup_timestamp_seconds{job="replaced",instance="b"}', values: 0x119 36000x10 }
+      - { series: 'tandem_last_backup_timestamp_seconds{job="ahead",instance="a"}', values: 2000000000x340 }
+    alert_rule_test: [{ alertname: TandemBackupOld, eval_time: 26h, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemBackupOld",alertstate="firing"})
+        eval_time: 27h15m
+        exp_samples:
+          - { labels: '{job="ahead",severity="warning"}', value: 1 }
+          - { labels: '{job="never",severity="warning"}', value: 1 }
+          - { labels: '{job="old",severity="warning"}', value: 1 }
 
   - name: TandemNodeDown
     interval: 1m

@@ -108,6 +108,15 @@ def test_queries_return_data_and_an_outage_raises_alerts(sandbox, report):
     report(f"{len(targets)} dashboard queries returned data, and {len(RULES)} rules were evaluated")
 
 
+def test_a_rejected_token_is_not_reported_as_failing_writes(sandbox: Sandbox) -> None:
+    secret = Secret(sandbox)
+    nodes = secret.cluster()
+    prometheus = Prometheus(sandbox, secret, nodes)
+    wait_until("the first scrapes", lambda: len(prometheus.series("up == 1")) == len(nodes))
+    sandbox.write("prometheus.token", "wrong")
+    wait_until("the alert", lambda: prometheus.alerts() == {"TandemScrapeFailing", "TandemNodeDown"})
+
+
 def write_quick_stall_rule(sandbox: Sandbox) -> Path:
     """The shipped rule, with seconds in place of its minutes. promtool tests the real durations."""
     [rule] = [rule for rule in RULES if rule["alert"] == "TandemQueueStalled"]
