@@ -2850,7 +2850,14 @@ paths:
         was sent, so verify the file with `tandem restore --check`.
 
         ```
-        curl -sf -o tandem.backup localhost:12345/backup
+        (
+            umask 077
+            file=tandem-$(date -u +%Y%m%dT%H%M%SZ).backup
+            trap 'rm -f "$file.new"' EXIT
+            curl -fsS -o "$file.new" localhost:12345/backup &&
+                tandem restore --check "$file.new" &&
+                mv "$file.new" "$file"
+        )
         ```
       responses:
         '200':
@@ -5169,9 +5176,11 @@ components:
             - member-stalled
             - member-unreachable
             - mixed-versions
+            - no-fault-tolerance
             - no-primary
             - no-reserve
             - not-a-member
+            - old-secret-in-use
             - overloaded
             - promoted-apart
             - provider-unavailable

@@ -8,7 +8,7 @@ struct Export: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Print the cluster's queues, retention, hooks and recurring messages, for tandem apply.",
         discussion: """
-              tandem export > tandem.yaml
+              tandem export >tandem.yaml.new && mv tandem.yaml.new tandem.yaml
 
             The file has no messages, positions, pauses or secrets. To save everything, use tandem backup.
             """
