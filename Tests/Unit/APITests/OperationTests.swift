@@ -88,6 +88,17 @@ class OperationTests: APITestCase {
         XCTAssertTrue((body["storage"] as? [String: any Sendable])?["fsyncMsP99"] is NSNull)
     }
 
+    func testRestartingMemberSaysThatItIsStarting() async throws {
+        replica.update { state in
+            state.status = ReplicaStatus(nodeID: "b", url: "http://b:1", kind: .voter, role: .forming)
+            state.status.isRestarting = true
+        }
+        let status = try await ask(.get, "/status").object()
+        XCTAssertEqual(status["summary"] as? String, "b is starting")
+        let readiness = try await ask(.get, "/readyz?verbose").text
+        XCTAssertTrue(readiness.contains("formed failed: the node is starting"), readiness)
+    }
+
     func testStatusNamesEveryKindAndState() async throws {
         let cases: [(Membership.Member.Kind, ReplicaStatus.Role, String, String)] = [
             (.voter, .follower, "backup", "follower"), (.voter, .candidate, "backup", "candidate"),

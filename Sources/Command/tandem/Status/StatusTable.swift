@@ -58,7 +58,7 @@ struct StatusTable {
         let primary = status.leader.map { "primary \($0.id) at \($0.url)" } ?? "no primary"
         let degraded = status.degraded ? ", DEGRADED: reduced redundancy" : ""
         let health = verdict.map { ["\($0.health): \($0.summary)"] } ?? []
-        return ["", "cluster \(status.cluster.id ?? "not formed yet")\(epoch), \(primary)\(degraded)"] + health
+        return ["", "cluster \(status.cluster.id ?? "not known yet")\(epoch), \(primary)\(degraded)"] + health
     }
 
     /// Warns if the nodes belong to different clusters, which no single node can detect.

@@ -85,6 +85,7 @@ package final class NodeRuntime: Sendable {
             configuration: configuration,
             kind: configuration.ownKind(in: directory),
             incarnation: directory.identity.incarnation,
+            isRestarting: directory.identity.cluster != nil,
             view: feeder,
             logger: logger
         )

@@ -34,6 +34,7 @@ final class PublishedStatus: Sendable {
         configuration: NodeConfiguration,
         kind: Membership.Member.Kind,
         incarnation: Incarnation,
+        isRestarting: Bool,
         view: BackgroundIndexer?,
         logger: Logger
     ) {
@@ -47,6 +48,7 @@ final class PublishedStatus: Sendable {
             role: .forming
         )
         status.incarnation = incarnation
+        status.isRestarting = isRestarting
         state = Mutex(State(status: status))
         self.logger = logger
     }

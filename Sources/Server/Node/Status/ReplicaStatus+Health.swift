@@ -40,6 +40,7 @@ extension ReplicaStatus {
     private var ownOutage: String? {
         if has(.notAMember) { return "\(nodeID) is not a member of the cluster" }
         if has(.promotedApart) || historyDiffers { return "the log of \(nodeID) has diverged from another member's" }
+        if role == .forming, isRestarting { return "\(nodeID) is starting" }
         if role == .forming { return "\(nodeID) has not formed or joined a cluster yet" }
         return stall == nil ? nil : "\(nodeID) has stopped applying entries"
     }

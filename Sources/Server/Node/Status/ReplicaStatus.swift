@@ -6,7 +6,7 @@ package import TandemReplica
 
 /// A snapshot of a node's view of itself and its cluster.
 package struct ReplicaStatus: Sendable {
-    /// The node's role in consensus; `forming` until the cluster exists.
+    /// The node's role in consensus; `forming` until the cluster exists and the replica has started.
     package enum Role: String, Sendable {
         case forming
         case follower
@@ -67,6 +67,8 @@ package struct ReplicaStatus: Sendable {
     /// The latest format that every member can read; nil until the cluster is formed.
     package var format: Format?
     package var role: Role
+    /// Whether the role is `forming` only because the replica has yet to start. The node already has a cluster.
+    package var isRestarting = false
     package var term: UInt64 = 0
     package var leader: Primary?
     package var lastIndex: UInt64 = 0

@@ -61,7 +61,7 @@ extension Problem {
         case .expired: self = .invalidField("expires", "is in the past")
         case .notKnownToAll(let feature): self.init(requiringUpgrade: feature.name)
         case .forming:
-            self.init(.forming, "The cluster is waiting for its initial members. See /status.")
+            self.init(.forming, "This node is starting. Retry, or see what it waits for in /status.")
         case .removed: self = .removed
         case .repairing:
             self.init(.repairing, "This node is repairing its log from its peers. Retry, or use another node.")

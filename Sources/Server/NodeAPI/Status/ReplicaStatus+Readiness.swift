@@ -6,12 +6,17 @@ extension ReplicaStatus {
     func readinessChecks(_ probe: PrimaryProbe) -> [HealthHandler.Check] {
         let linkFailure = probe.checkLink(knowing: self) ? nil : "this node can't connect to the primary"
         return [
-            .init(name: "formed", failure: role == .forming ? "the cluster is bootstrapping" : nil),
+            .init(name: "formed", failure: startFailure),
             .init(name: "whole", failure: logFailure),
             .init(name: "indexed", failure: isIndexing ? "the message index is being rebuilt" : nil),
             .init(name: "leader", failure: leader == nil ? "no primary is known" : linkFailure),
             .init(name: "caught-up", failure: lagFailure),
         ]
+    }
+
+    private var startFailure: String? {
+        guard role == .forming else { return nil }
+        return isRestarting ? "the node is starting" : "the cluster is bootstrapping"
     }
 
     private var lagFailure: String? {

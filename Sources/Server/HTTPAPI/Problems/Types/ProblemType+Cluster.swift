@@ -52,9 +52,9 @@ extension ProblemType {
     package static let forming = ProblemType(
         "forming",
         .serviceUnavailable,
-        "The cluster is bootstrapping",
-        means: "A new cluster starts serving only after all of its initial members have started.",
-        remedy: "Nothing was stored. Start the members that `GET /status` reports as missing, then retry."
+        "The node is starting",
+        means: "The node has just started, or belongs to a new cluster that still waits for some of its members.",
+        remedy: "Nothing was stored. Start any members that `GET /status` reports as missing, then retry."
     )
 
     package static let overwritten = ProblemType(
