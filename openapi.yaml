@@ -277,7 +277,7 @@ paths:
       summary: List, wait for or stream messages.
       description: |
         Scope: `read`, `read:NAME` with `recipient=NAME`, `sent:NAME` with `sender=NAME`, or both with
-        `participant=NAME`.
+        `participant=NAME`. A participant together with recipients needs the scopes of each.
 
         ```
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&after=1042&limit=10'
@@ -3467,6 +3467,9 @@ components:
         Each `receive` scope includes the `read` scope for the same names, which is enough for every `GET` of a consumer.
         Wherever an operation accepts a scope such as `send:NAME`, it also accepts `send-prefix:TEXT` if NAME starts with
         TEXT. A token with the claim `tandem_prefix` can use only names that start with it, and lists show only those.
+
+        `post:NAME` can replace `send:NAME`, except for recurring messages. The claim `to` limits the recipients of both:
+        each element is a name, or an object such as `{"prefix":"user:"}`. A token has at most 15 KiB.
     basic: { type: http, scheme: basic, description: The password is the token. The user name is ignored. }
 
   parameters:
@@ -3604,8 +3607,10 @@ components:
     recipient:
       name: recipient
       in: query
-      description: Return only messages for this recipient. Repeat the parameter for any of up to 100.
-      schema: { type: array, maxItems: 100, items: { $ref: '#/components/schemas/Party' } }
+      description: |
+        Return only messages for this recipient. Repeat the parameter for any of up to 100. With `participant`, only the
+        filter's 7,000 bytes of the URL limit their number.
+      schema: { type: array, maxItems: 200, items: { $ref: '#/components/schemas/Party' } }
     recipientPrefix:
       name: recipientPrefix
       in: query
@@ -3628,7 +3633,11 @@ components:
       in: query
       description: |
         Return only messages from or to this name. With two names, return those between them, in both directions.
-        Can't be combined with `recipient`, `recipientPrefix` or `sender`. A gateway does not support it.
+        With one name, `recipient` or `recipientPrefix` adds all messages to those recipients: the result is the union.
+        Can't be combined with `sender`. A gateway does not support it.
+
+        What a retention rule with `maxMessages: 1` removes is no gap for such a read, unless the rule covers a
+        participant's own name.
       schema: { type: array, maxItems: 2, items: { $ref: '#/components/schemas/Party' } }
     after:
       name: after
@@ -3877,7 +3886,9 @@ components:
       schema: { type: string, format: uri }
       example: http://127.0.0.1:12345
     Link:
-      description: Pagination links (RFC 8288). The `next` link equals `next` in the body.
+      description: |
+        Pagination links (RFC 8288). The `next` link equals `next` in the body. A page of messages omits this header if
+        the request's URL and headers leave no space for it; an NDJSON page then fails with 431.
       schema: { type: string }
       example: </messages?recipient=bob&after=1043>; rel="next"
     Consistency:

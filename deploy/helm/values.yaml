@@ -55,7 +55,7 @@ clusterDomain: cluster.local
 # Identity providers by their short names: see docs/operate/identity-providers.md. For example:
 #   staff:
 #     issuer: https://login.example.com/realms/main
-#     grants: ["send:user/{sub} to-prefix:user/ receive:user/{sub}"]
+#     grants: ["post:user/{sub} to-prefix:user/ receive:user/{sub}"]
 #     grantsIf: { groups=operators: admin }
 # Optional: keys (the URL or file of the key set) and ca (a PEM file). Mount files with extraVolumes.
 providers: {}

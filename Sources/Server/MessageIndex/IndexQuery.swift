@@ -5,7 +5,8 @@ package struct IndexQuery {
     /// Any of these; nil sets no condition.
     package var recipients: [ExactText]?
     var sender: ExactText?
-    /// Each of these must be the sender or the recipient.
+    /// Each of these must be the sender or the recipient. If `recipients` is set too, a message must meet only one of
+    /// the two conditions.
     package var participants: [ExactText] = []
     package var lane: LaneKey?
     /// Whether the matches may include the lane's messages of other recipients and senders. That saves a search of
@@ -51,27 +52,35 @@ package struct IndexQuery {
     /// The name of the lane's list. The plain lane has none.
     var laneName: ExactText? { onlyPlain ? nil : lane?.indexName }
 
+    /// The conditions on names, other than the lane. A message meets a condition if it is in any of its lists.
+    var nameConditions: [[NameList]] {
+        let received = recipients?.map { NameList(name: $0, table: .received) }
+        let sent = sender.map { [NameList(name: $0, table: .sent)] }
+        let both = participants.map { [NameList(name: $0, table: .received), NameList(name: $0, table: .sent)] }
+        guard let received else { return [sent].compactMap { $0 } + both }
+        assert(both.count <= 1, "a union has one participant")
+        return [received + both.joined(), sent].compactMap { $0 }
+    }
+
     /// Appends the matches in one file. This is a leapfrog join: each condition skips to the next id of the others.
     func run(in reader: IndexReader, into result: inout IndexMatches) throws {
         var cursors: [PartyCursor] = []
         // A condition is met by the ids of any of its cursors.
         var conditions: [Range<Int>] = []
-        func require(_ names: [ExactText], in tables: IndexTable...) throws -> Bool {
+        func require(_ lists: [NameList]) throws -> Bool {
             let first = cursors.count
-            for name in names {
-                try reader.select(.party, text: name.text) { row in
-                    for table in tables { cursors.append(PartyCursor(table: table, party: row.number(0))) }
+            for list in lists {
+                try reader.select(.party, text: list.name.text) { row in
+                    cursors.append(PartyCursor(table: list.table, party: row.number(0)))
                     return false
                 }
             }
             conditions.append(first..<cursors.count)
             return first < cursors.count
         }
-        if let laneName, try !require([laneName], in: .received) { return }
-        if let recipients, !searchesOnlyLane, try !require(recipients, in: .received) { return }
-        if let sender, !searchesOnlyLane, try !require([sender], in: .sent) { return }
-        for name in participants {
-            guard try require([name], in: .received, .sent) else { return }
+        if let laneName, try !require([NameList(name: laneName, table: .received)]) { return }
+        for lists in searchesOnlyLane ? [] : nameConditions {
+            guard try require(lists) else { return }
         }
         guard !cursors.isEmpty else { return try scan(reader, into: &result) }
         let share = (limit - result.ids.count) / cursors.count
@@ -115,6 +124,12 @@ package struct IndexQuery {
     }
 
     fileprivate var keys: ClosedRange<Int64> { (after + 1...through).keys(newestFirst) }
+}
+
+/// The messages to a name, or those from it.
+struct NameList {
+    let name: ExactText
+    let table: IndexTable
 }
 
 /// The result of a search.

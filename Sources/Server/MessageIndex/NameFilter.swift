@@ -27,8 +27,7 @@ struct NameFilter: Sendable {
 
     /// False if the shard has no match for the query.
     func mayMatch(_ query: IndexQuery) -> Bool {
-        query.recipients?.contains(where: mayContain) != false && query.sender.map(mayContain) != false
-            && query.participants.allSatisfy(mayContain)
+        query.nameConditions.allSatisfy { lists in lists.contains { mayContain($0.name) } }
     }
 
     func mayContain(_ name: ExactText) -> Bool {

@@ -50,14 +50,13 @@ struct RecentMessages: Sendable {
         }
     }
 
-    /// A message must have one of these names in one of these roles.
+    /// A message must have one of these names in the role that it is listed with.
     private struct Condition {
-        let roles: [Role]
-        let names: Set<Int32>
-        /// The number of messages that do.
-        let count: Int
+        var alternatives: [(role: Role, names: Set<Int32>)] = []
+        /// At least the number of messages that do.
+        var count = 0
 
-        func isMet(by message: Message) -> Bool { roles.contains { names.contains(message[$0].name) } }
+        func isMet(by message: Message) -> Bool { alternatives.contains { $0.names.contains(message[$0.role].name) } }
     }
 
     /// The last entry in the files.
@@ -127,11 +126,12 @@ struct RecentMessages: Sendable {
     func ids(_ query: IndexQuery) -> [UInt64] {
         let range = countOfMessages(through: query.after)..<countOfMessages(through: query.through)
         guard !range.isEmpty else { return [] }
-        var conditions: [Condition] = []
-        if let recipients = query.recipients { conditions.append(condition([.recipient], recipients)) }
-        if let sender = query.sender { conditions.append(condition([.sender], [sender])) }
-        if let lane = query.laneName { conditions.append(condition([.lane], [lane])) }
-        for name in query.participants { conditions.append(condition([.recipient, .sender], [name])) }
+        var conditions = query.nameConditions.map(condition)
+        if let lane = query.laneName {
+            var condition = Condition()
+            add([lane], as: .lane, to: &condition)
+            conditions.append(condition)
+        }
         let onlyPlain = query.onlyPlain
         func isWanted(_ message: Message) -> Bool {
             guard message.expires > query.now, !(onlyPlain && message.lane.isSet) else { return false }
@@ -150,8 +150,8 @@ struct RecentMessages: Sendable {
             }
             return ids
         }
-        for role in rarest.roles {
-            for name in rarest.names {
+        for (role, names) in rarest.alternatives {
+            for name in names {
                 let earlier = ids.count
                 var next = Int(list(of: name, as: role).newest)
                 while next >= range.lowerBound, !query.newestFirst || ids.count - earlier < query.limit {
@@ -160,8 +160,8 @@ struct RecentMessages: Sendable {
                 }
             }
         }
-        // A message to its own sender is in both of that name's lists.
-        if rarest.roles.count > 1 { ids = Array(Set(ids)) }
+        // A message can be in the list of its sender and in that of its recipient.
+        if rarest.alternatives.count > 1 { ids = Array(Set(ids)) }
         if query.newestFirst { ids.sort(by: >) } else { ids.sort() }
         return ids.count > query.limit ? Array(ids.prefix(query.limit)) : ids
     }
@@ -170,11 +170,18 @@ struct RecentMessages: Sendable {
         role == .sender ? lists[Int(name)].sent : lists[Int(name)].received
     }
 
-    private func condition(_ roles: [Role], _ names: [ExactText]) -> Condition {
+    private func condition(_ lists: [NameList]) -> Condition {
+        var condition = Condition()
+        add(lists.lazy.filter { $0.table == .received }.map(\.name), as: .recipient, to: &condition)
+        add(lists.lazy.filter { $0.table == .sent }.map(\.name), as: .sender, to: &condition)
+        return condition
+    }
+
+    private func add(_ names: some Sequence<ExactText>, as role: Role, to condition: inout Condition) {
         let places = Set(names.compactMap { table.place(of: $0) })
-        var count = 0
-        for role in roles { count += places.reduce(0) { $0 + Int(list(of: $1, as: role).count) } }
-        return Condition(roles: roles, names: places, count: count)
+        guard !places.isEmpty else { return }
+        condition.alternatives.append((role, places))
+        condition.count += places.reduce(0) { $0 + Int(list(of: $1, as: role).count) }
     }
 
     private func countOfMessages(through id: UInt64) -> Int {

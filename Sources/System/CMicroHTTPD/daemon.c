@@ -115,7 +115,7 @@ struct cmicrohttpd_daemon *cmicrohttpd_start(const struct cmicrohttpd_callbacks 
       MHD_OPTION_NOTIFY_COMPLETED, on_completed, daemon,
       MHD_OPTION_UNESCAPE_CALLBACK, leave_escaped, daemon,
       MHD_OPTION_CONNECTION_LIMIT, connections_max,
-      MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)(32 * 1024), /* larger values cost an mmap per connection */
+      MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CMICROHTTPD_CONNECTION_BYTES,
       MHD_OPTION_STRICT_FOR_CLIENT, 0, /* level 1 responds twice to some requests; headers.c validates instead */
       MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
       MHD_OPTION_END);

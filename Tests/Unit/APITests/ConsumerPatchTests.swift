@@ -83,7 +83,7 @@ final class ConsumerPatchTests: SecuredTestCase {
     func testSettingOrShorteningRemoveHandledNeedsTheRightToDelete() throws {
         let reader = try staff(.receive(nil))
         let both = try user("bob") { $0.scopes = [.send(nil), .receive(nil)] }
-        let limited = try user("bob") { ($0.scopes, $0.recipients) = ([.send(nil), .receive(nil)], ["other"]) }
+        let limited = try user("bob") { ($0.scopes, $0.recipients) = ([.send(nil), .receive(nil)], [.name("other")]) }
         let callers = try [user("bob"), reader, limited, both]
         let outcomes = try callers.map { try change(.patch, #"{"removeHandled":"1d"}"#, as: $0) }
         XCTAssertEqual(outcomes, ["scope-missing", "scope-missing", "scope-missing", "200"])

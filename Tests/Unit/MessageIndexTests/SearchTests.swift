@@ -75,11 +75,18 @@ final class SearchTests: XCTestCase {
         let records = pairs.enumerated().map { IndexedMessage(id: UInt64($0 + 1), sender: $1[0], recipient: $1[1]) }
         let view = try index(Array(records.prefix(2000)))
         try view.feed(records, through: 3000, chain: .empty)
-        for wanted in [["a"], ["rare"], ["a", "b"], ["a", "rare"], ["a", "absent"]] {
-            let expected = pairs.indices.filter { Set(wanted).isSubset(of: pairs[$0]) }.map { UInt64($0 + 1) }
+        let searches: [(participants: [String], recipients: [String]?)] = [
+            (["a"], nil), (["rare"], nil), (["a", "b"], nil), (["a", "rare"], nil), (["a", "absent"], nil),
+            (["a"], ["a", "b"]), (["rare"], ["other"]), (["absent"], ["rare"]), (["rare"], []),
+        ]
+        for (wanted, recipients) in searches {
+            let positions = pairs.indices.filter {
+                Set(wanted).isSubset(of: pairs[$0]) || recipients?.contains(pairs[$0][1]) == true
+            }
+            let expected = positions.map { UInt64($0 + 1) }
             for newestFirst in [false, true] {
                 var query = query(view, sender: nil, newestFirst: newestFirst)
-                query.recipients = nil
+                query.recipients = recipients?.map { ExactText($0) }
                 query.participants = wanted.map { ExactText($0) }
                 for limit in [10, 3000] {
                     query.limit = limit

@@ -83,6 +83,12 @@ final class FilterTests: XCTestCase {
                     (filter.match, filter.sender) = (match, sender)
                     filters.append(filter)
                 }
+                for participant in ["s", "ab", "c"] as [ExactText] {
+                    var union = filter
+                    union.sender = nil
+                    union.participants = [participant]
+                    filters.append(union)
+                }
             }
         }
         var index = FilterIndex<Int>()

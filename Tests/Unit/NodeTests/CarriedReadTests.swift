@@ -115,6 +115,60 @@ final class CarriedReadTests: XCTestCase {
         }
     }
 
+    func testUnionsSurviveCompactionAndReplacedMarkersAreNoGap() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let count = try fill().count + 1
+        var rule = RetentionRule(name: "markers", recipient: "noise", isPrefix: false)
+        rule.limits.maxMessages = 1
+        try change(.setRule(rule))
+        try waitUntilTrimmed(count, on: cluster.nodes)
+        let node = try cluster.primary()
+        let stored = try list(on: node)
+        var named = MessageFilter()
+        named.participants = ["sender 1"]
+        var prefixed = named
+        named.recipients = ["rare", "user 0"]
+        prefixed.recipientPrefix = "r"
+        for (filter, recipients) in [(named, ["rare", "user 0"]), (prefixed, ["rare"])] {
+            let expected = stored.filter { $0.sender == "sender 1" || recipients.contains($0.recipient) }.map(\.id)
+            XCTAssertEqual(try list(on: node, filter, limit: 7).map(\.id), expected)
+            XCTAssertEqual(try list(on: node, filter, order: .descending).map(\.id), expected.reversed())
+        }
+        let reader = try XCTUnwrap(node.running?.replica.reader)
+        XCTAssertEqual(try reader.snapshot().contents.lastRemoved(matching: named), 0)
+        XCTAssertGreaterThan(try reader.snapshot().contents.lastRemoved(matching: MessageFilter(recipient: "noise")), 0)
+
+        // The participant has written to these recipients, which the unions do not name.
+        named.recipients = ["rare"]
+        rule = RetentionRule(name: "texts", recipient: "user ", isPrefix: true)
+        rule.limits.maxAge = 1
+        try change(.setRule(rule))
+        try waitUntilTrimmed(stored.count { !$0.recipient.hasPrefix("user ") }, on: cluster.nodes)
+        for filter in [named, prefixed] {
+            XCTAssertGreaterThan(try reader.snapshot().contents.lastRemoved(matching: filter), 0)
+        }
+    }
+
+    func testUnionWithMoreNamesThanTheIndexLooksUpHasBothParts() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let node = try cluster.primary()
+        let replica = try XCTUnwrap(node.running?.replica)
+        let rooms = (0...IndexPlan.namesMax).map { "room \($0)" }
+        let drafts = (["b", "a"] + rooms).map { Draft(sender: "s", recipient: $0, content: "") }
+        let payloads = Command.unstampedPayloads(of: drafts)
+        _ = try cluster.wait { replica.propose(payloads, copies: 1, hold: .seconds(5), completion: $0) }
+        try cluster.eventually("the index is complete") { () -> Bool? in
+            let indexed = replica.reader.view?.position.rawValue ?? 0
+            return replica.status.messageCount == drafts.count && indexed >= replica.status.appliedIndex ? true : nil
+        }
+        var filter = MessageFilter()
+        filter.participants = ["a"]
+        filter.recipientPrefix = "room "
+        XCTAssertEqual(try list(on: node, filter).map(\.recipient), ["a"] + rooms)
+    }
+
     func testSearchOfTheUsageLedgerFindsAllStoredMessagesOrGivesUp() throws {
         cluster = try LocalCluster(1)
         try cluster.startAll()

@@ -108,9 +108,12 @@ final class GrantTests: XCTestCase {
         let recipients: [ExactText] = ["u/eve", "help", "helper", "deploys"]
         let expected: [ExactText: [ExactText]] = ["u/bob": ["u/eve", "help"], "ci": ["deploys"], "t": []]
         for (sender, allowed) in expected {
-            XCTAssertEqual(recipients.filter { bob.grantsAllow(from: sender, to: $0) }, allowed)
+            XCTAssertEqual(recipients.filter { bob.grantsAllow(.post(sender), to: $0) }, allowed)
         }
-        XCTAssertTrue(try claims(grants, payload.replacing("bob", with: "root")).grantsAllow(from: "u/root", to: "x"))
+        XCTAssertTrue(try claims(grants, payload.replacing("bob", with: "root")).grantsAllow(.send("u/root"), to: "x"))
+        let mixed = try claims(["p=post:a to:help", "p=send:a to:log"], payload)
+        XCTAssertTrue(mixed.grantsAllow(.post("a"), to: "help"))
+        XCTAssertFalse(mixed.grantsAllow(.send("a"), to: "help"))
     }
 
     func testUnconditionalGrantOfAPublicIssuerIsNoticed() throws {

@@ -71,6 +71,21 @@ final class TokenTests: XCTestCase {
         for text in ["send-prefix", "send-prefix:"] { XCTAssertNil(Scope(text), text) }
     }
 
+    func testOnlyAnObjectInToIsAPrefix() throws {
+        let json = payload.replacing("]", with: #"],"to":["a*",{"prefix":"b:"}]"#)
+        let claims = try TokenClaims(json: Array(json.utf8))
+        let names: [ExactText] = ["a*", "a*b", "a", "ab", "b", "b:", "b:1"]
+        XCTAssertEqual(names.filter(claims.allowsRecipient), ["a*", "b:", "b:1"])
+    }
+
+    func testPostIsAPartOfSend() {
+        let post = Scope.post("ab")
+        for scope in [Scope.send(nil), .send("ab"), .sendPrefix("a"), post] { XCTAssertTrue(scope.includes(post)) }
+        for scope in [Scope.send("a"), .post("a"), .receive(nil)] { XCTAssertFalse(scope.includes(post)) }
+        XCTAssertFalse(post.includes(.send("ab")))
+        XCTAssertFalse(post.isInside("b"))
+    }
+
     func testInvalidClaimsAreExplained() throws {
         for name in ["iss", "sub", "iat", "exp", "scope"] {
             assertInvalid(try sign(payload.replacing(name, with: "x")), "\(name) is missing")
@@ -84,7 +99,9 @@ final class TokenTests: XCTestCase {
             (#""bob""#, "7", "must be a string"), (#""bob""#, #""""#, "empty"), ("}", "}}", "not a JSON object"),
             ("]", #"],"tandem_quota":7"#, "an object"), ("]", #"],"tandem_quota":{"storedPerDay":0}"#, "at least 1"),
             ("]", #"],"tandem_quota":{"storedPerDay":"1GiB"}"#, "an integer"),
-            ("}", String(repeating: " ", count: 4000) + "}", "4096"),
+            ("}", String(repeating: " ", count: 12_000) + "}", "15360"),
+            ("]", #"],"to":"a""#, "array of strings"), ("]", #"],"to":[{"prefix":""}]"#, "empty"),
+            ("]", #"],"to":[{"prefix":"a","except":"ab"}]"#, "objects such as"), ("send:bob", "post", "each scope"),
         ]
         for (old, new, reason) in changes { assertInvalid(try sign(payload.replacing(old, with: new)), reason) }
     }

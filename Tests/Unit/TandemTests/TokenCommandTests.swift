@@ -16,7 +16,7 @@ final class TokenCommandTests: XCTestCase {
     func testCommandOptionsSetTheTokensClaims() throws {
         var expected = TokenClaims(subject: "bob", scopes: [.send("bob"), .status], issuedAt: 1000)
         XCTAssertEqual(try claims("bob --scope send:bob status"), expected)
-        (expected.expiresAt, expected.recipients, expected.rate) = (1060, ["a", "b"], 5)
+        (expected.expiresAt, expected.recipients, expected.rate) = (1060, [.name("a"), .name("b")], 5)
         XCTAssertEqual(try claims("bob --scope send:bob --scope status --to a b --valid 1m --rate 5"), expected)
     }
 

@@ -14,6 +14,7 @@ struct Receive: AsyncParsableCommand {
               tandem receive --after latest --follow
               tandem receive --to-prefix orders. --match kind=paid
               tandem receive --participant alice --participant bob
+              tandem receive --participant alice --to room-1 --to room-2
               tandem receive --consumer bob
 
             Each line shows the id, timestamp, sender, recipient and content. Control characters are escaped, for \
@@ -25,7 +26,10 @@ struct Receive: AsyncParsableCommand {
 
     @OptionGroup(title: "Filter") var selection: FilterOptions
 
-    @Option("Only messages from or to this name. Repeat it for those between two names.", valueName: "name")
+    @Option(
+        "Only messages from or to this name, plus all for --to or --to-prefix. Repeat it for those between two names.",
+        valueName: "name"
+    )
     var participant: [String] = []
 
     @Option("Print this consumer's unread messages, and acknowledge them.", valueName: "name")
@@ -63,9 +67,11 @@ struct Receive: AsyncParsableCommand {
 
     func validate() throws {
         if participant.count > 2 { throw ValidationError("--participant takes one or two names.") }
-        let hasOtherNames = !selection.to.isEmpty || selection.toPrefix != nil || selection.from != nil
-        if !participant.isEmpty, hasOtherNames || consumer != nil {
-            throw ValidationError("--participant can't be combined with --to, --to-prefix, --from or --consumer.")
+        if !participant.isEmpty, selection.from != nil || consumer != nil {
+            throw ValidationError("--participant can't be combined with --from or --consumer.")
+        }
+        if participant.count == 2, !selection.to.isEmpty || selection.toPrefix != nil {
+            throw ValidationError("Use only one --participant together with --to or --to-prefix.")
         }
         if consumer != nil, !selection.isEmpty || after != .id(0) || since != nil || last != nil {
             throw ValidationError(

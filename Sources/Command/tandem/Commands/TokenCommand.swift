@@ -38,6 +38,12 @@ struct TokenCommand: ParsableCommand {
         )
         var to: [String] = []
 
+        @Option(
+            parsing: .upToNextOption,
+            help: ArgumentHelp("Like --to, for all recipients that start with this text.", valueName: "text")
+        )
+        var toPrefix: [String] = []
+
         @Option("The token's lifetime. By default, it never expires.")
         var valid: Duration?
 
@@ -67,7 +73,9 @@ struct TokenCommand: ParsableCommand {
         func token(signedWith secret: Secret, now: UInt64) throws -> String {
             var claims = TokenClaims(subject: subject, scopes: scope, issuedAt: now)
             claims.expiresAt = valid.map { now + UInt64($0.components.seconds) }
-            claims.recipients = to.isEmpty ? nil : to.map { ExactText($0) }
+            let recipients: [AllowedRecipient] =
+                to.map { .name(ExactText($0)) } + toPrefix.map { .prefix(ExactText($0)) }
+            claims.recipients = recipients.isEmpty ? nil : recipients
             claims.rate = rate
             claims.quotas = quota.amounts
             claims.prefix = prefix.map { ExactText($0) }

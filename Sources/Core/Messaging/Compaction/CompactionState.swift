@@ -36,8 +36,13 @@ package struct CompactionState: Hashable, Sendable {
         return max(prefixGap, gaps[rules.rule(for: recipient)?.name ?? ""] ?? 0)
     }
 
-    /// The greatest `lastRemoved` of the filter's recipients.
+    /// The greatest `lastRemoved` of the filter's recipients. One participant can have written to any recipient.
     func lastRemoved(matching filter: MessageFilter) -> UInt64 {
+        guard filter.participants.count != 1 else {
+            var last = prefixGap
+            for (name, id) in gaps where id > last && rules.reportsGaps(of: name, to: filter) { last = id }
+            return last
+        }
         guard let prefix = filter.recipientPrefix else {
             return filter.possibleRecipients.map { lastRemoved(for: $0.text) }.max() ?? lastRemoved(for: nil)
         }

@@ -32,9 +32,19 @@ package struct RetentionRules: Hashable, Sendable {
     package func rules(overlapping filter: MessageFilter) -> [RetentionRule] {
         let names = filter.possibleRecipients
         guard names.isEmpty else { return names.compactMap { rule(for: $0.text) } }
-        let prefix = filter.recipientPrefix ?? ""
+        let prefix = filter.commonPrefix ?? ""
         let around = rule(withPrefixOf: ArraySlice(prefix.text.utf8))
         return byName.values.filter { $0.name == around?.name || $0.recipient.hasPrefix(prefix) }
+    }
+
+    /// Whether a reader with this filter must be told of the messages that the limits of a rule remove. The empty name
+    /// stands for the policy.
+    ///
+    /// A reader of conversations also gets the markers that its participant sends, and misses nothing if a later marker
+    /// replaces one. Messages to the participants themselves are never markers.
+    package func reportsGaps(of name: ExactText, to filter: MessageFilter) -> Bool {
+        guard !filter.participants.isEmpty, byName[name]?.keepsOnlyLatest == true else { return true }
+        return filter.participants.contains { rule(for: $0.text)?.name == name }
     }
 
     /// The rule that would apply to the recipients of `rule` if `rule` were removed.

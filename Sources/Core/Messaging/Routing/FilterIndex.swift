@@ -4,6 +4,7 @@ import TandemCoding
 ///
 /// Each distinct filter is listed under its recipients or its prefix, and within those under one of its other
 /// conditions. A lookup tests only the filters that are listed under the message's recipient, sender and attributes.
+/// A union is listed under its recipients, and separately under its participant.
 /// The order of results depends only on the preceding calls, so it is the same in every process.
 package struct FilterIndex<Value> {
     fileprivate enum Recipients: Hashable {
@@ -59,7 +60,8 @@ package struct FilterIndex<Value> {
             return
         }
         var recipients = Self.recipients(of: filter)
-        let conditions = filter.periods.isEmpty ? rarestConditions(of: filter, among: recipients) : []
+        let hasConditions = filter.periods.isEmpty && !filter.isUnion
+        let conditions = hasConditions ? rarestConditions(of: filter, among: recipients) : []
         if recipients.count * conditions.count > Self.listingsMax { recipients = [.all] }
         let entry = Entry(filter: filter, recipients: recipients, conditions: conditions, values: [value])
         let position = freePositions.popLast() ?? entries.count
@@ -85,9 +87,12 @@ package struct FilterIndex<Value> {
     ///
     /// - Parameter id: `.max` for a message that is not stored yet.
     package func forEach(matching envelope: Envelope, id: UInt64 = .max, _ body: (Value) -> Void) {
-        func visit(_ list: [Int]?) {
+        func visit(_ list: [Int]?, isOfParticipant: Bool = false) {
             for position in list ?? [] {
                 guard let entry = entries[position], entry.filter.matches(envelope, id: id) else { continue }
+                let isAlsoUnderRecipient =
+                    isOfParticipant && entry.filter.isUnion && entry.filter.includes(recipient: envelope.recipient)
+                if isAlsoUnderRecipient { continue }
                 for value in entry.values { body(value) }
             }
         }
@@ -97,8 +102,8 @@ package struct FilterIndex<Value> {
             let sender = ExactText(envelope.sender)
             let recipient = ExactText(envelope.recipient)
             visit(bucket.conditional[.sender(sender)])
-            visit(bucket.conditional[.participant(sender)])
-            if recipient != sender { visit(bucket.conditional[.participant(recipient)]) }
+            visit(bucket.conditional[.participant(sender)], isOfParticipant: true)
+            if recipient != sender { visit(bucket.conditional[.participant(recipient)], isOfParticipant: true) }
             for attribute in envelope.attributes { visit(bucket.conditional[.attribute(attribute)]) }
         }
     }
@@ -149,11 +154,21 @@ package struct FilterIndex<Value> {
     }
 
     private mutating func updateLists(of entry: Entry, _ update: (inout [Int]) -> Void) {
-        for key in entry.recipients {
+        updateLists(under: entry.recipients, entry.conditions, update)
+        guard entry.filter.isUnion else { return }
+        updateLists(under: [.all], entry.filter.participants.map(Condition.participant), update)
+    }
+
+    private mutating func updateLists(
+        under keys: [Recipients],
+        _ conditions: [Condition],
+        _ update: (inout [Int]) -> Void
+    ) {
+        for key in keys {
             // Take the bucket out, so that changing it makes no copy.
             var bucket = buckets.removeValue(forKey: key) ?? Bucket()
-            if entry.conditions.isEmpty { update(&bucket.unconditional) }
-            for condition in entry.conditions {
+            if conditions.isEmpty { update(&bucket.unconditional) }
+            for condition in conditions {
                 update(&bucket.conditional[condition, default: []])
                 if bucket.conditional[condition]?.isEmpty == true { bucket.conditional[condition] = nil }
             }

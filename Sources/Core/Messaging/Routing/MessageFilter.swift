@@ -2,7 +2,8 @@ import TandemCoding
 
 /// Selects messages for pages, long polls, streams and consumers. A message must meet every condition that is set.
 ///
-/// A valid filter has at most one of `recipient`, `recipients` and `recipientPrefix`.
+/// A valid filter has at most one of `recipient`, `recipients` and `recipientPrefix`. Together with a participant, they
+/// add messages instead of restricting them: see `isUnion`.
 package struct MessageFilter: Hashable, Sendable {
     package var recipient: ExactText?
     /// Any of these recipients. An empty list sets no condition.
@@ -10,8 +11,8 @@ package struct MessageFilter: Hashable, Sendable {
     /// Every recipient whose name starts with these bytes.
     package var recipientPrefix: ExactText?
     package var sender: ExactText?
-    /// Each of these one or two names must be the sender or the recipient. Only reads have them, and then no other
-    /// condition on names.
+    /// Each of these one or two names must be the sender or the recipient. Only reads have them, and then no
+    /// `sender`.
     package var participants: [ExactText] = []
     /// Each of these attributes must have one of its values.
     package var match: [ExactText: [ExactText]] = [:]
@@ -33,8 +34,18 @@ package struct MessageFilter: Hashable, Sendable {
     /// The names in `recipient` or `recipients`; empty for a prefix, and for all recipients.
     package var recipientNames: [ExactText] { recipient.map { [$0] } ?? recipients }
 
-    /// Like `recipientNames`, but also the two sides of a conversation.
-    package var possibleRecipients: [ExactText] { participants.count == 2 ? participants : recipientNames }
+    /// Whether the filter selects the messages of its one participant, and also all messages to its recipients.
+    package var isUnion: Bool { !participants.isEmpty && restrictsRecipients }
+
+    /// The only recipients that a matching message can have; empty if there is no such list. One participant can write
+    /// to any recipient.
+    package var possibleRecipients: [ExactText] {
+        if participants.isEmpty { return recipientNames }
+        return participants.count == 2 ? participants : []
+    }
+
+    /// What the recipient of every matching message starts with, if the filter says.
+    package var commonPrefix: ExactText? { isUnion ? nil : recipientPrefix }
 
     package var restrictsRecipients: Bool { recipient != nil || !recipients.isEmpty || recipientPrefix != nil }
 
@@ -54,8 +65,9 @@ package struct MessageFilter: Hashable, Sendable {
 
     package func includes(sender name: String, recipient: String) -> Bool {
         if let sender, sender != ExactText(name) { return false }
-        guard participants.allSatisfy({ $0 == ExactText(name) || $0 == ExactText(recipient) }) else { return false }
-        return includes(recipient: recipient)
+        let hasParticipants = participants.allSatisfy { $0 == ExactText(name) || $0 == ExactText(recipient) }
+        if isUnion { return hasParticipants || includes(recipient: recipient) }
+        return hasParticipants && includes(recipient: recipient)
     }
 
     package func matches(_ envelope: Envelope) -> Bool {
@@ -99,7 +111,8 @@ extension MessageFilter {
     }
 
     private var recipientsViolation: String? {
-        guard recipients.count <= Self.recipientsMax else {
+        // A union is never stored, so only the length of its URL limits it.
+        guard recipients.count <= Self.recipientsMax || isUnion else {
             return "has \(recipients.count) names; use at most \(Self.recipientsMax), or a recipientPrefix"
         }
         return recipients.compactMap { Draft.partyViolation($0.text) }.first.map { "has a name that \($0)" }

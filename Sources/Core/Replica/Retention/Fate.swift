@@ -11,8 +11,6 @@ package enum Fate: Equatable, Sendable {
     case abandoned
 
     static let beyondPolicy = Fate.beyondLimit(rule: "")
-
-    package var leavesGap: Bool { if case .beyondLimit = self { true } else { false } }
 }
 
 /// What keeps one message, and until when. Times are in milliseconds since 1970.

@@ -38,6 +38,12 @@ package final class RuleLimits: LeaseLimits, Sendable {
 
     package func fate(of message: Message, at now: Timestamp) -> Fate { fate(of: message, at: now) { removal } }
 
+    /// Whether a reader with this filter must be told that it misses a message with this fate.
+    package func isGap(_ fate: Fate, for filter: MessageFilter) -> Bool {
+        guard case .beyondLimit(let rule) = fate else { return false }
+        return removal.rules.reportsGaps(of: rule, to: filter)
+    }
+
     package func excludes(_ message: Message, at now: Timestamp?, consumers: () -> ConsumerState) -> Bool {
         fate(of: message, at: now) { RemovalRule(consumers(), removal.rules) } != .kept
     }
@@ -65,7 +71,7 @@ package final class RuleLimits: LeaseLimits, Sendable {
         let rules = removal.rules.rules(overlapping: filter)
         let aged = try rules.compactMap(\.activeMaxAge).min().map(lastOlder) ?? 0...0
         let hasOneRule =
-            rules.count == 1 && rules[0].isPrefix && (filter.recipientPrefix ?? "").hasPrefix(rules[0].recipient)
+            rules.count == 1 && rules[0].isPrefix && (filter.commonPrefix ?? "").hasPrefix(rules[0].recipient)
         return Extent(
             allThrough: hasOneRule && !removal.hasClaims ? aged.lowerBound : 0,
             someThrough: max(aged.upperBound, rules.contains(where: \.limitsSize) ? lastCutoff : 0)

@@ -4,8 +4,8 @@ import TandemThreads
 extension ConnectionLoop {
     /// The library has enough memory for this many URL parameters together with the largest URL and headers.
     static let parametersMax = 100
-    /// The library's memory for one parameter. Further parameters fit if the URL is that much shorter.
-    private static let parameterBytes: Int = 64
+    /// The library's memory for one parameter or header. Further parameters fit if the URL is that much shorter.
+    static let parameterBytes: Int = 64
 
     func requestBegan(_ connection: Connection, target: some Collection<UInt8>) {
         environment.counters.requests.add(1)

@@ -55,6 +55,17 @@ struct HeaderBlock: Sendable {
         return count == 1 ? result : nil
     }
 
+    /// The memory that the headers take in the library. It copies cookies to parse them.
+    var libraryBytes: Int {
+        var bytes = packed.count
+        packed.withUnsafeBufferPointer { Self.forEachEntry(in: $0) { _, _ in bytes += ConnectionLoop.parameterBytes } }
+        forEachValue(of: .cookie) { cookies in
+            let count = cookies.count { $0 == UInt8(ascii: ";") } + 1
+            bytes += cookies.count + count * ConnectionLoop.parameterBytes
+        }
+        return bytes
+    }
+
     var fields: HTTPFields {
         var fields = HTTPFields()
         packed.withUnsafeBufferPointer { bytes in

@@ -1,3 +1,4 @@
+import CTandemMicroHTTPD
 package import HTTPTypes
 import TandemCoding
 
@@ -59,6 +60,13 @@ package final class Request: Sendable {
 
     /// All headers in the order received. They are decoded on every access.
     package var headers: HTTPFields { head.headers.fields }
+
+    /// The space for the response's headers. They share one buffer with the request's line and headers, and the library
+    /// closes the connection if they don't fit.
+    package var responseHeaderBytesMax: Int {
+        let targetBytes = target.utf8.count + query.count * ConnectionLoop.parameterBytes
+        return Int(CMICROHTTPD_CONNECTION_BYTES) - targetBytes - head.headers.libraryBytes
+    }
 
     /// A header's value, without decoding all ``headers``. Values on several lines are joined with commas.
     package func header(_ name: HTTPField.Name) -> String? { head.headers.value(name) }

@@ -65,7 +65,7 @@ package enum Caller: Sendable {
     }
 
     /// Whether the token acts under this name, rather than only reading it.
-    private func owns(_ name: ExactText) -> Bool { has(.send(name)) || has(.receive(name)) || has(.sent(name)) }
+    private func owns(_ name: ExactText) -> Bool { has(.post(name)) || has(.receive(name)) || has(.sent(name)) }
 
     package func lack(of scope: Scope) -> Problem {
         if let prefix, !scope.isInside(prefix) {
@@ -111,7 +111,11 @@ package enum Caller: Sendable {
     }
 
     func requireRead(_ filter: MessageFilter) throws(Problem) {
-        guard filter.participants.isEmpty else { return try requireConversation(of: filter.participants) }
+        guard filter.participants.isEmpty else {
+            try requireConversation(of: filter.participants)
+            if filter.isUnion { try requireRead(filter.recipientsOnly) }
+            return
+        }
         guard let scope = missingScope(toReceive: filter, onlyReads: true) else { return }
         if let sender = filter.sender, owns(sender) { return try require(.sent(sender)) }
         if filter.restrictsRecipients { throw lack(of: scope) }
@@ -141,19 +145,24 @@ package enum Caller: Sendable {
         }
     }
 
-    package func denial(of draft: Draft) -> Problem? {
-        let scope = Scope.send(ExactText(draft.sender))
-        guard has(scope) else { return lack(of: scope) }
+    /// - Parameter isRecurring: whether the draft belongs to a recurring message, for which `post` is not enough.
+    package func denial(of draft: Draft, isRecurring: Bool = false) -> Problem? {
+        let sender = ExactText(draft.sender)
+        let scope = Scope.send(sender)
+        guard has(.post(sender)) else { return lack(of: scope) }
+        if isRecurring, !has(scope) {
+            return .scopeMissing(scope, hint: " A post scope permits no recurring messages. Set them from your server.")
+        }
         if let prefix, !ExactText(draft.recipient).hasPrefix(prefix) {
             let detail = "The token can send only to names that start with \(prefix.text)."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
         }
-        if token?.claims.grantsAllow(from: ExactText(draft.sender), to: ExactText(draft.recipient)) == false {
+        if token?.claims.grantsAllow(isRecurring ? scope : .post(sender), to: ExactText(draft.recipient)) == false {
             let detail =
                 "The token may not send to \(draft.recipient): no --grant for this sender lists that recipient."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
         }
-        guard token?.claims.recipients?.contains(ExactText(draft.recipient)) == false else { return nil }
+        guard token?.claims.allowsRecipient(ExactText(draft.recipient)) == false else { return nil }
         return Problem(
             .scopeMissing,
             "The token may not send to \(draft.recipient): its claim \"to\" does not list that recipient.",

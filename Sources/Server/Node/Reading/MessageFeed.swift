@@ -177,26 +177,37 @@ final class MessageFeed: Sendable {
         if pauseMicroseconds.contains(microseconds) { usleep(UInt32(microseconds)) }
     }
 
+    /// The subscribers with one filter. Deliveries refer to it directly, because a filter can be long to hash.
+    private final class Group {
+        var members: [UInt64: Subscriber] = [:]
+        /// The matches among the messages that are being delivered.
+        var wanted: [Message] = []
+    }
+
     /// The subscribers, grouped by filter.
     private struct Groups {
-        private var members: [MessageFilter: [UInt64: Subscriber]] = [:]
-        private var filters: [UInt64: MessageFilter] = [:]
-        private var index = FilterIndex<MessageFilter>()
+        private var groups: [MessageFilter: Group] = [:]
+        private var subscribers: [UInt64: Subscriber] = [:]
+        private var index = FilterIndex<Group>()
         private(set) var through: UInt64 = 0
 
-        var isEmpty: Bool { filters.isEmpty }
+        var isEmpty: Bool { subscribers.isEmpty }
 
         mutating func add(_ subscriber: Subscriber) {
-            if members[subscriber.filter] == nil { index.insert(subscriber.filter, for: subscriber.filter) }
-            members[subscriber.filter, default: [:]][subscriber.id] = subscriber
-            filters[subscriber.id] = subscriber.filter
+            let group = groups[subscriber.filter] ?? Group()
+            if group.members.isEmpty {
+                groups[subscriber.filter] = group
+                index.insert(group, for: subscriber.filter)
+            }
+            group.members[subscriber.id] = subscriber
+            subscribers[subscriber.id] = subscriber
         }
 
         mutating func remove(_ id: UInt64) {
-            guard let filter = filters.removeValue(forKey: id) else { return }
-            members[filter]?[id] = nil
-            guard members[filter]?.isEmpty == true else { return }
-            members[filter] = nil
+            guard let filter = subscribers.removeValue(forKey: id)?.filter, let group = groups[filter] else { return }
+            group.members[id] = nil
+            guard group.members.isEmpty else { return }
+            groups[filter] = nil
             index.removeAll(for: filter) { _ in true }
         }
 
@@ -204,29 +215,31 @@ final class MessageFeed: Sendable {
         mutating func tell(_ messages: [Message]?, through: UInt64, at now: Timestamp) -> Int {
             self.through = max(self.through, through)
             guard let messages else {
-                for subscriber in members.values.joined() { subscriber.value.receive(.stored(through: through)) }
+                for subscriber in subscribers.values { subscriber.receive(.stored(through: through)) }
                 return 0
             }
-            var wanted: [MessageFilter: [Message]] = [:]
+            var matched: [Group] = []
             for message in messages where !message.hasExpired(at: now) {
-                index.forEach(matching: message.envelope, id: message.id) { wanted[$0, default: []].append(message) }
+                index.forEach(matching: message.envelope, id: message.id) { group in
+                    if group.wanted.isEmpty { matched.append(group) }
+                    group.wanted.append(message)
+                }
             }
-            for (filter, messages) in wanted {
-                let batch = NewMessages(messages, through: through)
-                for subscriber in members[filter, default: [:]].values { subscriber.receive(.messages(batch)) }
+            for group in matched {
+                let batch = NewMessages(group.wanted, through: through)
+                group.wanted = []
+                for subscriber in group.members.values { subscriber.receive(.messages(batch)) }
             }
-            return wanted.keys.reduce(0) { $0 + members[$1, default: [:]].count }
+            return matched.reduce(0) { $0 + $1.members.count }
         }
 
         func tellPlace() {
-            for subscriber in members.values.joined() { subscriber.value.receive(.passed(through: through)) }
+            for subscriber in subscribers.values { subscriber.receive(.passed(through: through)) }
         }
 
         /// - Parameter isDue: called with the time of each subscription.
         func cutOff(where isDue: (Instant) -> Bool) {
-            for subscriber in members.values.joined() where isDue(subscriber.value.since) {
-                subscriber.value.receive(.cutOff)
-            }
+            for subscriber in subscribers.values where isDue(subscriber.since) { subscriber.receive(.cutOff) }
         }
     }
 }

@@ -90,15 +90,20 @@ extension MessageReader {
     private func lists(of query: MessageQuery, after: UInt64, through: UInt64) -> [[ExactText]] {
         typealias List = IndexedBlock.List
         let filter = query.filter
+        var recipients = filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { List.recipient.name($0) }
+        if let prefix = filter.recipientPrefix {
+            recipients = names(withPrefix: List.recipient.name(prefix), after: after, through: through)
+        }
+        var participants: [[ExactText]] = filter.participants.map { [List.recipient.name($0), List.sender.name($0)] }
+        if filter.isUnion {
+            recipients?.append(contentsOf: participants.joined())
+            participants = []
+        }
         let conditions: [[ExactText]?] = [
             query.lane.flatMap { $0.isPlain ? nil : [List.lane.name($0.indexName)] },
-            filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { List.recipient.name($0) },
-            filter.recipientPrefix.flatMap {
-                names(withPrefix: List.recipient.name($0), after: after, through: through)
-            },
+            recipients,
             filter.sender.map { [List.sender.name($0)] },
         ]
-        return conditions.compactMap { $0 }
-            + filter.participants.map { [List.recipient.name($0), List.sender.name($0)] }
+        return conditions.compactMap { $0 } + participants
     }
 }

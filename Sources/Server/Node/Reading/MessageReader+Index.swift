@@ -11,7 +11,8 @@ struct IndexPlan {
     /// Nil if any recipient may match.
     var recipients: [ExactText]?
     let sender: ExactText?
-    let participants: [ExactText]
+    /// Together with `recipients`, they form a union.
+    var participants: [ExactText]
     let lane: LaneKey?
     /// Whether these are all of the query's conditions, apart from `since`.
     var isExact: Bool
@@ -62,7 +63,11 @@ extension MessageReader {
         let skipsLanes = query.lane != nil && !plan.hasLists && hasFarLanes(after: after, through: through)
         guard let prefix = filter.recipientPrefix ?? (skipsLanes ? ExactText("") : nil) else { return plan }
         plan.recipients = names(withPrefix: prefix, after: after, through: through)
-        if plan.recipients == nil, filter.recipientPrefix != nil { plan.isExact = false }
+        if plan.recipients == nil, filter.recipientPrefix != nil {
+            plan.isExact = false
+            // The lists of the participant have only one part of a union.
+            plan.participants = []
+        }
         return plan
     }
 

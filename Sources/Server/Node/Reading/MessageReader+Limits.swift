@@ -39,11 +39,9 @@ extension MessageReader {
             if query.order == .ascending { page.skip(to: extent.allThrough) }
             page.lastHidden = lastHidden
             page.visibility = { message in
-                switch limits.fate(of: message, at: now) {
-                case .kept: .visible
-                case .beyondLimit where query.excess == .reportedAsGap: .gap
-                case .beyondLimit, .finished, .abandoned: .hidden
-                }
+                let fate = limits.fate(of: message, at: now)
+                guard fate != .kept else { return .visible }
+                return query.excess == .reportedAsGap && limits.isGap(fate, for: query.filter) ? .gap : .hidden
             }
         }
         if query.order == .ascending, result.scannedThrough < extent.someThrough { result.precedesGap = true }
@@ -86,7 +84,8 @@ extension MessageReader {
         for limit in [1, 1000] {
             hidden.limit = limit
             let found = try page(hidden)
-            if let lost = found.messages.first(where: { limits.fate(of: $0, at: now).leavesGap }) { return lost.id }
+            let lost = found.messages.first { limits.isGap(limits.fate(of: $0, at: now), for: query.filter) }
+            if let lost { return lost.id }
             guard found.more else { return 0 }
         }
         return last

@@ -19,7 +19,9 @@ extension Caller {
 
     func maySend(_ draft: Draft) -> Bool { denial(of: draft) == nil }
 
-    func mayChange(_ recurring: Recurring) -> Bool { maySend(recurring.definition.envelope) }
+    func mayChange(_ recurring: Recurring) -> Bool {
+        denial(of: recurring.definition.envelope, isRecurring: true) == nil
+    }
 
     func isSubject(of owner: Creator?) -> Bool {
         owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject

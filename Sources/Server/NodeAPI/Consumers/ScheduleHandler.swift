@@ -91,9 +91,8 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
                 .init(parameter: "recipient")
             )
         }
-        if filter.sender != nil || !call.caller.hasWithinPrefix(.send(nil)) {
-            try call.caller.require(.send(filter.sender))
-        }
+        let mayCancel = filter.sender.map { call.caller.has(.post($0)) } ?? call.caller.hasWithinPrefix(.send(nil))
+        guard mayCancel else { throw call.caller.lack(of: .send(filter.sender)) }
         try node.serve(call, isRepeatable: true) { step in
             let snapshot = try await step.snapshotOnPrimary()
             // Keep only the envelopes, because no memory is reserved for the drafts.

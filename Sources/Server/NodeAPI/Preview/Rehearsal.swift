@@ -93,7 +93,7 @@ final class Rehearsal {
             isPatch: change.isPatch,
             contentBytesMax: step.node.configuration.contentBytesMax
         )
-        if let draft = body.draft, let denial = caller.denial(of: draft) { throw denial }
+        if let draft = body.draft, let denial = caller.denial(of: draft, isRecurring: true) { throw denial }
         let update = try RecurringUpdate(change.name, body, by: caller, in: snapshot, node: step.node)
         if case .request(let request) = update.effect { try decide(.recurring(request)) }
     }

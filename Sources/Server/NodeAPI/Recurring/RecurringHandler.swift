@@ -23,7 +23,7 @@ struct RecurringHandler: RouteHandler {
             isPatch: isPatch,
             contentBytesMax: configuration.contentBytesMax
         )
-        if let draft = body.draft, let denial = call.caller.denial(of: draft) { throw denial }
+        if let draft = body.draft, let denial = call.caller.denial(of: draft, isRecurring: true) { throw denial }
         try node.serve(call, isRepeatable: true) { step in
             // The primary's zone data counts, because it computes the times.
             let snapshot = try await step.snapshotOnPrimary()

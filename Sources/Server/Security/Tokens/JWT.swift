@@ -4,14 +4,13 @@ import TandemCoding
 
 /// Signs and verifies JSON Web Tokens (RFC 7519). Tokens that are derived from the secret use HS256.
 package enum JWT {
-    package static let bytesMax = 4096
-    /// Microsoft Entra ID lists up to 200 groups, which makes a token of about 13 KiB. The limit leaves 1 KiB for other
-    /// headers.
-    static let providerBytesMax = 15 << 10
+    /// A token has about 13 KiB if it can read and write 100 rooms with UUID names, or has the 200 groups of Microsoft
+    /// Entra ID. The limit leaves 1 KiB for other headers.
+    package static let bytesMax = 15 << 10
 
-    private static func requireLength(of token: String, atMost limit: Int) throws(TokenError) {
-        guard token.utf8.count > limit else { return }
-        throw .invalid("it is longer than \(limit) bytes; use fewer or shorter claims")
+    private static func requireLength(of token: String) throws(TokenError) {
+        guard token.utf8.count > bytesMax else { return }
+        throw .invalid("it is longer than \(bytesMax) bytes; use fewer or shorter claims, or prefixes")
     }
 
     package static func sign(_ claims: TokenClaims, with secret: Secret) throws(TokenError) -> String {
@@ -22,7 +21,7 @@ package enum JWT {
             prefix: claims.prefix,
             by: secret.signer
         )
-        try requireLength(of: token, atMost: bytesMax)
+        try requireLength(of: token)
         return token
     }
 
@@ -36,7 +35,7 @@ package enum JWT {
     package static func verify(_ text: String, secret: Secret?, providers: [IdentityProvider] = [])
         throws(TokenError) -> VerifiedToken
     {
-        try requireLength(of: text, atMost: providers.isEmpty ? bytesMax : providerBytesMax)
+        try requireLength(of: text)
         let bytes = Array(text.utf8)
         let parts = bytes.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
         guard parts.count == 3, let head = decoded(parts[0]), let body = decoded(parts[1]),
@@ -60,7 +59,6 @@ package enum JWT {
                     : "its issuer (iss) matches no --issuer exactly; compare the scheme, the path and a trailing slash"
             )
         }
-        try requireLength(of: text, atMost: bytesMax)
         let claims = try TokenClaims(payload)
         // An application with a provider's name would share the idempotency keys and revocations of its users.
         guard !providers.contains(where: { $0.settings.name == claims.issuer }) else {

@@ -4,13 +4,15 @@ package import Messaging
 package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     /// Send messages as this sender.
     case send(ExactText?)
+    /// Like `send`, but without recurring messages, whose names all senders share. It is meant for web pages.
+    case post(ExactText)
     /// Read the messages to this recipient, and view its consumers.
     case read(ExactText?)
     /// Like `read`, and also use and change those consumers.
     case receive(ExactText?)
     /// Read the messages from this sender.
     case sent(ExactText)
-    /// The same four for every name that starts with these bytes.
+    /// `send`, `read`, `receive` and `sent` for every name that starts with these bytes.
     case sendPrefix(ExactText), readPrefix(ExactText), receivePrefix(ExactText), sentPrefix(ExactText)
     /// Revoke the subjects of the token's own issuer.
     case revoke
@@ -19,7 +21,7 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     case admin
 
     package static let forms: String =
-        "send, send:NAME, send-prefix:TEXT, read, read:NAME, read-prefix:TEXT, receive, receive:NAME, "
+        "send, send:NAME, send-prefix:TEXT, post:NAME, read, read:NAME, read-prefix:TEXT, receive, receive:NAME, "
         + "receive-prefix:TEXT, sent:NAME, sent-prefix:TEXT, revoke, status or admin"
     /// The sender of every SQS message.
     package static let sqsSender: String = "sqs"
@@ -31,6 +33,7 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         if let name, Draft.partyViolation(name.text) != nil { return nil }
         switch (parts[0], name) {
         case ("send", _): self = .send(name)
+        case ("post", let name?): self = .post(name)
         case ("read", _): self = .read(name)
         case ("receive", _): self = .receive(name)
         case ("sent", let name?): self = .sent(name)
@@ -48,6 +51,7 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     package var description: String {
         switch self {
         case .send(let name): name.map { "send:\($0.text)" } ?? "send"
+        case .post(let name): "post:\(name.text)"
         case .read(let name): name.map { "read:\($0.text)" } ?? "read"
         case .receive(let name): name.map { "receive:\($0.text)" } ?? "receive"
         case .sent(let name): "sent:\(name.text)"
@@ -75,6 +79,7 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     private func covers(_ other: Scope) -> Bool {
         switch (self, other) {
         case (.admin, _), (.send(nil), .send), (.send(nil), .sendPrefix): true
+        case (.send, .post(let name)), (.sendPrefix, .post(let name)): covers(.send(name))
         case (.read(nil), .read), (.read(nil), .readPrefix), (.read(nil), .sent), (.read(nil), .sentPrefix): true
         case (.receive(nil), .receive), (.receive(nil), .receivePrefix): true
         case (.sendPrefix(let prefix), .send(let name?)), (.sendPrefix(let prefix), .sendPrefix(let name)),
@@ -90,7 +95,7 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     package func isInside(_ prefix: ExactText) -> Bool {
         switch self {
         // All queues share this sender. The recipients of a confined token are checked separately.
-        case .send(let name?): name.hasPrefix(prefix) || name == ExactText(Self.sqsSender)
+        case .send(let name?), .post(let name): name.hasPrefix(prefix) || name == ExactText(Self.sqsSender)
         case .receive(let name?), .sent(let name), .sendPrefix(let name), .receivePrefix(let name),
             .sentPrefix(let name), .read(let name?), .readPrefix(let name):
             name.hasPrefix(prefix)

@@ -7,8 +7,8 @@ package struct SendRule: Equatable, Sendable {
     /// The recipients, as the `receive` scopes that cover their names; nil for all.
     let recipients: [Scope]?
 
-    func allows(from sender: ExactText, to recipient: ExactText) -> Bool {
-        guard scopes.contains(where: { $0.includes(.send(sender)) }) else { return false }
+    func allows(_ sending: Scope, to recipient: ExactText) -> Bool {
+        guard scopes.contains(where: { $0.includes(sending) }) else { return false }
         return recipients?.contains { $0.includes(.receive(recipient)) } ?? true
     }
 }

@@ -20,7 +20,7 @@ package struct TokenClaims: Equatable, Sendable {
     package var expiresAt: UInt64?
     package var notBefore: UInt64?
     /// The only recipients that the token may send to; nil for all.
-    package var recipients: [ExactText]?
+    package var recipients: [AllowedRecipient]?
     /// What each grant of a provider permits, if any of them limits recipients. A token's payload can't set this.
     package internal(set) var sendRules: [SendRule]?
     /// Requests per second. Replaces the node's default.
@@ -63,9 +63,13 @@ package struct TokenClaims: Equatable, Sendable {
 
     package var limitsRecipients: Bool { recipients != nil || sendRules != nil }
 
-    /// Whether a single grant covers both names. Check the scope and the claim `to` separately.
-    package func grantsAllow(from sender: ExactText, to recipient: ExactText) -> Bool {
-        sendRules?.contains { $0.allows(from: sender, to: recipient) } ?? true
+    /// Whether the claim `to` permits the recipient.
+    package func allowsRecipient(_ name: ExactText) -> Bool { recipients?.contains { $0.includes(name) } ?? true }
+
+    /// Whether a single grant has both the `send` or `post` scope and the recipient. Check the scope and the claim `to`
+    /// separately.
+    package func grantsAllow(_ sending: Scope, to recipient: ExactText) -> Bool {
+        sendRules?.contains { $0.allows(sending, to: recipient) } ?? true
     }
 
     /// Checks the rules that don't depend on the current time.
@@ -109,14 +113,16 @@ package struct TokenClaims: Equatable, Sendable {
         {
             json.append(",\"\(name)\":\(number)")
         }
-        for case (let name, let texts?) in [("scope", scopes.map(\.description)), ("to", recipients?.map(\.text))] {
+        func appendArray<Element>(_ name: String, _ elements: [Element], _ write: (Element, inout [UInt8]) -> Void) {
             json.append(",\"\(name)\":[")
-            for (position, text) in texts.enumerated() {
+            for (position, element) in elements.enumerated() {
                 if position > 0 { json.append(",") }
-                json.append(json: text)
+                write(element, &json)
             }
             json.append("]")
         }
+        appendArray("scope", scopes) { $1.append(json: $0.description) }
+        if let recipients { appendArray("to", recipients) { $0.append(to: &$1) } }
         if !quotas.isEmpty {
             let members = quotas.map { "\"\($0.key.claimName)\":\($0.value)" }.sorted()
             json.append(",\"tandem_quota\":{\(members.joined(separator: ","))}")
@@ -142,7 +148,7 @@ package struct TokenClaims: Equatable, Sendable {
         guard let names = try object.strings("scope") else { throw .invalid("the claim scope is missing") }
         scopes = names.compactMap { Scope($0) }
         guard scopes.count == names.count else { throw .invalid("each scope must be \(Scope.forms)") }
-        recipients = try object.strings("to")?.map { ExactText($0) }
+        recipients = try Self.recipients(in: object)
         if let value = object.values["rate"] {
             guard let number = value.wholeNumber else { throw .invalid("the claim rate must be an integer") }
             rate = number
@@ -150,6 +156,15 @@ package struct TokenClaims: Equatable, Sendable {
         for quota in Quota.allCases { quotas[quota] = try Self.quota(quota.claimName, in: object) }
         if object.values["tandem_prefix"] != nil { prefix = ExactText(try object.string("tandem_prefix")) }
         try validate()
+    }
+
+    private static func recipients(in object: TokenObject) throws(TokenError) -> [AllowedRecipient]? {
+        guard let claim = object.values["to"] else { return nil }
+        let elements = claim.elements
+        guard let recipients = elements?.compactMap(AllowedRecipient.init), recipients.count == elements?.count else {
+            throw .invalid(#"the claim to must be an array of strings, or of objects such as {"prefix":"user:"}"#)
+        }
+        return recipients
     }
 
     /// Unknown quotas are ignored, so that tokens for a later version work.

@@ -20,6 +20,9 @@ struct cmicrohttpd_daemon;
 
 /* --- The daemon ---------- */
 
+/* A connection's buffer for the heads of a request and its response. A larger one costs an mmap per connection. */
+#define CMICROHTTPD_CONNECTION_BYTES 32768
+
 /* Called on the thread that runs the daemon. `context` is what `connection_opened` returned. */
 struct cmicrohttpd_callbacks {
   /* Passed to `connection_opened`, `refusal_due` and `log`. */

@@ -105,6 +105,34 @@ final class RetentionLimitTests: SystemTestCase {
         try await check([primary])
     }
 
+    func testAReplacedMarkerIsNoGapInAConversation() async throws {
+        let (_, node) = try await start(nodes: 1)
+        try await node.expect(200, "PUT /retention/rules/seen", #"{"recipientPrefix":"seen:","maxMessages":1}"#)
+        let first = try await send(["first"], to: "b", on: node)[0]
+        try await send(1...2, to: "seen:a:b", on: node)
+        try await send(["text"], to: "b", on: node)
+        try await send([3], to: "seen:a:b", on: node)
+        try await eventually("3") { try await list("recipient=seen:a:b", on: node) }
+        for filter in ["participant=a", "participant=a&recipient=room", "participant=b&recipientPrefix=seen:"] {
+            let contents = try await list("\(filter)&after=\(first)&limit=1", on: node)
+            XCTAssertEqual(contents, "text 3", filter)
+        }
+        for filter in ["recipient=seen:a:b", "participant=seen:a:b"] {
+            try assertProblem(try await node.get("/messages?\(filter)&after=\(first)"), 410)
+        }
+        // The participant's own messages to a recipient outside the union are missed too.
+        try await node.expect(200, "PUT /retention/rules/c", #"{"recipient":"c","maxMessages":2}"#)
+        try await send(1...3, to: "c", on: node)
+        try await eventually("2 3") { try await list("recipient=c", on: node) }
+        for rest in ["recipient=room", "recipientPrefix=room"] {
+            try await eventually("410") {
+                let page = try await node.get("/messages?participant=a&\(rest)&after=\(first)")
+                guard let next = try page.object()["next"] as? String else { return "\(page.status)" }
+                return "\(try await node.get(next).status)"
+            }
+        }
+    }
+
     func testReadersLearnOfHiddenMessagesAndALooserRuleBringsThemBack() async throws {
         let (_, node) = try await start(nodes: 1)
         try await node.expect(

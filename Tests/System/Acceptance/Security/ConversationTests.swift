@@ -84,7 +84,7 @@ final class ConversationTests: SecuredClusterTestCase {
         let own = try await cluster.client(token: third).messages(matching: ReadFilter(participants: ["a", "d"]))
         XCTAssertEqual(own.messages, [])
         XCTAssertFalse(own.hasMore)
-        for rest in ["participant=a&participant=b", "recipient=a", "sender=a", "consumer=b"] {
+        for rest in ["participant=a&participant=b", "participant=a&recipient=b", "sender=a", "consumer=b"] {
             try await api.expect(422, "GET /messages?participant=d&\(rest)&access_token=\(third)")
         }
     }

@@ -125,9 +125,12 @@ final class AuthorizationTests: SecuredTestCase {
         XCTAssertEqual(problem["scope"] as? String, "send:eve")
         XCTAssertEqual(problem["position"] as? Int, 2)
         XCTAssertEqual(try post("/messages?sender=eve&recipient=bob", user("alice")).outcome, "scope-missing")
-        XCTAssertEqual(try post("/messages", user("alice") { $0.recipients = ["carol"] }).outcome, "scope-missing")
+        XCTAssertEqual(
+            try post("/messages", user("alice") { $0.recipients = [.name("carol")] }).outcome,
+            "scope-missing"
+        )
         XCTAssertEqual(replica.read(\.proposals), [])
-        XCTAssertEqual(try post("/messages", user("alice") { $0.recipients = ["bob"] }).outcome, "201")
+        XCTAssertEqual(try post("/messages", user("alice") { $0.recipients = [.name("bob")] }).outcome, "201")
     }
 
     func testTokenIsAcceptedAsBearerBasicOrQueryParameter() throws {

@@ -55,7 +55,7 @@ final class ConsumerScopeTests: SecuredTestCase {
         replica.update { $0.consumers.apply(.schedule(schedule)) }
         for path in ["/messages/1", "/scheduled/1"] {
             replica.update { $0.consumers.outcomes = [.success(.done, copies: 2)] }
-            let callers = try [user("bob"), user("alice") { $0.recipients = ["support"] }, user("alice")]
+            let callers = try [user("bob"), user("alice") { $0.recipients = [.name("support")] }, user("alice")]
             let outcomes = try callers.map { try exchange(.delete, path, $0).outcome }
             XCTAssertEqual(outcomes, ["no-such-message", "no-such-message", "204"], path)
         }

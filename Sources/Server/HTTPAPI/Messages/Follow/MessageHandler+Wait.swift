@@ -8,12 +8,12 @@ import TandemThreads
 extension MessageHandler {
     func wait(_ read: MessageRead, after page: QueryResult, _ consistency: ConsistencyReport) {
         let (selection, exchange) = (read.selection, read.exchange)
+        let request = exchange.request
         let deadline = read.begun + read.wait
         let limit = selection.limit ?? configuration.listLimit
         let emptyPage: @Sendable (UInt64) -> Response = { position in
-            MessageList(QueryResult(messages: [], more: false, scannedThrough: position), of: selection).response(
-                consistency
-            )
+            let list = MessageList(QueryResult(messages: [], more: false, scannedThrough: position), of: selection)
+            return list.response(to: request, consistency)
         }
         let follower = SubscriptionCursor(
             source: source,
@@ -30,7 +30,7 @@ extension MessageHandler {
                     list.body
                 }
                 guard let body else { return .pause }
-                exchange.respond(list.response(consistency, body: body.bytes, holding: body.reservation))
+                exchange.respond(list.response(to: request, consistency, body: body.bytes, holding: body.reservation))
                 return .stop
             case .passed: return .proceed
             // End the poll with an empty page. The next request reports removed messages, or goes to another node.

@@ -43,8 +43,11 @@ extension MessageFilter {
         guard names.count <= 2 else {
             throw Self.invalid("participant", "has \(names.count) names; use one or two, or a recipient for a group")
         }
-        guard !restrictsRecipients, sender == nil else {
-            let rule = "can't be combined with recipient, recipientPrefix or sender; repeat it for the other name"
+        guard sender == nil else {
+            throw Self.invalid("participant", "can't be combined with sender; repeat it for the other name")
+        }
+        guard names.count == 1 || !restrictsRecipients else {
+            let rule = "has two names; use only one together with recipient or recipientPrefix"
             throw Self.invalid("participant", rule)
         }
         let sorted = names.map { ExactText($0) }.sorted()
@@ -74,12 +77,15 @@ extension MessageFilter {
 
     /// Checks that links to other pages can repeat the filter.
     package func requireFitsInURL() throws(Problem) {
-        let advice = "Use a simpler filter, or lease the messages from a consumer."
+        let advice =
+            isUnion
+            ? "Use fewer recipients, or recipientPrefix."
+            : "Use a simpler filter, or lease the messages from a consumer."
         if let name = match.keys.first(where: { $0.text.utf8.contains(UInt8(ascii: "=")) }) {
             throw Problem(.invalidFilter, "A URL can't filter by \(name.text.excerpt), which contains =. \(advice)")
         }
         // The HTTP server counts each parameter after the first 100 as 64 more bytes.
-        let count = match.values.reduce(recipients.count) { $0 + $1.count }
+        let count = match.values.reduce(recipients.count + participants.count) { $0 + $1.count }
         var query: [UInt8] = []
         appendQuery(to: &query)
         let size = query.count + 64 * max(0, count - 100)

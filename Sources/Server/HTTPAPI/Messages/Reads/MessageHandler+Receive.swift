@@ -119,7 +119,7 @@ extension MessageHandler {
                     return wait(read, after: page, view.consistency)
                 }
                 respond(to: exchange, of: read.caller, size: page.approximateBytes, granted: granted) {
-                    MessageList(page, of: selection).response(view.consistency)
+                    MessageList(page, of: selection).response(to: exchange.request, view.consistency)
                 } readAgain: {
                     self.page(read, in: view, granted: $0)
                 }

@@ -16,6 +16,10 @@ struct MessageList: Sendable {
 
     /// With a longer filter, `Link` omits the previous page, because proxies limit a response's headers to about 4 KiB.
     private static let linkedTwiceBytesMax: Int = 1800
+    /// The space for the other headers of a page, including those for CORS.
+    private static let otherHeaderBytes: Int = 1024
+    /// How much larger a client's request may be than its forwarded copy, to which only some headers are passed on.
+    private static let unforwardedBytes: Int = 2048
 
     init(_ page: QueryResult, of selection: MessageSelection) {
         self.page = page
@@ -27,9 +31,33 @@ struct MessageList: Sendable {
     }
 
     /// - Parameter body: a `body` that is shared with other responses.
-    func response(_ consistency: ConsistencyReport, body: [UInt8]? = nil, holding reservation: MemoryReservation? = nil)
-        -> Response
-    {
+    func response(
+        to request: Request,
+        _ consistency: ConsistencyReport,
+        body: [UInt8]? = nil,
+        holding reservation: MemoryReservation? = nil
+    ) -> Response {
+        var headers: HTTPFields = [
+            .contentType: comesAsLines ? MediaType.lines : MediaType.json,
+            .cacheControl: "no-store",
+            .vary: "Accept",
+            .consistency: consistency.fieldValue,
+        ]
+        let link = self.link(consistency)
+        let reservedBytes = Self.otherHeaderBytes + (request.isForwarded ? Self.unforwardedBytes : 0)
+        if link.count + reservedBytes <= request.responseHeaderBytesMax {
+            headers[.link] = String(decoding: link, as: UTF8.self)
+        } else if comesAsLines {
+            // Unlike JSON, lines have no other place for `next`.
+            let detail =
+                "The URL and the headers leave no space for the Link header of the response. Shorten the filter or the "
+                + "token, or accept application/json."
+            return Problem(.headersTooLarge, detail).response(to: request)
+        }
+        return Response(status: .ok, headers: headers, body: body ?? self.body, reservation: reservation)
+    }
+
+    private func link(_ consistency: ConsistencyReport) -> [UInt8] {
         // Omit the link to the previous page for an engine with prefix consistency, which can't read backwards.
         var link: [UInt8] = []
         link.reserveCapacity(256)
@@ -41,18 +69,7 @@ struct MessageList: Sendable {
             link.append(previous)
             link.append(">; rel=\"prev\"")
         }
-        return Response(
-            status: .ok,
-            headers: [
-                .contentType: comesAsLines ? MediaType.lines : MediaType.json,
-                .cacheControl: "no-store",
-                .vary: "Accept",
-                .consistency: consistency.fieldValue,
-                .link: String(decoding: link, as: UTF8.self),
-            ],
-            body: body ?? self.body,
-            reservation: reservation
-        )
+        return link
     }
 
     var body: [UInt8] {

@@ -14,7 +14,7 @@ package struct MessageWriter: AttemptPart {
     ///
     /// A replay is not compared with the stored messages, so the request's idempotency key must depend on its body.
     package func store(_ drafts: [Draft], then next: @escaping @Sendable ([UInt64]) throws -> Void) throws(Problem) {
-        if let problem = drafts.lazy.compactMap(caller.denial).first { throw problem }
+        if let problem = drafts.lazy.compactMap({ caller.denial(of: $0) }).first { throw problem }
         let key = try IdempotencyKey.read(from: request, scope: caller.token?.owner ?? "")
         guard drafts.allSatisfy({ $0.deliver == nil }) else {
             return schedule(drafts, key: key) { _, scheduled, _, _ in try next(scheduled.map(\.number)) }
