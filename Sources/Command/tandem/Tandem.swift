@@ -34,7 +34,7 @@ struct Tandem: AsyncParsableCommand {
             try checkSystem()
             let completed = try completedArguments()
             variables = completed.variables
-            var command = try parseAsRoot(completed.arguments)
+            var command = try parseCommand(completed.arguments)
             if !(command is Serve) { ProcessStart.handleSignalsAsInit() }
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
@@ -45,6 +45,10 @@ struct Tandem: AsyncParsableCommand {
         } catch {
             end(with: error, variables: variables, warnings: UnknownVariables.warnings)
         }
+    }
+
+    private static func parseCommand(_ arguments: [String]) throws -> any ParsableCommand {
+        try Serve.parseDirectly(arguments) ?? parseAsRoot(arguments)
     }
 
     private static func checkSystem() throws(CommandFailure) {
@@ -83,7 +87,7 @@ struct Tandem: AsyncParsableCommand {
             return EnvironmentArguments(unchanged: arguments)
         }
         let command = named.configuration.defaultSubcommand ?? named
-        let description = try CommandDescription(of: command)
+        let description = try command is Serve.Type ? Serve.optionsDescription.get() : CommandDescription(of: command)
         let excluded = commandLineOnly(of: command, in: arguments).union(["yes"])
         // This is the only short option. Everywhere else, a word with one dash is text.
         let spelledOut = command is Apply.Type ? arguments.map { $0 == "-f" ? "--file" : $0 } : arguments

@@ -14,6 +14,13 @@ import XCTest
 
 /// The parsing, validation and help of the `tandem serve` options, and the resulting configuration.
 final class ServeOptionsTests: XCTestCase {
+    func testOnlyAValidServeCommandIsParsedWithoutTheRoot() {
+        XCTAssertEqual((Serve.parseDirectly(["serve", "--id", "x"]) as? Serve)?.node.id.text, "x")
+        for arguments in [["serve", "--help"], ["serve", "--version"], ["serve", "--id"], ["status"], []] {
+            XCTAssertNil(Serve.parseDirectly(arguments), "\(arguments)")
+        }
+    }
+
     private func serve(_ arguments: String...) throws -> Serve {
         try XCTUnwrap(try Tandem.parseAsRoot(["serve"] + arguments) as? Serve)
     }

@@ -8,9 +8,11 @@ enum UnknownVariables {
     private static let current: [(name: String, meant: String?)] = {
         let names = ProcessInfo.processInfo.environment.keys.filter { $0.hasPrefix("TANDEM_") }
         if names.isEmpty { return [] }
-        let serveOptions = (try? CommandDescription(of: Serve.self))?.options.map(\.name) ?? []
+        let serveOptions = (try? Serve.optionsDescription.get())?.options.map(\.name) ?? []
         return find(in: names, options: Set(serveOptions)).isEmpty ? [] : find(in: names, options: Tandem.options)
     }()
+
+    private static let ofTestingLibrary = ["TANDEM_TEST_URL", "TANDEM_TEST_TOKEN", "TANDEM_TEST_CA"]
 
     /// A warning for each unknown variable.
     static func warnings() -> [String] {
@@ -32,7 +34,7 @@ enum UnknownVariables {
     ///   - options: the options of all subcommands, without their dashes.
     /// - Returns: each unknown variable, and its closest match.
     static func find(in names: some Sequence<String>, options: Set<String>) -> [(name: String, meant: String?)] {
-        let known = options.map(EnvironmentArguments.variable) + JobProcess.variables
+        let known = options.map(EnvironmentArguments.variable) + JobProcess.variables + ofTestingLibrary
         return names.filter { $0.hasPrefix("TANDEM_") && !known.contains($0) && !isOfKubernetes($0) }.sorted().map {
             name in
             let distances = known.map { (name: $0, distance: $0.difference(from: name).count) }
