@@ -97,14 +97,14 @@ let package = Package(
         ),
         library(
             "Sources/Network/HTTPClient",
-            ["CTandemCurl", "TandemCoding", "TandemHTTPTransport", "TandemThreads", deque, httpTypes]
+            ["CTandemCurl", "TandemCoding", "TandemHTTPTransport", "TandemLibC", "TandemThreads", deque, httpTypes]
         ),
 
-        library("Sources/Client/TandemAPI", ["Messaging"]),
+        library("Sources/Client/TandemAPI", ["Messaging", "TandemLibC"]),
         library(
             "Sources/Client/TandemClient",
             [
-                "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPTransport", httpTypes, logging,
+                "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPTransport", "TandemLibC", httpTypes, logging,
                 optional("ServiceLifecycle", package: "swift-service-lifecycle"),
                 optional("Tracing", package: "swift-distributed-tracing"),
                 .target(name: "TandemHTTPClient", condition: .when(platforms: [.linux])),
@@ -117,7 +117,7 @@ let package = Package(
         ),
         library(
             "Sources/Client/TandemTesting",
-            ["TandemClient", "TandemHTTPClient", "TandemHTTPTransport", httpTypes]
+            ["TandemAPI", "TandemClient", "TandemHTTPTransport", "TandemLibC", httpTypes]
         ),
 
         library(
@@ -151,7 +151,8 @@ let package = Package(
 
         cTarget("Sources/System/CChecksum", name: "CTandemChecksum"),
         cTarget("Sources/System/CSystem", name: "CTandemSystem"),
-        library("Sources/System/Threads", ["CTandemSystem"]),
+        library("Sources/System/LibC"),
+        library("Sources/System/Threads", ["CTandemSystem", "TandemLibC"]),
         cTarget("Sources/System/CIndexVFS", name: "CTandemIndexVFS", ["CTandemChecksum"], links: "sqlite3"),
         cTarget("Sources/System/CGnuTLS", name: "CTandemGnuTLS", links: "gnutls"),
         cTarget("Sources/System/CMicroHTTPD", name: "CTandemMicroHTTPD", links: "microhttpd"),

@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    import Glibc
-#else
-    import Darwin
-#endif
+import TandemLibC
 
 /// A host and an optional port: `127.0.0.1:12345`, `[::1]:12345`, `tandem.example.org`.
 package struct Authority: Hashable, Sendable {

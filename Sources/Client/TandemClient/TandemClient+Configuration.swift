@@ -9,6 +9,9 @@ extension TandemClient {
         public var attemptTimeout: Duration = .seconds(6)
         /// The timeout for connecting to a node.
         public var connectTimeout: Duration = .seconds(2)
+        /// How long a node may be silent while calls or subscriptions wait for it, before the client checks `/livez`.
+        /// If the node hangs, they move to another node. A client with one URL makes no checks, and nil turns them off.
+        public var healthCheckInterval: Duration? = .milliseconds(1250)
         /// The polling interval of `follow` if the server version does not support streams.
         public var pollInterval: Duration = .milliseconds(200)
         /// The token sent with every call as `Authorization: Bearer …`. Use it with `https://` URLs.

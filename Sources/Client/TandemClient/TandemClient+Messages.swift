@@ -8,7 +8,7 @@ extension TandemClient {
     /// do {
     ///     let message = try await client.send(from: "alice", to: "bob", content: "hello")
     /// } catch where error.code == .outcomeUnknown {
-    ///     // Check whether the message was stored before you retry.
+    ///     // Retry with `idempotencyKey: error.idempotencyKey`, which stores no duplicate.
     /// }
     /// ```
     ///

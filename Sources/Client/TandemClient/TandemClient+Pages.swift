@@ -137,8 +137,8 @@ extension TandemClient {
         var call = list.call
         call.isFollowed = true
         call.lastEvent = lastEvent
-        let response = try await perform(call)
-        if let stream = response.stream { return .stream(stream) }
+        let (response, node) = try await performAtAnyNode(call)
+        if let stream = response.stream { return .stream(stream, node: node) }
         return .page(try Self.page(from: response, of: list))
     }
 
@@ -166,7 +166,7 @@ extension TandemClient {
 
 /// The result of a subscriber's request for new messages.
 enum PollResult {
-    case stream(HTTPClientStream)
+    case stream(HTTPClientStream, node: String)
     case page(MessagePage)
 }
 

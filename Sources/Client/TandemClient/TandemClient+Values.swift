@@ -27,9 +27,8 @@ extension TandemClient {
         copies: Int? = nil,
         idempotencyKey: String? = nil
     ) async throws(TandemError) -> Message {
-        var message = try OutgoingMessage(sender: sender, recipient: recipient, value: value)
-        message.addTrace(idempotencyKey: idempotencyKey)
-        return try await send(message, copies: copies, idempotencyKey: idempotencyKey)
+        let message = try OutgoingMessage(sender: sender, recipient: recipient, value: value)
+        return try await postWithTrace(message, copies: copies, key: idempotencyKey)
     }
 
     /// Like ``follow(matching:after:)``, but decodes each message.

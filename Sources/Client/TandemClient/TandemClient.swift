@@ -31,8 +31,20 @@ public final class TandemClient: Sendable {
     package let configuration: Configuration
     private let http: any ClientTransport
     let nodes: Nodes
+    let hangs: HangMonitor?
+    /// Leases have their own, so that callers who await results never delay a worker.
+    let leasePolls = LongPolls()
+    let readPolls = LongPolls()
+    let queues = QueueDirectory()
+    let unsettledTraces = UnsettledTraces()
     private let onProgress: (@Sendable (CallProgress) -> Void)?
     private let writeCheck: (any WriteCheck)?
+
+    /// A revocation covers all tokens of its second, so it can cover a renewed token too. A few more renewals also
+    /// allow for a signer whose clock is behind.
+    private static let revokedRenewalsMax = 3
+    private static let revokedRenewalPause = Duration.seconds(1)
+    private static let jitterMax = 1.25
 
     /// Creates a client, which connects on the first call.
     ///
@@ -57,12 +69,20 @@ public final class TandemClient: Sendable {
         self.onProgress = onProgress
         self.writeCheck = writeCheck
         nodes = Nodes(urls)
+        http = transport ?? Self.defaultTransport(name: "tandem", tls: configuration.tls)
+        hangs = HangMonitor(nodes: nodes, http: http, interval: configuration.healthCheckInterval)
+    }
+
+    package static func defaultTransport(name: String, tls: (any HTTPClientTLSSource)?) -> any ClientTransport {
         #if os(Linux)
-            http = transport ?? HTTPClient(name: "tandem", tls: configuration.tls)
+            HTTPClient(name: name, tls: tls)
         #else
-            http = transport ?? SessionTransport(tls: configuration.tls?.current)
+            SessionTransport(tls: tls?.current)
         #endif
     }
+
+    /// The form in which a client uses a node's URL.
+    package static func normalized(url: String) -> String { Nodes.tidied(url) }
 
     /// Closes all connections. In-flight and later calls fail with `TandemError.Code.closed`.
     public func close() {
@@ -71,10 +91,15 @@ public final class TandemClient: Sendable {
 
     /// Tries a call on each node in turn until it succeeds, fails permanently or times out.
     func perform(_ call: Call) async throws(TandemError) -> HTTPClientResponse {
+        try await performAtAnyNode(call).response
+    }
+
+    /// Like `perform`, but also returns the node that responded.
+    func performAtAnyNode(_ call: Call) async throws(TandemError) -> (response: HTTPClientResponse, node: String) {
         if let writeCheck, call.isWrite {
             try await writeCheck.check(PlannedWrite(call.method, call.target, body: call.body), using: self)
         }
-        let deadline = ContinuousClock.now + configuration.timeout + call.wait
+        let deadline = ContinuousClock.now + (call.timeout ?? configuration.timeout) + call.wait
         var call = call
         if call.isKeyOptional, !nodes.knowsKeys { call.idempotencyKey = nil }
         var plan = CallPlan(call, nodes: call.isAboutNode ? nodes.listedInOrder : nodes.inOrder)
@@ -92,9 +117,10 @@ public final class TandemClient: Sendable {
             switch step {
             case .deliver(let response):
                 if call.idempotencyKey != nil, plan.call.idempotencyKey == nil { nodes.noteLackOfKeys() }
-                nodes.prefer(Nodes.base(of: url))
+                let node = Nodes.base(of: url)
+                nodes.prefer(node)
                 onProgress?(.ended(isDone: true))
-                return response
+                return (response, node)
             case .fail(let error):
                 onProgress?(.ended(isDone: false))
                 throw error
@@ -136,15 +162,27 @@ public final class TandemClient: Sendable {
         isOfCluster: Bool = true,
         onUnauthorized: (HTTPClientResponse) -> Void = { _ in }
     ) async throws(TandemError) -> Result<HTTPClientResponse, HTTPClientError> {
-        let used = try await token(for: url, before: deadline)
-        let result = await exchange(call, at: url, token: used, before: deadline, isOfCluster: isOfCluster)
-        guard case .success(let response) = result, let used, let provider = configuration.tokenProvider,
-            response.status == .unauthorized || ProblemDetails(response)?.name == "scope-missing"
-        else { return result }
-        onUnauthorized(response)
-        provider.discard(used)
-        let fresh = try await provider.token(before: deadline)
-        return await exchange(call, at: url, token: fresh, before: deadline, isOfCluster: isOfCluster)
+        let first = try await token(for: url, before: deadline)
+        var result = await exchange(call, at: url, token: first, before: deadline, isOfCluster: isOfCluster)
+        guard var used = first, let provider = configuration.tokenProvider else { return result }
+        var deadline = deadline
+        for renewal in 0...Self.revokedRenewalsMax {
+            guard case .success(let response) = result, response.status.kind == .clientError else { break }
+            let problem = ProblemDetails(response)?.name
+            let needsToken = response.status == .unauthorized || problem == "scope-missing"
+            guard renewal == 0 ? needsToken : problem == "token-revoked" else { break }
+            onUnauthorized(response)
+            if renewal > 0 {
+                // A rejection ends a subscription or a worker permanently, so their waits don't count.
+                if call.isFollowed || call.namesWorker { deadline += Self.revokedRenewalPause * Self.jitterMax }
+                guard .now + Self.revokedRenewalPause * Self.jitterMax < deadline else { break }
+                try await sleep(Self.revokedRenewalPause, because: "the token is revoked")
+            }
+            provider.discard(used)
+            used = try await provider.token(before: deadline)
+            result = await exchange(call, at: url, token: used, before: deadline, isOfCluster: isOfCluster)
+        }
+        return result
     }
 
     private func exchange(
@@ -157,7 +195,7 @@ public final class TandemClient: Sendable {
         let left = max(.zero, ContinuousClock.now.duration(to: deadline)) + call.wait
         var headers = call.headers(token: token)
         if isOfCluster { headers[Nodes.clusterField] = nodes.cluster }
-        let request = HTTPClientRequest(
+        var request = HTTPClientRequest(
             method: call.method,
             url: url,
             headers: headers,
@@ -169,12 +207,22 @@ public final class TandemClient: Sendable {
             isRepeatable: call.isRepeatable,
             streaming: call.isFollowed ? StreamSubscriber.streaming : call.isDownload ? Self.download : nil
         )
+        request.bypassesQueue = call.wait > .zero
+        let cancellation = CancellationToken()
+        // Only a call that may go to another node gains from leaving one that hangs.
+        let watch = call.isRepeatable && isOfCluster ? hangs?.watch(Nodes.base(of: url), for: cancellation) : nil
         do throws(HTTPClientError) {
-            let response = try await http.send(request)
+            let response = try await http.send(request, cancellation: cancellation)
+            watch?.end(hasResponded: true)
             if isOfCluster { nodes.note(cluster: response.headers[Nodes.clusterField]) }
             return .success(response)
         } catch {
-            return .failure(error)
+            watch?.end(hasResponded: false)
+            guard error.code == .cancelled, !Task.isCancelled else { return .failure(error) }
+            let cause = "the node does not respond"
+            return .failure(
+                HTTPClientError(.timedOut, cause: cause, of: request, mayHaveBeenReceived: error.mayHaveBeenReceived)
+            )
         }
     }
 
@@ -194,7 +242,7 @@ public final class TandemClient: Sendable {
 
     func sleep(_ delay: Duration, because reason: String) async throws(TandemError) {
         do {
-            try await Task.sleep(for: delay * Double.random(in: 1...1.25))
+            try await Task.sleep(for: delay * Double.random(in: 1...Self.jitterMax))
         } catch {
             throw TandemError(.cancelled, "the task was cancelled while waiting to retry: \(reason)")
         }

@@ -6,7 +6,7 @@
 /// } catch {
 ///     switch error.code {
 ///     case .unavailable: retryLater(text)                       // nothing was stored
-///     case .outcomeUnknown: checkBeforeRetrying(text)
+///     case .outcomeUnknown: retryLater(text, idempotencyKey: error.idempotencyKey)
 ///     default: report(error.message, field: error.problem?.field)
 ///     }
 /// }
@@ -49,6 +49,9 @@ public struct TandemError: Error, Hashable, Sendable {
     public let message: String
     /// The server's error response, if there was one.
     public let problem: ProblemDetails?
+    /// With the code `outcomeUnknown`, the key of the write, even if the client generated it. Repeating the write with
+    /// this key stores no duplicate. Nil if the write had no key.
+    public internal(set) var idempotencyKey: String?
     var isTLSFailure = false
     /// Whether the cause is an error response without problem details.
     var lacksProblem = false

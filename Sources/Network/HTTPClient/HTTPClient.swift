@@ -82,13 +82,22 @@ package final class HTTPClient: ClientTransport {
 
     /// Sends a request. If the task is cancelled, aborts the request and throws `.cancelled`.
     package func send(_ request: HTTPClientRequest) async throws(HTTPClientError) -> HTTPClientResponse {
-        let call = CancellationToken()
+        try await send(request, cancellation: CancellationToken())
+    }
+
+    package func send(_ request: HTTPClientRequest, cancellation: CancellationToken) async throws(HTTPClientError)
+        -> HTTPClientResponse
+    {
+        // The client's thread could send the request before it sees the cancellation.
+        guard !Task.isCancelled else {
+            throw HTTPClientError(.cancelled, cause: "the task was cancelled", of: request, mayHaveBeenReceived: false)
+        }
         let result = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                call.onCancel(begin(request) { continuation.resume(returning: $0) }.cancel)
+                cancellation.onCancel(begin(request) { continuation.resume(returning: $0) }.cancel)
             }
         } onCancel: {
-            call.cancel()
+            cancellation.cancel()
         }
         return try result.get()
     }

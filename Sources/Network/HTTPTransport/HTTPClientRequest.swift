@@ -44,6 +44,9 @@ package struct HTTPClientRequest: Sendable {
     package var isRepeatable: Bool
     /// Set if the response may be an unbounded stream. Such a request is never queued, and has its own connection.
     package var streaming: Streaming?
+    /// Whether the request starts at once, and does not count toward the connection limit. The caller must bound the
+    /// number of such requests.
+    package var bypassesQueue: Bool = false
 
     /// If a successful response has this media type, the request completes at the first bytes and returns a `stream`.
     package struct Streaming: Sendable {

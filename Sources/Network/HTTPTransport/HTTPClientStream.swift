@@ -16,6 +16,9 @@ package final class HTTPClientStream: Sendable {
         call.cancel()
     }
 
+    /// Ends the stream after the bytes that have already arrived. Thread-safe.
+    package func cancel() { call.cancel() }
+
     /// The next bytes, or nil once the response has ended, the connection has closed, the idle timeout has expired, or
     /// the task is cancelled. Only one task may read a stream.
     package func next() async -> [UInt8]? {

@@ -39,7 +39,9 @@ package final class SessionTransport: ClientTransport {
         session.finishTasksAndInvalidate()
     }
 
-    package func send(_ request: HTTPClientRequest) async throws(HTTPClientError) -> HTTPClientResponse {
+    package func send(_ request: HTTPClientRequest, cancellation: CancellationToken) async throws(HTTPClientError)
+        -> HTTPClientResponse
+    {
         guard !Task.isCancelled else { throw request.notSent(.cancelled, "the task was cancelled") }
         let converted = try Self.convert(request)
         let exchange = SessionExchange(request, trust: try ServerTrust(tls, for: request)) { [delegate] task in
@@ -55,6 +57,7 @@ package final class SessionTransport: ClientTransport {
             open?[task.taskIdentifier] = exchange
             exchange.start(task)
         }
+        cancellation.onCancel { exchange.cancel() }
         return try await exchange.response()
     }
 

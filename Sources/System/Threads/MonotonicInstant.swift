@@ -1,4 +1,4 @@
-import Glibc
+import TandemLibC
 
 /// A reading of the clock that `ContinuousClock` uses. The compiler knows this type's layout, so its arithmetic is
 /// inlined, and values that contain it are copied without runtime calls.

@@ -1,5 +1,5 @@
 import CTandemSystem
-import Glibc
+import TandemLibC
 
 /// A counting semaphore whose timeouts use the monotonic clock. Unlike `DispatchSemaphore` on Linux, it is not affected
 /// by changes to the wall clock.

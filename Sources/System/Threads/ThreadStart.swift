@@ -1,4 +1,4 @@
-import Glibc
+import TandemLibC
 
 /// Passes a Swift closure to a new thread through `pthread_create`.
 final class ThreadStart: Sendable {

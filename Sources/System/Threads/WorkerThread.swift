@@ -1,7 +1,7 @@
 import CTandemSystem
 import Dispatch
-import Glibc
 import Synchronization
+import TandemLibC
 
 /// A dedicated thread for work that may block indefinitely.
 ///

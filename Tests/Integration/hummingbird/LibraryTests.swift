@@ -54,7 +54,27 @@ private func inTrace<Value>(_ parent: String, _ body: () async throws -> Value) 
         try await inTrace("worker") { try await worker.run() }
         #expect(try await traced.result() == "one")
         #expect(try await first.result() == nil)
+
+        try await retryWithTheKeyOfAnUnknownOutcome(in: cluster)
     }
+}
+
+private func retryWithTheKeyOfAnUnknownOutcome(in cluster: ThrowawayCluster) async throws {
+    var configuration = TandemClient.Configuration()
+    configuration.timeout = .seconds(2)
+    let client = TandemClient(urls: cluster.urls, configuration: configuration)
+    defer { client.close() }
+    try cluster.pause("a")
+    let error = await #expect(throws: TandemError.self) {
+        try await inTrace("five") { try await client.send(from: "a", to: "retried", value: [1]) }
+    }
+    try cluster.resume("a")
+    let key = try #require(error?.idempotencyKey)
+    let sent = try await inTrace("six") {
+        try await client.send(from: "a", to: "retried", value: [1], idempotencyKey: key)
+    }
+    #expect(sent.attributes == ["traceparent": "five"])
+    #expect(try await client.messages(recipient: "retried").messages == [sent])
 }
 
 private struct UntypedService: Service {
@@ -80,6 +100,28 @@ private struct UntypedService: Service {
         await group.triggerGracefulShutdown()
         try await running
         #expect(try await queue.lease().map(\.attempt) == [1])
+    }
+}
+
+private struct Subscriber: Service {
+    let client: TandemClient
+    let received: AsyncStream<Void>.Continuation
+
+    func run() async throws {
+        for try await _ in client.follow(recipient: "b") { received.finish() }
+    }
+}
+
+@Test(.timeLimit(.minutes(1))) func subscriptionEndsWithItsServiceGroup() async throws {
+    try await withThrowawayCluster(nodes: 1) { cluster in
+        _ = try await cluster.client().send(from: "a", to: "b", content: "c")
+        let (first, received) = AsyncStream<Void>.makeStream()
+        let subscriber = Subscriber(client: cluster.client(), received: received)
+        let group = ServiceGroup(services: [subscriber], logger: Logger(label: "t"))
+        async let running: Void = group.run()
+        for await _ in first {}
+        await group.triggerGracefulShutdown()
+        try await running
     }
 }
 

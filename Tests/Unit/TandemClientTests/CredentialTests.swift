@@ -2,6 +2,7 @@ import HTTPTypes
 import SocketTestSupport
 import Synchronization
 import TandemHTTPTransport
+import TestSelection
 import XCTest
 
 @testable import TandemClient
@@ -38,6 +39,33 @@ class CredentialTests: TandemClientTestCase {
             let error = try await sendFailure(client(node.url) { $0.tokenProvider = countingProvider() })
             XCTAssertEqual(error.code, .rejected)
             XCTAssertEqual(error.problem?.scope, "send:a")
+            XCTAssertEqual(node.lines.count, requests)
+        }
+    }
+
+    func testASubscriptionContinuesIfItsRenewedTokenIsRevokedToo() async throws {
+        let event = "id: 1\nevent: message\ndata: \(Message.example(id: 1).json)\n\n"
+        let node = try node { _, request in
+            request.field("Authorization") == "Bearer 3" ? .events(event) : .problem(401, "token-revoked")
+        }
+        let client = client(node.url) {
+            $0.timeout = .seconds(1)
+            $0.tokenProvider = countingProvider()
+        }
+        let first = try await client.follow().first { _ in true }
+        XCTAssertEqual(first?.id, 1)
+    }
+
+    func testRenewalsOfARevokedTokenAreBounded() async throws {
+        try skipUnlessExhaustive()
+        for (timeout, requests) in [(Duration.seconds(1), 2), (.seconds(30), 5)] {
+            let node = try node { _, _ in .problem(401, "token-revoked") }
+            let client = client(node.url) {
+                $0.timeout = timeout
+                $0.tokenProvider = countingProvider()
+            }
+            let error = try await sendFailure(client)
+            XCTAssertEqual(error.problem?.name, "token-revoked")
             XCTAssertEqual(node.lines.count, requests)
         }
     }

@@ -29,7 +29,12 @@ struct Call: Hashable, Sendable {
     var namesWorker = false
     /// How long the node may hold the request as a long poll, in addition to the timeouts.
     var wait = Duration.zero
+    /// Replaces the client's timeout.
+    var timeout: Duration?
     private var hasQuery = false
+
+    /// The longest `wait` that a node accepts.
+    static let waitMax = Duration.seconds(60)
 
     init(_ method: HTTPRequest.Method, _ path: String, isWrite: Bool) {
         self.method = method
@@ -55,7 +60,7 @@ struct Call: Hashable, Sendable {
     /// Makes the call a long poll. Nodes accept only whole seconds.
     mutating func query(wait duration: Duration) {
         guard duration > .zero else { return }
-        wait = .seconds((min(duration, .seconds(60)) / .seconds(1)).rounded(.up))
+        wait = .seconds((min(duration, Self.waitMax) / .seconds(1)).rounded(.up))
         query("wait", "\(wait.components.seconds)s")
     }
 

@@ -102,8 +102,12 @@ struct CallPlan {
 
     /// Returns `error`, changed to `.outcomeUnknown` if an earlier attempt may have been stored.
     func certain(_ error: TandemError) -> TandemError {
-        guard isInDoubt, error.code != .outcomeUnknown, error.problem?.name != "key-reused" else { return error }
-        return TandemError(.outcomeUnknown, error.message, problem: error.problem)
+        var error = error
+        if isInDoubt, error.code != .outcomeUnknown, error.problem?.name != "key-reused" {
+            error = TandemError(.outcomeUnknown, error.message, problem: error.problem)
+        }
+        if error.code == .outcomeUnknown { error.idempotencyKey = call.idempotencyKey }
+        return error
     }
 
     private mutating func next(because reason: TandemError) -> Step {

@@ -8,7 +8,7 @@ final class Nodes: Sendable {
         return name
     }()
 
-    private let listed: [String]
+    let listed: [String]
     private let preferred: Mutex<String>
     /// The cluster id from the first response that had one.
     private let clusterID = Mutex<String?>(nil)
@@ -35,6 +35,11 @@ final class Nodes: Sendable {
         preferred.withLock { $0 = url }
     }
 
+    /// Prefers another node instead of one that hangs.
+    func replace(_ hung: String, with responsive: String) {
+        preferred.withLock { if $0 == hung { $0 = responsive } }
+    }
+
     /// Prefers the next node, because the current one is unavailable.
     func turnAway() {
         preferred.withLock { url in
@@ -57,7 +62,7 @@ final class Nodes: Sendable {
     }
 
     /// Normalizes a URL that may have surrounding spaces or lack `http://`.
-    private static func tidied(_ url: String) -> String {
+    static func tidied(_ url: String) -> String {
         var text = url.drop(while: \.isWhitespace)
         while text.last?.isWhitespace == true { text.removeLast() }
         return withoutTrailingSlash(text.contains("://") ? String(text) : "http://\(text)")

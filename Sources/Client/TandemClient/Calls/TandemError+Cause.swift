@@ -38,6 +38,7 @@ extension TandemError {
     init(unexpectedResponseTo call: Call) {
         let message = "\(call.method.rawValue) \(call.target): unexpected response; check that the URL points to Tandem"
         self.init(call.isWrite ? .outcomeUnknown : .invalidResponse, message)
+        idempotencyKey = call.idempotencyKey
     }
 
     /// The error for a call that got no response.

@@ -88,10 +88,12 @@ extension TandemConsumer {
     ///   0.3.0 or older.
     public func job(id: UInt64, wait: Duration = .zero) async throws(TandemError) -> Job {
         let deadline = ContinuousClock.now + wait
+        let call = Call(.get, path + "/messages/\(id)", isWrite: false)
+        let fetch: TandemClient.Fetch<Job> = { call throws(TandemError) in
+            try await client.resultWithMessages(of: call)
+        }
         while true {
-            var call = Call(.get, path + "/messages/\(id)", isWrite: false)
-            call.query(wait: deadline - .now)
-            let job: Job = try await client.resultWithMessages(of: call)
+            let job = try await client.longPoll(call, wait: deadline - .now, isFinal: \.state.isFinal, fetch: fetch)
             if job.state.isFinal || deadline <= .now { return job }
             // A node limits each wait, and ends it at once while it shuts down.
             try await client.sleep(CallPlan.firstPause, because: "message \(id) is \(job.state.rawValue)")
@@ -116,7 +118,8 @@ extension TandemConsumer {
     }
 
     /// Turns jobs that run or wait for a retry into dead letters. Their workers stop them at the next extension.
-    /// It requires a cluster newer than version 0.4.0.
+    /// It requires a cluster newer than version 0.4.0. ``TandemJobHandle/cancel(reason:)`` also cancels a job that has
+    /// not started.
     ///
     /// - Returns: The number of jobs that were cancelled.
     @discardableResult

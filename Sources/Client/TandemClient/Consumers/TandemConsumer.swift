@@ -74,7 +74,7 @@ public struct TandemConsumer: Sendable {
         var call = try write(.put, "", Placement(settings: settings, position: start))
         call.onlyCreates = true
         do throws(TandemError) {
-            return (try await client.result(of: call), true)
+            return (try await status(from: call), true)
         } catch {
             // The workers of a draining queue must start even if they can't create it.
             let isOptional = isDraining && [403, 507].contains(error.problem?.status)
@@ -87,7 +87,7 @@ public struct TandemConsumer: Sendable {
     /// at every launch. Only `update` can change the filter.
     @discardableResult
     public func set(_ settings: Settings, start: Position = .after(0)) async throws(TandemError) -> Status {
-        try await client.result(of: write(.put, "", Placement(settings: settings, position: start)))
+        try await status(from: write(.put, "", Placement(settings: settings, position: start)))
     }
 
     /// Changes some settings of an existing consumer, and leaves the others as they are.
@@ -114,7 +114,7 @@ public struct TandemConsumer: Sendable {
             patch["match"] = .object(match.mapValues { .array($0.map(MergePatch.text)) })
         }
         do throws(TandemError) {
-            return try await client.result(of: write(.patch, "", patch))
+            return try await status(from: write(.patch, "", patch))
         } catch {
             // `PUT` can't change a filter either, and its error would hide that the cluster needs an upgrade.
             let needsUpgrade = error.problem?.name == "not-supported-yet" && settings.filter != current.filter
@@ -125,7 +125,7 @@ public struct TandemConsumer: Sendable {
 
     /// Returns the settings, position and counts.
     public func status() async throws(TandemError) -> Status {
-        try await client.result(of: Call(.get, path, isWrite: false))
+        try await status(from: Call(.get, path, isWrite: false))
     }
 
     /// Removes the consumer, but not its messages.
@@ -147,8 +147,7 @@ public struct TandemConsumer: Sendable {
         var call = Call(.get, "/messages", isWrite: false)
         call.query("consumer", name)
         call.query("limit", limit)
-        call.query(wait: wait)
-        return try await client.listing(call).items
+        return try await client.firstItems(call, wait: wait)
     }
 
     /// Acknowledges every message up to an id.
@@ -180,8 +179,7 @@ public struct TandemConsumer: Sendable {
         var call = Call(.post, path + "/lease", isWrite: false)
         call.namesWorker = true
         call.body = try TandemClient.encode(Body(max: max, for: duration?.shortForm))
-        call.query(wait: wait)
-        return try await client.listing(call).items
+        return try await client.firstItems(call, wait: wait)
     }
 
     /// Acknowledges deliveries and stores `results` in one atomic step. Returns the stored results.

@@ -1,10 +1,5 @@
 import HTTPTypes
-
-#if canImport(Glibc)
-    import Glibc
-#else
-    import Foundation
-#endif
+import TandemLibC
 
 /// Tells operators where a job runs.
 enum WorkerName {

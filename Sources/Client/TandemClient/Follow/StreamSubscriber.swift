@@ -7,6 +7,10 @@ import TandemHTTPTransport
     import Foundation
 #endif
 
+#if ServiceLifecycle
+    import ServiceLifecycle
+#endif
+
 /// Delivers messages in order from a node's stream, and reconnects to another node after a failure.
 actor StreamSubscriber {
     /// An idle stream carries a keep-alive every 15 s.
@@ -19,7 +23,7 @@ actor StreamSubscriber {
     private var after: UInt64
     /// The id of the last event, from which any node can continue.
     private var lastEvent: String?
-    private var stream: HTTPClientStream?
+    private var connection: (stream: HTTPClientStream, node: String)?
     private var events = EventReader()
     /// Whether the current stream has delivered a message.
     private var hasDelivered = false
@@ -36,19 +40,21 @@ actor StreamSubscriber {
         self.after = after
     }
 
-    /// The next message; nil if the task is cancelled.
+    /// The next message; nil if the task is cancelled, or its `ServiceGroup` shuts down.
     func next() async throws -> Message? {
         do {
-            while true {
-                while let message = fetched.first {
+            while !isShuttingDown {
+                if let message = fetched.first {
                     let isExpired = try await hasExpired(message)
                     fetched = fetched.dropFirst()
-                    if !isExpired { return message }
+                    if isExpired { continue }
+                    return message
                 }
                 if let failure { throw failure }
-                try await fetch()
+                try await fetchUntilShutdown()
                 if let newest = fetched.last { clusterTime.advance(to: newest.timestamp) }
             }
+            return nil
         } catch let error as TandemError where error.code == .cancelled {
             return nil
         } catch is CancellationError {
@@ -76,12 +82,30 @@ actor StreamSubscriber {
         return false
     }
 
+    #if ServiceLifecycle
+        private var isShuttingDown: Bool { Task.isShuttingDownGracefully }
+
+        private func fetchUntilShutdown() async throws {
+            try await cancelWhenGracefulShutdown { try await self.fetch() }
+        }
+    #else
+        private var isShuttingDown: Bool { false }
+
+        private func fetchUntilShutdown() async throws { try await fetch() }
+    #endif
+
     private func fetch() async throws {
-        guard let stream else { return try await begin() }
-        if let piece = await stream.next() { return try handle(events.read(piece)) }
-        self.stream = nil
+        guard let (stream, node) = connection else { return try await begin() }
+        let hang = CancellationToken()
+        hang.onCancel { stream.cancel() }
+        let watch = client.hangs?.watch(node, for: hang)
+        let piece = await stream.next()
+        watch?.end(hasResponded: piece != nil)
+        if let piece { return try handle(events.read(piece)) }
+        connection = nil
         try Task.checkCancellation()
-        guard !hasDelivered else { return }
+        // After a hang, the client already prefers another node.
+        guard !hasDelivered, !hang.isCancelled else { return }
         // The node can't serve a stream now, for example because it is stopping or has no primary. Try another one.
         // This read waits until the cluster is available, or throws.
         client.nodes.turnAway()
@@ -99,8 +123,8 @@ actor StreamSubscriber {
         // Reset this, because a forced promotion ends all streams and can reuse ids.
         expiredThrough = 0
         switch feed {
-        case .stream(let stream):
-            self.stream = stream
+        case .stream(let stream, let node):
+            connection = (stream, node)
             events = EventReader()
             hasDelivered = false
         case .page(let page):

@@ -11,7 +11,8 @@ extension TandemClient {
     ///
     /// The sequence throws if no node responds within `Configuration.timeout` or the cluster rejects the read. To
     /// resume, pass the last id received as `after`. If later messages were deleted, it throws `.rejected` with the
-    /// oldest retained id in `problem.firstId`. Cancelling the task ends the sequence without an error.
+    /// oldest retained id in `problem.firstId`. Cancelling the task ends the sequence without an error. With the
+    /// package trait `ServiceLifecycle`, so does a graceful shutdown of the task's `ServiceGroup`.
     ///
     /// If the token expires or is revoked, the sequence resumes with a new one from `Configuration.tokenProvider`.
     /// Without a provider, it throws `.rejected`.

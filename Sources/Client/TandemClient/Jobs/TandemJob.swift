@@ -40,7 +40,10 @@ extension TandemJob {
 }
 
 extension TandemConsumer {
-    /// Stores a job once, also through a failover. Its recipient is the queue's name.
+    /// Stores a job once, also through a failover.
+    ///
+    /// The job goes to the queue's recipient, which the client reads at most every 10 seconds. If the token can't read
+    /// the queue, or the queue does not exist yet, the recipient is the queue's name.
     ///
     /// - Parameters:
     ///   - job: The job, with its arguments.
@@ -54,6 +57,7 @@ extension TandemConsumer {
     ///     trace, because the repetition must be identical.
     /// - Returns: A handle with which to await the result.
     /// - Throws: `.outcomeUnknown` if the job may have been stored. Any other code means that it was not.
+    ///   A queue with several recipients, none of which is its name, causes `.rejected`.
     @discardableResult
     public func enqueue<Kind: TandemJob>(
         _ job: Kind,
@@ -66,6 +70,7 @@ extension TandemConsumer {
         idempotencyKey: String? = nil
     ) async throws(TandemError) -> TandemJobHandle<Kind> {
         var message = try OutgoingMessage(sender: sender ?? name, recipient: name, job: job)
+        message.recipient = try await recipientOfJobs()
         message.deliver = deliver
         // A computed delay may already be over.
         if case .after(let delay) = deliver, delay < .milliseconds(1) { message.deliver = nil }
@@ -73,17 +78,18 @@ extension TandemConsumer {
         message.priority = priority
         message.expires = expires
         if !attributes.isEmpty { message.attributes = attributes.merging(message.attributes ?? [:]) { $1 } }
-        message.addTrace(idempotencyKey: idempotencyKey)
         guard message.deliver != nil else {
-            return TandemJobHandle(id: try await client.send(message, idempotencyKey: idempotencyKey).id, queue: self)
+            let stored: Message = try await client.postWithTrace(message, copies: nil, key: idempotencyKey)
+            return TandemJobHandle(id: stored.id, queue: self)
         }
-        let scheduled: TandemClient.ScheduledMessage = try await client.post(message, copies: nil, key: idempotencyKey)
+        let scheduled: TandemClient.ScheduledMessage
+        scheduled = try await client.postWithTrace(message, copies: nil, key: idempotencyKey)
         return TandemJobHandle(id: scheduled.id, queue: self)
     }
 }
 
 extension OutgoingMessage {
-    /// Creates the message of a job, for a batch or a recurring message. The recipient is the queue's name.
+    /// Creates the message of a job, for a batch or a recurring message. The recipient must be the queue's.
     public init<Job: TandemJob>(sender: String, recipient: String, job: Job) throws(TandemError) {
         try self.init(sender: sender, recipient: recipient, value: JobCall.Outgoing(task: Job.jobName, kwargs: job))
         guard content.utf8.starts(with: #"{"kwargs":{"#.utf8) else {

@@ -18,7 +18,45 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
 
     /// Returns the job's state, its attempts, and the reason of its last failure.
     public func status() async throws(TandemError) -> TandemConsumer.Job {
-        try await queue.job(id: id)
+        try await queue.locateJob(id: id).job
+    }
+
+    /// Cancels the job in any state. After an error, calling it again is safe.
+    ///
+    /// A job that is delayed or has not started is deleted, also for other queues of its recipient. One that runs or
+    /// waits for a retry becomes a dead letter with `reason`, and its worker stops it at the next lease extension.
+    /// `result()` then throws `.jobFailed`.
+    ///
+    /// - Returns: False if the job had already ended.
+    @discardableResult
+    public func cancel(reason: String? = nil) async throws(TandemError) -> Bool {
+        var hasTriedToDelete = false
+        var failure = TandemError(.unavailable, "can't cancel \(self), because its state keeps changing; retry later")
+        // The job can move to its next state between two requests: from delayed to unread, to leased, to done.
+        for _ in 1...6 {
+            let (job, owner) = try await queue.locateJob(id: id)
+            if job.state.isFinal { return hasTriedToDelete && job.outcome == "deleted" }
+            guard job.state == .unread else {
+                if try await owner.cancel(ids: [job.id], reason: reason) > 0 { return true }
+                continue
+            }
+            hasTriedToDelete = true
+            do throws(TandemError) {
+                try await delete(job)
+            } catch {
+                guard error.problem?.name == "no-such-message" else { throw error }
+                failure = error.explained("can't cancel \(self); the token needs the scope send for the job's sender")
+            }
+        }
+        throw failure
+    }
+
+    private func delete(_ job: TandemConsumer.Job) async throws(TandemError) {
+        if job.due == nil {
+            try await queue.client.deleteMessage(id: job.id)
+        } else {
+            try await queue.client.cancelScheduled(id: job.id)
+        }
     }
 
     /// Waits for the handler's value, through retries and outages. The last request can exceed `timeout` by 2 seconds.
@@ -70,8 +108,10 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
             do throws(TandemError) {
                 // Short waits reveal a node that hangs.
                 let wait = min(deadline - .now, .seconds(10))
-                let job = try await state(wait: wait)
-                if let result = try await storedResult(wait: job == nil ? wait : .zero) { return .success(result) }
+                let (job, owner) = try await state(wait: wait)
+                if let result = try await storedResult(of: owner, wait: job == nil ? wait : .zero) {
+                    return .success(result)
+                }
                 if let job {
                     if try hasSucceeded(job) { return .success(nil) }
                     cause = "its state is \(job.state)"
@@ -88,26 +128,27 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
         return .failure(timedOut(cause))
     }
 
-    /// Nil if the server does not report the states of jobs, like a gateway, so that only the result can be awaited.
-    private func state(wait: Duration) async throws(TandemError) -> TandemConsumer.Job? {
+    /// The job is nil if the server does not report the states of jobs, like a gateway, so that only the result can be
+    /// awaited.
+    private func state(wait: Duration) async throws(TandemError) -> (job: TandemConsumer.Job?, queue: TandemConsumer) {
         do throws(TandemError) {
-            return try await queue.job(id: id, wait: wait)
+            let (job, owner) = try await queue.locateJob(id: id, wait: wait)
+            return (job, owner)
         } catch {
             guard ["no-such-path", "not-on-this-engine"].contains(error.problem?.name) else { throw error }
             guard mayHaveResult else { throw error.explained("to await \(self) here, set \(Job.self).resultLifetime") }
-            return nil
+            return (nil, queue)
         }
     }
 
-    private func storedResult(wait: Duration) async throws(TandemError) -> Message? {
+    private func storedResult(of queue: TandemConsumer, wait: Duration) async throws(TandemError) -> Message? {
         guard mayHaveResult else { return nil }
         var call = Call(.get, "/messages", isWrite: false)
         call.query("recipient", JobResult.recipient(queue: queue.name, job: id))
         call.query("sender", queue.name)
         call.query("limit", 1)
-        call.query(wait: wait)
-        let page: Listing<Message> = try await queue.client.listing(call)
-        return page.items.first
+        let results: [Message] = try await queue.client.firstItems(call, wait: wait)
+        return results.first
     }
 
     /// Returns false for an unfinished job, and throws for one that finished without evidence of success.

@@ -1,4 +1,5 @@
 import Messaging
+import Synchronization
 
 #if Tracing
     import Tracing
@@ -17,15 +18,52 @@ import Messaging
     }
 #endif
 
+/// The traces of the latest sends whose outcome is unknown, by their generated keys.
+final class UnsettledTraces: Sendable {
+    private static let countMax = 1000
+    private let traces = Mutex<[(key: String, attributes: [String: String])]>([])
+
+    subscript(key: String) -> [String: String]? {
+        traces.withLock { traces in traces.last { $0.key == key }?.attributes }
+    }
+
+    func add(_ attributes: [String: String], for key: String) {
+        traces.withLock { traces in
+            if traces.count == Self.countMax { traces.removeFirst() }
+            traces.append((key, attributes))
+        }
+    }
+}
+
+extension TandemClient {
+    /// Posts a message with the current trace, unless the caller chose a key. A retry can have another trace, and the
+    /// cluster rejects a key that is reused with other attributes. For the same reason, a retry with the key from an
+    /// error repeats the original trace.
+    func postWithTrace<Value: Decodable>(_ message: OutgoingMessage, copies: Int?, key: String?)
+        async throws(TandemError) -> Value
+    {
+        let trace = key.map { unsettledTraces[$0] ?? [:] } ?? message.currentTrace
+        var message = message
+        if !trace.isEmpty { message.attributes = trace.merging(message.attributes ?? [:]) { $1 } }
+        do throws(TandemError) {
+            return try await post(message, copies: copies, key: key)
+        } catch {
+            if key == nil, !trace.isEmpty, let key = error.idempotencyKey { unsettledTraces.add(trace, for: key) }
+            throw error
+        }
+    }
+}
+
 extension OutgoingMessage {
-    /// Adds the current trace to the attributes, unless the caller chose a key. A retry can have another trace, and
-    /// the cluster rejects a key that is reused with other attributes.
-    mutating func addTrace(idempotencyKey: String?) {
+    /// The attributes that the current trace adds to this message.
+    fileprivate var currentTrace: [String: String] {
         #if Tracing
-            guard idempotencyKey == nil, let context = InstrumentationContext.current else { return }
+            guard let context = InstrumentationContext.current else { return [:] }
             var traced = attributes ?? [:]
             InstrumentationSystem.instrument.inject(context, into: &traced, using: AttributeCarrier())
-            if !traced.isEmpty { attributes = traced }
+            return traced.filter { attributes?[$0.key] == nil }
+        #else
+            return [:]
         #endif
     }
 }

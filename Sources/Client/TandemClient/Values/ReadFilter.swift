@@ -1,18 +1,19 @@
-/// Selects the messages of a page or a stream. A message must meet every condition that is set.
+/// Selects the messages of a page or a stream. A message must meet every condition that is set, except that
+/// recipients add to the conversations of a participant.
 ///
 /// ```swift
 /// let filter = ReadFilter(recipientPrefix: "orders.", match: ["kind": ["paid", "lost"]])
 /// for try await message in client.follow(matching: filter) { print(message.content) }
 /// ```
 public struct ReadFilter: Hashable, Sendable {
-    /// Any of these 1 to 100 recipients. Names are literal, not patterns.
+    /// Any of these recipients, of which about 100 fit into a read. Names are literal, not patterns.
     public var recipients: [String]?
     /// Every recipient that starts with these bytes. It can't be combined with `recipients`.
     public var recipientPrefix: String?
     /// The sender.
     public var sender: String?
     /// One name for the messages from or to it, or two for the messages between them. It can't be combined with
-    /// `recipients`, `recipientPrefix` or `sender`.
+    /// `sender`. With one name, `recipients` or `recipientPrefix` adds the messages to those recipients.
     public var participants: [String]?
     /// Each of these attributes must have one of its values. A name can't contain `=`.
     public var match: [String: [String]]
@@ -34,6 +35,19 @@ public struct ReadFilter: Hashable, Sendable {
     public init(participants: [String], match: [String: [String]] = [:]) {
         self.init(match: match)
         self.participants = participants
+    }
+
+    /// Creates a filter for the conversations of one name, together with the messages to some recipients, such as
+    /// rooms. With recipients, it requires nodes of version 0.7.0 or newer.
+    public init(participant: String, recipients: [String], match: [String: [String]] = [:]) {
+        self.init(recipients: recipients.isEmpty ? nil : recipients, match: match)
+        participants = [participant]
+    }
+
+    /// Like ``init(participant:recipients:match:)``, for every recipient that starts with a prefix.
+    public init(participant: String, recipientPrefix: String, match: [String: [String]] = [:]) {
+        self.init(recipientPrefix: recipientPrefix, match: match)
+        participants = [participant]
     }
 
     init(recipient: String?, sender: String?) { self.init(recipients: recipient.map { [$0] }, sender: sender) }

@@ -1,7 +1,7 @@
 import CTandemCurl
-import Glibc
 import HTTPTypes
 import TandemHTTPTransport
+import TandemLibC
 
 extension HTTPTransfer {
     /// Translates libcurl's outcome of this transfer.

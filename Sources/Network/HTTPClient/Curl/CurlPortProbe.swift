@@ -1,5 +1,5 @@
 import CTandemCurl
-import Glibc
+import TandemLibC
 
 /// Checks whether a process listens on a port.
 package enum PortProbe {

@@ -1,5 +1,5 @@
 import CTandemCurl
-import Glibc
+import TandemLibC
 
 /// A descriptor that wakes a client's thread. It stays open until the last reference is released, so that a late signal
 /// can't reach another file that reuses the descriptor.

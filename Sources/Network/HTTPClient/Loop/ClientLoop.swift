@@ -75,9 +75,7 @@ struct ClientLoop {
         }
         let transfer = HTTPTransfer(job: job, origin: origin, call: HTTPClientCall(id: job.id, inbox: inbox), now: .now)
         transfers[job.id] = transfer
-        // Streams bypass the connection limit, or they could block other requests indefinitely.
-        let isAlone = job.request.streaming != nil
-        if isAlone || queues.admit(job.id, to: origin) { start(transfer) } else { watch(transfer) }
+        if transfer.bypassesQueue || queues.admit(job.id, to: origin) { start(transfer) } else { watch(transfer) }
     }
 
     private mutating func start(_ transfer: HTTPTransfer) {
@@ -113,7 +111,7 @@ struct ClientLoop {
         } else {
             complete(transfer.job, transfer.partialResponse.map { .success($0) } ?? result)
         }
-        guard transfer.request.streaming == nil, let next = queues.release(transfer.origin) else { return }
+        guard !transfer.bypassesQueue, let next = queues.release(transfer.origin) else { return }
         guard let waiting = transfers[next] else { preconditionFailure("request \(next) waits but is unknown") }
         start(waiting)
     }

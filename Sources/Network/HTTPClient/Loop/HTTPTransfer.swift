@@ -59,6 +59,9 @@ final class HTTPTransfer {
     /// Identifies the origin's connections. A collision would only cost new connections.
     var pool: Int { origin.utf8.reduce(0) { $0 &* 31 &+ Int($1) } }
 
+    /// Streams always bypass the connection limit, or they could block other requests indefinitely.
+    var bypassesQueue: Bool { request.bypassesQueue || request.streaming != nil }
+
     var isWaiting: Bool {
         if case .waiting = phase { return true }
         return false

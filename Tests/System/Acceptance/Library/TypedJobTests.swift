@@ -181,6 +181,47 @@ final class TypedJobTests: AcceptanceTestCase {
         await assertThrows(.rejected, "register") { try await TandemWorker(queue: queue).run() }
     }
 
+    func testAHandleCancelsItsJobInEveryState() async throws {
+        let queue = try await makeQueue()
+        let leased = try await queue.enqueue(Ping())
+        let waiting = try await queue.enqueue(Ping())
+        let done = try await queue.enqueue(Ping())
+        let deliveries = try await queue.lease(max: 3)
+        try await queue.nack([deliveries[1]], delay: .seconds(600))
+        try await queue.ack([deliveries[2]])
+        let due = try await queue.enqueue(Ping(), deliver: .after(.milliseconds(1)))
+        let running = try await queue.lease(wait: .seconds(20))
+        XCTAssertEqual(running.map(\.message.scheduled), [due.id])
+        let unread = try await queue.enqueue(Ping())
+        let delayed = try await queue.enqueue(Ping(), deliver: .after(.seconds(600)))
+
+        for (job, cause) in [(leased, "no"), (waiting, "no"), (due, "no"), (unread, "deleted"), (delayed, "deleted")] {
+            let results = try await [job.cancel(reason: "no"), job.cancel()]
+            XCTAssertEqual(results, [true, false], "\(job)")
+            await assertThrows(.jobFailed, ": \(cause)") { try await job.result() }
+        }
+        let isCancelled = try await done.cancel()
+        XCTAssertFalse(isCancelled)
+        try await done.result()
+    }
+
+    func testAJobGoesToTheRecipientOfItsQueue() async throws {
+        let recipient = party + ".emails"
+        let creator = TandemClient(urls: nodes.map(\.url))
+        let created = try await creator.createQueue(party) { $0.recipient = recipient }
+        addTeardownBlock { try await created.remove() }
+        let job = try await client.consumer(party).enqueue(Add(left: 1))
+        // No queue has this name, so the handle must find the queue that gets the recipient's messages.
+        let byRecipient = try await client.consumer(recipient).enqueue(Add(left: 2))
+        try await worker(for: created).run()
+        let results = try await [job.result(), byRecipient.result()]
+        XCTAssertEqual(results, [1, 2])
+
+        let ambiguous = try await creator.createQueue(party + ".both") { $0.recipients = [recipient, recipient + "2"] }
+        addTeardownBlock { try await ambiguous.remove() }
+        await assertThrows(.rejected, "can't choose a recipient") { try await ambiguous.enqueue(Ping()) }
+    }
+
     func testAnUndecodableMessageDoesNotEndAStream() async throws {
         let value = Message(sent: .now)
         let first = try await client.post(value, to: party)

@@ -1,0 +1,107 @@
+import HTTPTypes
+import TandemAPI
+
+// A queue's recipient can differ from its name, and after a rename or a split, its jobs belong to another queue.
+extension TandemConsumer {
+    /// A job can go to the last known recipient, so a refresh must not delay it for long.
+    private static let refreshTimeout = Duration.seconds(1)
+
+    /// Performs a call that returns the consumer, and remembers its recipients.
+    func status(from call: Call) async throws(TandemError) -> Status {
+        let status: Status = try await client.result(of: call)
+        client.queues.update(name) { $0.filter = status.settings.filter }
+        return status
+    }
+
+    /// The recipient whose messages reach this queue.
+    func recipientOfJobs() async throws(TandemError) -> String {
+        if client.queues.claimRead(of: name) { try await readRecipients() }
+        guard let filter = client.queues[name]?.filter, filter.selectsRecipients, !filter.names(name) else {
+            return name
+        }
+        if let recipients = filter.recipients, recipients.count == 1 { return recipients[0] }
+        let selection = filter.recipients?.joined(separator: ", ") ?? "\(filter.recipientPrefix ?? "")…"
+        throw TandemError(
+            .rejected,
+            "the queue \(name) gets the messages to \(selection), so enqueue can't choose a recipient; "
+                + "send OutgoingMessage(sender:recipient:job:) instead"
+        )
+    }
+
+    private func readRecipients() async throws(TandemError) {
+        let isKnown = client.queues[name] != nil
+        var call = Call(.get, path, isWrite: false)
+        if isKnown { call.timeout = min(Self.refreshTimeout, client.configuration.timeout) }
+        do throws(TandemError) {
+            _ = try await status(from: call)
+        } catch {
+            // The token may only be allowed to send, or the queue may not exist yet. The send reports any other cause.
+            guard isKnown || error.code == .rejected else { throw error }
+            client.queues.update(name) { _ in }
+        }
+    }
+
+    /// Returns a job that was enqueued here, and the queue that has it.
+    func locateJob(id: UInt64, wait: Duration = .zero) async throws(TandemError) -> (job: Job, queue: TandemConsumer) {
+        let missing: TandemError
+        do throws(TandemError) {
+            return (try await job(id: id, wait: wait), self)
+        } catch {
+            guard error.isJobMissing else { throw error }
+            missing = error
+        }
+        if let successor = client.queues[name]?.successor, let found = try await find(id, in: successor, wait: wait) {
+            return found
+        }
+        for other in try await queuesWithTheSameRecipient() {
+            guard let found = try await find(id, in: other, wait: wait) else { continue }
+            client.queues.update(name) { $0.successor = other }
+            return found
+        }
+        let remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs."
+        throw TandemError(missing.code, "\(missing.message) \(remedy)", problem: missing.problem)
+    }
+
+    private func find(_ id: UInt64, in name: String, wait: Duration) async throws(TandemError)
+        -> (job: Job, queue: TandemConsumer)?
+    {
+        let queue = client.consumer(name)
+        do throws(TandemError) {
+            return (try await queue.job(id: id, wait: wait), queue)
+        } catch {
+            guard error.isJobMissing || error.problem?.status == 403 else { throw error }
+            return nil
+        }
+    }
+
+    /// Returns none if the recipient is ambiguous, or the token can't list queues.
+    private func queuesWithTheSameRecipient() async throws(TandemError) -> [String] {
+        var names: [String] = []
+        do throws(TandemError) {
+            let recipient = try await recipientOfJobs()
+            var next: Call? = Call(.get, "/consumers?limit=1000", isWrite: false)
+            while let call = next {
+                let page: Listing<Status> = try await client.listing(call)
+                names += page.items.filter { $0.name != name && $0.settings.filter.names(recipient) }.map(\.name)
+                next = page.next
+            }
+        } catch {
+            guard error.code == .rejected else { throw error }
+        }
+        return names
+    }
+}
+
+extension ReadFilter {
+    fileprivate var selectsRecipients: Bool { recipients != nil || recipientPrefix != nil }
+
+    /// Whether the filter selects this recipient explicitly. Names are compared byte by byte.
+    fileprivate func names(_ recipient: String) -> Bool {
+        if let recipientPrefix { return recipient.utf8.starts(with: recipientPrefix.utf8) }
+        return recipients?.contains { $0.utf8.elementsEqual(recipient.utf8) } ?? false
+    }
+}
+
+extension TandemError {
+    fileprivate var isJobMissing: Bool { ["no-such-message", "no-such-consumer"].contains(problem?.name) }
+}
