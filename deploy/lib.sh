@@ -22,7 +22,7 @@ usage_error() {
 }
 
 # Keeps the processes that a script starts away from a cluster that the caller's environment names.
-unset_cluster_variables() { unset TANDEM_URL TANDEM_JOIN TANDEM_VOTER TANDEM_WITNESS TANDEM_ADVERTISE; }
+unset_cluster_variables() { unset TANDEM_URL TANDEM_JOIN TANDEM_VOTER TANDEM_WITNESS TANDEM_ADVERTISE TANDEM_TEST_URL; }
 # No script needs the credentials of the caller's cluster.
 unset TANDEM_SECRET TANDEM_TOKEN TANDEM_TOKEN_FILE TANDEM_CA TANDEM_TLS_CERT TANDEM_TLS_KEY TANDEM_PROXY
 

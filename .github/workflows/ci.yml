@@ -40,3 +40,16 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: .ci/run ${{ inputs.full && '--full' || '' }}
+
+  # The server needs Linux, so this job only builds the client libraries.
+  macos:
+    runs-on: macos-26
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: maxim-lobanov/setup-xcode@v1
+        with:
+          xcode-version: latest-stable
+      - run: swift build --target TandemURLSession
+      - run: swift build --target TandemTesting
+      - run: swift build --target TandemClient --traits ServiceLifecycle,Tracing

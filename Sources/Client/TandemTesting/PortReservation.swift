@@ -1,5 +1,5 @@
 import Foundation
-import Glibc
+import TandemLibC
 
 /// Reserves local ports for the lifetime of this value, so that no other throwaway cluster uses them, in this or
 /// another process.
@@ -39,7 +39,7 @@ package final class PortReservation: Sendable {
 
     /// Whether the port can be bound.
     private static func isFree(_ port: UInt16) -> Bool {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        let descriptor = socket(AF_INET, streamSocketType, 0)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
         var address = sockaddr_in()

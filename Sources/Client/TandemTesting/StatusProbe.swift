@@ -1,6 +1,6 @@
 import Foundation
 import HTTPTypes
-import TandemHTTPClient
+import TandemClient
 import TandemHTTPTransport
 
 /// Asks nodes for their state.
@@ -10,10 +10,11 @@ struct StatusProbe: Sendable {
         var state: String
     }
 
-    private let client: HTTPClient
+    private let client: any ClientTransport
 
     init(authoritiesFile: String?) {
-        client = HTTPClient(name: "testing", tls: authoritiesFile.map { HTTPClientTLS(authoritiesFile: $0) })
+        let tls = authoritiesFile.map { HTTPClientTLS(authoritiesFile: $0) }
+        client = TandemClient.defaultTransport(name: "testing", tls: tls)
     }
 
     /// A node's status, or nil if it does not respond.
@@ -33,7 +34,8 @@ struct StatusProbe: Sendable {
     private func get(_ url: String, headers: HTTPFields = [:]) async -> HTTPClientResponse? {
         // Ignore errors: the node may be down, paused or not listening yet.
         try? await client.send(
-            HTTPClientRequest(url: url, headers: headers, timeout: .seconds(1), connectTimeout: .milliseconds(500))
+            HTTPClientRequest(url: url, headers: headers, timeout: .seconds(1), connectTimeout: .milliseconds(500)),
+            cancellation: CancellationToken()
         )
     }
 }

@@ -1,7 +1,7 @@
-import Glibc
 import Synchronization
+import TandemLibC
 
-/// Faults that a test can cause. Each call returns when it is done.
+/// Faults that a test can cause. Each call returns when it is done. On a shared cluster, a fault skips the test.
 extension ThrowawayCluster {
     /// Kills a node with SIGKILL. Data that it has not written or sent is lost.
     public func kill(_ node: String) async throws {
@@ -20,6 +20,7 @@ extension ThrowawayCluster {
 
     /// Kills all nodes simultaneously.
     public func killAll() async throws {
+        try requireOwnNodes(to: "kill nodes")
         let running = nodes.compactMap { self.running($0) }
         for process in running { process.send(SIGKILL) }
         let gone = try await Deadline.poll(within: .seconds(30)) { running.allSatisfy { $0.ended != nil } ? true : nil }
@@ -68,7 +69,7 @@ extension ThrowawayCluster {
     public func primary(within time: Duration = .seconds(30)) async throws -> String {
         let token = adminToken.withLock { $0 }
         let primary = try await Deadline.poll(within: time) { () -> String? in
-            for node in nodes where running(node) != nil {
+            for node in nodes where isShared || running(node) != nil {
                 if let status = await probe.status(of: url(of: node), token: token), status.state == "leader",
                     await probe.isReady(url(of: node))
                 {
@@ -78,7 +79,8 @@ extension ThrowawayCluster {
             return nil
         }
         guard let primary else {
-            throw ThrowawayClusterError(.timedOut, "No primary was elected within \(time).\n\(logs())")
+            let hint = isShared ? " \(ExistingCluster.urlVariable) must list every voter." : ""
+            throw ThrowawayClusterError(.timedOut, "No primary was elected within \(time).\(hint)\n\(logs())")
         }
         return primary
     }
@@ -109,6 +111,7 @@ extension ThrowawayCluster {
     }
 
     private func process(_ node: String) throws -> NodeProcess {
+        try requireOwnNodes(to: "kill, stop or pause a node")
         guard let process = running(node) else { throw ThrowawayClusterError(.misuse, "Node \(node) is not running.") }
         return process
     }

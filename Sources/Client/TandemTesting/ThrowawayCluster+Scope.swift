@@ -3,7 +3,8 @@ import Synchronization
 
 /// Runs `body` with a new cluster, and always stops the cluster afterwards.
 ///
-/// It prints the nodes' logs if `body` throws, or if an assertion of XCTest or Swift Testing fails in it.
+/// It prints the nodes' logs if `body` throws, or if an assertion of XCTest or Swift Testing fails in it. If
+/// `TANDEM_TEST_URL` is set, the test shares that cluster instead; see ``ThrowawayCluster``.
 ///
 /// ```swift
 /// try await withThrowawayCluster(nodes: 3) { cluster in
@@ -49,8 +50,8 @@ nonisolated(nonsending) public func withThrowawayCluster<Value>(
     return try result.get()
 }
 
-// A statically linked program has no testing frameworks.
-#if canImport(Testing) && canImport(XCTest)
+// A statically linked program has no testing frameworks. Other platforms than Linux have no logs to print.
+#if os(Linux) && canImport(Testing) && canImport(XCTest)
     import Testing
     import XCTest
 

@@ -42,6 +42,7 @@ extension ThrowawayCluster {
     }
 
     private func runTokenCommand(_ arguments: [String], name: String) async throws -> String {
+        try requireOwnNodes(to: "create tokens or keys")
         guard let secretFile else {
             throw ThrowawayClusterError(.misuse, "This cluster has no secret. Start it with startSecured.")
         }

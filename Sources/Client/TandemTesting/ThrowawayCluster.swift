@@ -1,7 +1,7 @@
 public import Foundation
-import Glibc
 import Synchronization
 public import TandemClient
+import TandemLibC
 
 /// A temporary cluster of real `tandem` processes on free local ports, for one test.
 ///
@@ -9,6 +9,9 @@ public import TandemClient
 /// also exit if the test process exits or crashes.
 ///
 /// ``withThrowawayCluster(nodes:witness:secured:flags:_:)`` starts and stops one for you.
+///
+/// Only Linux can run the nodes. If `TANDEM_TEST_URL` lists the URLs of a cluster that already runs, tests share that
+/// cluster instead, on any platform. They must then use ``name(_:)``, and a call that controls a node skips its test.
 public final class ThrowawayCluster: Sendable {
     /// The node names: the initial primary, the other voters, the witness, then nodes that joined later.
     public var nodes: [String] { founders + joined.withLock { $0.map(\.name) } }
@@ -16,19 +19,23 @@ public final class ThrowawayCluster: Sendable {
     public let witness: String?
     /// The names of the nodes that hold messages.
     public var voters: [String] { nodes.filter { $0 != witness } }
-    /// The directory with a folder for each node's data and log.
+    /// The directory with a folder for each node's data and log. It does not exist if the cluster is shared.
     public let directory: URL
-    /// The path of the secret file, or nil if the cluster is not secured.
+    /// The path of the secret file, or nil if the cluster is shared or not secured.
     public let secretFile: String?
     /// The path of the CA file for clients, or nil if the cluster is not secured.
     public let authoritiesFile: String?
 
     let probe: StatusProbe
     let adminToken = Mutex<String?>(nil)
+    /// Empty if the nodes are this object's own processes.
+    let sharedNodes: [ExistingCluster.Node]
+    let namePrefix = "test-\(String(UInt64.random(in: .min ... .max), radix: 36))."
+    /// Empty if the cluster is shared.
     let binary: String
     /// The initial members.
     private let founders: [String]
-    private let ports: PortReservation
+    private let ports: PortReservation?
 
     /// A node that joined later.
     private struct Joined {
@@ -45,6 +52,8 @@ public final class ThrowawayCluster: Sendable {
     private let clients = Mutex<[TandemClient]>([])
 
     /// Starts a cluster and waits until all nodes are ready.
+    ///
+    /// A shared cluster keeps its own nodes, whatever `nodes` and `witness` say. With `flags`, the test is skipped.
     ///
     /// - Parameters:
     ///   - nodes: The number of voters: 1, 2, 3 or 5.
@@ -72,9 +81,17 @@ public final class ThrowawayCluster: Sendable {
         secured: Bool = false,
         flags: [String] = [],
         places: [String: NodePlace],
+        existing: ExistingCluster? = ExistingCluster(),
         in directory: URL = FileManager.default.temporaryDirectory,
         within time: Duration = .seconds(30)
     ) async throws -> ThrowawayCluster {
+        if let existing {
+            if !flags.isEmpty { try skipTest(thatWould: "set flags") }
+            if secured, !existing.isSecured { try skipTest(thatWould: "require tokens") }
+            let cluster = ThrowawayCluster(existing, nodes: try await existing.nodes(within: time), parent: directory)
+            try await cluster.waitUntilServing(within: time)
+            return cluster
+        }
         let cluster = try ThrowawayCluster(
             voters: nodes,
             witness: witness,
@@ -111,6 +128,7 @@ public final class ThrowawayCluster: Sendable {
         founders = ["a", "b", "c", "d", "e"].dropLast(5 - count) + (hasWitness ? ["w"] : [])
         self.flags = flags
         self.places = places
+        sharedNodes = []
         binary = try TandemBinary.locate()
         ports = try PortReservation(count: founders.count)
         directory = parent.appendingPathComponent("tandem-testing-\(UUID().uuidString)")
@@ -120,17 +138,37 @@ public final class ThrowawayCluster: Sendable {
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     }
 
+    private init(_ existing: ExistingCluster, nodes: [ExistingCluster.Node], parent: URL) {
+        precondition(!nodes.isEmpty, "a shared cluster has a node")
+        sharedNodes = nodes
+        witness = nodes.first(where: \.isWitness)?.name
+        founders = nodes.map(\.name)
+        flags = []
+        places = [:]
+        binary = ""
+        ports = nil
+        directory = parent.appendingPathComponent("tandem-testing-\(UUID().uuidString)")
+        secretFile = nil
+        authoritiesFile = existing.authoritiesFile
+        probe = StatusProbe(authoritiesFile: authoritiesFile)
+        adminToken.withLock { $0 = existing.token }
+    }
+
     deinit {
         // Cleans up after tests that forget `stop()`, without waiting.
         for process in processes.withLock({ $0.values }) { process.send(SIGKILL) }
         try? FileManager.default.removeItem(at: directory)
     }
 
-    /// Kills all nodes and deletes their directory.
+    /// Kills all nodes and deletes their directory. A shared cluster keeps running.
     ///
     /// - Parameter printingLogs: Whether to print the tail of each node's log first, to diagnose a failed test.
     public func stop(printingLogs: Bool = false) async {
-        if printingLogs { print(logs(lines: 400)) }
+        if isShared {
+            await removeNamedResources()
+        } else if printingLogs {
+            print(logs(lines: 400))
+        }
         for client in clients.withLock({ $0 }) { client.close() }
         probe.close()
         let running = processes.withLock { $0.values.filter { $0.ended == nil } }
@@ -146,6 +184,7 @@ public final class ThrowawayCluster: Sendable {
     ///   - node: A name that the cluster has not used before.
     ///   - learner: Whether the node remains a learner.
     public func join(_ node: String, learner: Bool = false, within time: Duration = .seconds(30)) async throws {
+        try requireOwnNodes(to: "add a node")
         guard !nodes.contains(node) else { throw ThrowawayClusterError(.misuse, "Node \(node) already exists.") }
         let late = Joined(name: node, ports: try PortReservation(count: 1))
         joined.withLock { $0.append(late) }
@@ -157,6 +196,7 @@ public final class ThrowawayCluster: Sendable {
     ///
     /// - Parameter rejoining: Whether the old node is still a member and must be removed first.
     public func replace(_ node: String, rejoining: Bool = false, within time: Duration = .seconds(30)) async throws {
+        try requireOwnNodes(to: "replace a node")
         guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) is still running.") }
         try FileManager.default.removeItem(at: dataDirectory(of: node))
         let asWitness = node == witness ? ["--witness", "\(node)=\(url(of: node))"] : []
@@ -177,7 +217,10 @@ public final class ThrowawayCluster: Sendable {
     private var scheme: String { secretFile == nil ? "http://" : "https://" }
 
     /// The URL at which clients reach a node, such as `http://127.0.0.1:20123`.
+    ///
+    /// A shared cluster may lack a node that the test expects. Its first node then serves that node's calls.
     public func url(of node: String) -> String {
+        guard let ports else { return (sharedNodes.first { $0.name == node } ?? sharedNodes[0]).url }
         if let late = joined.withLock({ $0.first { $0.name == node } }) {
             return "\(scheme)127.0.0.1:\(late.ports.ports[0])"
         }
@@ -205,7 +248,7 @@ public final class ThrowawayCluster: Sendable {
         return client
     }
 
-    /// A node's process id, or nil if it is not running.
+    /// A node's process id, or nil if it is not running, or the cluster is shared.
     public func processID(of node: String) -> Int32? {
         running(node)?.processID
     }
@@ -221,7 +264,8 @@ public final class ThrowawayCluster: Sendable {
 
     /// The tail of each node's log, labelled with the node's name.
     public func logs(lines: Int = 40) -> String {
-        nodes.map { node in
+        guard !isShared else { return "The nodes in \(ExistingCluster.urlVariable) have their own logs." }
+        return nodes.map { node in
             let last = log(of: node).split(separator: "\n").suffix(lines).joined(separator: "\n")
             return "--- node \(node), \(url(of: node)), \(state(of: node)) ---\n\(last)"
         }.joined(separator: "\n")
@@ -240,7 +284,7 @@ public final class ThrowawayCluster: Sendable {
     // MARK: Processes
 
     func running(_ node: String) -> NodeProcess? {
-        precondition(nodes.contains(node), "no node \(node) in \(nodes)")
+        precondition(isShared || nodes.contains(node), "no node \(node) in \(nodes)")
         return processes.withLock { $0[node] }.flatMap { $0.ended == nil ? $0 : nil }
     }
 
@@ -250,6 +294,7 @@ public final class ThrowawayCluster: Sendable {
 
     /// Starts a node's process without waiting until it is ready.
     func launch(_ node: String) async throws {
+        try requireOwnNodes(to: "start a node")
         guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) is already running.") }
         var arguments = (places[node]?.launcher ?? []) + [binary]
         arguments += ["serve", "--id", node] + addressFlags(of: node)
@@ -263,6 +308,7 @@ public final class ThrowawayCluster: Sendable {
         let process = try await NodeProcess.start(arguments + flags, log: logFile(of: node).path)
         processes.withLock { $0[node] = process }
     }
+
     private func addressFlags(of node: String) -> [String] {
         let url = url(of: node)
         guard let place = places[node], place.name != nil, let port = url.split(separator: ":").last else {

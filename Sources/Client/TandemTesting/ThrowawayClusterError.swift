@@ -1,5 +1,7 @@
+public import Foundation
+
 /// An error from a `ThrowawayCluster` operation.
-public struct ThrowawayClusterError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct ThrowawayClusterError: LocalizedError, Hashable, Sendable, CustomStringConvertible {
     /// The category of the failure.
     public enum Code: Hashable, Sendable {
         /// The `tandem` executable was not found.
@@ -19,6 +21,8 @@ public struct ThrowawayClusterError: Error, Hashable, Sendable, CustomStringConv
 
     /// The same as `message`.
     public var description: String { message }
+    /// The same as `message`. It is also the `localizedDescription`.
+    public var errorDescription: String? { message }
 
     init(_ code: Code, _ message: String) {
         self.code = code

@@ -22,7 +22,7 @@ package struct TestEnvironment: Sendable {
         for name in ["TANDEM_URL", "TANDEM_JOIN", "TANDEM_VOTER", "TANDEM_WITNESS", "TANDEM_ADVERTISE"] {
             unsetenv(name)
         }
-        for name in ["SECRET", "TOKEN", "TOKEN_FILE", "CA", "TLS_CERT", "TLS_KEY", "PROXY"] {
+        for name in ["SECRET", "TOKEN", "TOKEN_FILE", "CA", "TLS_CERT", "TLS_KEY", "PROXY", "TEST_URL"] {
             unsetenv("TANDEM_\(name)")
         }
         if environment.ignoresURL {

@@ -73,20 +73,32 @@ final class BoundaryTests: XCTestCase {
     func testTheClientImportsOnlyPortableModulesOnApplePlatforms() throws {
         let targets = [
             "TandemCoding", "TandemHTTPTransport", "Messaging", "TandemAPI", "TandemClient", "TandemURLSession",
-            "TandemURLSessionTransport",
+            "TandemURLSessionTransport", "TandemLibC", "TandemTesting",
         ]
-        let allowed = targets + ["Darwin", "Dispatch", "Foundation", "HTTPTypes", "Logging", "Synchronization"]
+        let system = ["Darwin", "Dispatch", "Foundation", "Synchronization", "Testing", "XCTest"]
+        let allowed = targets + system + ["HTTPTypes", "Logging"]
         for file in try SourceTree.swiftSources() where targets.contains(file.target) {
             XCTAssertEqual(imports(of: file, onLinux: false).subtracting(allowed), [], file.path)
         }
     }
 
-    /// By convention, conditional imports have Linux in the `#if` branch and Apple platforms in the `#else` branch.
+    func testTheClientLibrariesImportTheirCLibraryInOnePlace() throws {
+        let targets = [
+            "TandemAPI", "TandemClient", "TandemHTTPClient", "TandemHTTPTransport", "TandemTesting", "TandemThreads",
+            "TandemURLSession", "TandemURLSessionTransport",
+        ]
+        for file in try SourceTree.swiftSources() where targets.contains(file.target) {
+            XCTAssertEqual(code(in: file, matches: /\bimport (Darwin|Glibc|Musl)\b/), [], file.path)
+        }
+    }
+
+    /// By convention, conditional imports have Linux in the first branches and Apple platforms in the `#else` branch.
     private func imports(of file: SourceTree.File, onLinux: Bool) -> Set<String> {
         var modules: Set<String> = []
         var isActive = true
         for line in file.code.lines where line.hasPrefix("#") || line.contains("import ") {
-            if line.hasPrefix("#") { isActive = line.hasPrefix("#endif") || line.hasPrefix("#if") == onLinux }
+            let isOfLinux = line.hasPrefix("#if") || line.hasPrefix("#elseif")
+            if line.hasPrefix("#") { isActive = line.hasPrefix("#endif") || isOfLinux == onLinux }
             if isActive, let match = line.firstMatch(of: /\bimport\s+(\w+)/) { modules.insert(String(match.1)) }
         }
         return modules

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import ProcessTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
@@ -76,6 +77,74 @@ final class ThrowawayClusterTests: SystemTestCase {
         } catch let error as ThrowawayClusterError {
             XCTAssertEqual(error.code, .couldNotStart)
             XCTAssertTrue(error.message.contains("--max-message"), error.message)
+        }
+    }
+
+    func testASendAndAStreamLeaveAPrimaryThatHangs() async throws {
+        let cluster = try await ThrowawayCluster.start(nodes: 3)
+        self.cluster = cluster
+        let primary = try await cluster.primary()
+        var configuration = TandemClient.Configuration()
+        // Only the health check can move the send in time.
+        configuration.attemptTimeout = .seconds(60)
+        let urls = [cluster.url(of: primary)] + cluster.nodes.filter { $0 != primary }.map(cluster.url(of:))
+        let client = TandemClient(urls: urls, configuration: configuration)
+        defer { client.close() }
+        var stream = client.follow(recipient: "y").makeAsyncIterator()
+        let first = try await client.send(from: "x", to: "y", content: "before")
+        var received = [try await stream.next()]
+
+        try cluster.pause(primary)
+        let second = try await client.send(from: "x", to: "y", content: "during")
+        received.append(try await stream.next())
+        try cluster.resume(primary)
+        try await cluster.waitUntilServing()
+
+        let stored = try await cluster.client(for: primary).messages(recipient: "y").messages
+        XCTAssertEqual(stored, [first, second])
+        XCTAssertEqual(received, [first, second])
+    }
+
+    func testTestsCanShareAClusterThatAlreadyRuns() async throws {
+        let cluster = try await ThrowawayCluster.startSecured(nodes: 2, witness: true, flags: TestEnvironment.steady)
+        self.cluster = cluster
+        var variables = ["TANDEM_TEST_URL": cluster.urls.joined(separator: ", ")]
+        variables["TANDEM_TEST_CA"] = cluster.authoritiesFile
+        await assertThrows("TANDEM_TEST_TOKEN") { _ = try await self.share(variables) }
+        variables["TANDEM_TEST_TOKEN"] = try await cluster.token(for: "tests", scopes: ["admin"])
+
+        let (shared, other) = try await (share(variables), share(variables))
+        XCTAssertEqual([shared.nodes, shared.voters], [["a", "b", "w"], ["a", "b"]])
+        XCTAssertNotEqual(shared.name("jobs"), other.name("jobs"))
+        for test in [shared, other] { try await test.client(for: "c").createQueue(test.name("jobs")) }
+        let primary = try await shared.primary()
+        await assertThrows("skip: ") { try await shared.kill(primary) }
+        await assertThrows("skip: ") { try await shared.killAll() }
+        await assertThrows("skip: ") { try shared.pause(primary) }
+        await assertThrows("skip: ") { try await shared.restartAll() }
+        await assertThrows("skip: ") { try await shared.join("d") }
+        await assertThrows("skip: ") { try await shared.replace("b") }
+        await assertThrows("skip: ") { _ = try await shared.token(for: "bob", scopes: ["read"]) }
+        await assertThrows("skip: ") { _ = try await self.share(variables, flags: ["--max-batch", "1"]) }
+
+        await shared.stop()
+        let remaining = try await other.client().consumers().reduce(into: [String]()) { $0.append($1.name) }
+        XCTAssertEqual(remaining, [other.name("jobs")])
+        await other.stop()
+    }
+
+    private func share(_ variables: [String: String], flags: [String] = []) async throws -> ThrowawayCluster {
+        let existing = try XCTUnwrap(ExistingCluster(environment: variables))
+        return try await ThrowawayCluster.start(nodes: 3, witness: false, flags: flags, places: [:], existing: existing)
+    }
+
+    private func assertThrows(_ text: String, line: UInt = #line, _ body: () async throws -> Void) async {
+        do {
+            try await body()
+            XCTFail("no error", line: line)
+        } catch {
+            let description = error is XCTSkip ? "skip: \(error)" : error.localizedDescription
+            XCTAssertTrue(description.contains(text), description, line: line)
         }
     }
 
