@@ -122,8 +122,8 @@ class SecuredArchiveTestCase: XCTestCase {
         return response.isEmpty ? [:] : try XCTUnwrap(json(response) as? [String: Any])
     }
 
-    func leaseJobs() throws -> [String] {
-        let deliveries = try call(200, "POST /consumers/jobs/lease", #"{"max":10}"#)["deliveries"]
+    func leaseJobs(of queue: String = "jobs") throws -> [String] {
+        let deliveries = try call(200, "POST /consumers/\(queue)/lease", #"{"max":10}"#)["deliveries"]
         return try XCTUnwrap(deliveries as? [[String: Any]]).map {
             try XCTUnwrap(($0["message"] as? [String: Any])?["content"] as? String)
         }

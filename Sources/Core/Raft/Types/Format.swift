@@ -14,7 +14,7 @@ package enum Format: UInt8, Comparable, Sendable {
     case fifth = 5
     /// Adds pipelined appends, and the workers, timeouts, cancellations and outcomes of jobs.
     case sixth = 6
-    /// The format of version 0.6.0. It can change without a migration until that version is released.
+    /// Adds the size limits of queues, atomic changes and cutovers, and the synced end of the log in snapshots.
     case seventh = 7
 
     package static let latest = Format.seventh
