@@ -6,6 +6,9 @@
 
 #include <curl/curl.h>
 
+_Static_assert(LIBCURL_VERSION_NUM >= CCURL_VERSION_MIN_NUMBER,
+               "Tandem needs libcurl " CCURL_VERSION_MIN " or newer. See 'Older systems' in its docs/CONTRIBUTING.md.");
+
 /* What CURLOPT_CONNECT_TO reads while a handle runs. */
 struct ccurl_direction {
   struct curl_slist node;
@@ -42,8 +45,11 @@ void ccurl_set_common_options(CURL *easy);
 /* Makes a handle connect to this address without resolving the host. NULL uses the URL's host. */
 void ccurl_direct(CURL *easy, struct ccurl_direction *direction, const char *address);
 
-/* Returns false if out of memory. */
+/* These return false if out of memory. Without `tls`, a handle trusts the system's CAs. */
 bool ccurl_set_tls(CURL *easy, const ccurl_tls *tls);
+bool ccurl_trust_system_bundle(CURL *easy);
+bool ccurl_trust_system_directory(CURL *easy);
+
 enum ccurl_tls_failure ccurl_tls_failure_of(const struct ccurl_transfer *transfer, CURLcode code);
 
 /* Adds a new socket to the pool of the transfer that opened it. Returns false if out of memory. */

@@ -3,12 +3,21 @@
 
 #include <string.h>
 
+static bool set_authorities(CURL *easy, const ccurl_tls *tls) {
+  if (!tls || !tls->authorities) return ccurl_trust_system_bundle(easy);
+  if (curl_easy_setopt(easy, CURLOPT_CAINFO, tls->authorities) != CURLE_OK) return false;
+  /* Otherwise libcurl keeps the file's contents for a day, and misses a rotation. */
+  curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+  /* libcurl reads only one file, so the system's CAs must come from their directory. */
+  if (tls->trusts_system) return ccurl_trust_system_directory(easy);
+  /* Otherwise libcurl also trusts that directory, and spends about 40 ms per connection loading it. */
+  curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+  return true;
+}
+
 bool ccurl_set_tls(CURL *easy, const ccurl_tls *tls) {
-  if (tls->authorities) {
-    if (curl_easy_setopt(easy, CURLOPT_CAINFO, tls->authorities) != CURLE_OK) return false;
-    /* Otherwise libcurl also trusts the system's directory, and spends about 40 ms per connection loading it. */
-    if (!tls->trusts_system) curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
-  }
+  if (!set_authorities(easy, tls)) return false;
+  if (!tls) return true;
   return curl_easy_setopt(easy, CURLOPT_SSLCERT, tls->certificate) == CURLE_OK &&
          curl_easy_setopt(easy, CURLOPT_SSLKEY, tls->key) == CURLE_OK;
 }

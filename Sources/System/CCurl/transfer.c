@@ -18,8 +18,6 @@ static const long IDLE_SECONDS_MAX = 45;
 /* A restarted host may have a new address, so DNS results are cached only briefly. */
 static const long NAME_SECONDS_MAX = 1;
 
-_Static_assert(LIBCURL_VERSION_NUM >= CCURL_VERSION_MIN_NUMBER, "install libcurl " CCURL_VERSION_MIN " or newer");
-
 bool ccurl_is_supported(void) { return curl_version_info(CURLVERSION_NOW)->version_num >= CCURL_VERSION_MIN_NUMBER; }
 
 bool ccurl_initialize(void) { return ccurl_is_supported() && curl_global_init(CURL_GLOBAL_ALL) == CURLE_OK; }
@@ -153,7 +151,7 @@ ccurl_transfer *ccurl_transfer_new(void *owner, const ccurl_callbacks *callbacks
     return NULL;
   }
   set_lasting_options(transfer);
-  if (tls && !ccurl_set_tls(transfer->easy, tls)) {
+  if (!ccurl_set_tls(transfer->easy, tls)) {
     ccurl_transfer_free(transfer);
     return NULL;
   }
