@@ -84,7 +84,7 @@ build_requirements=(
 )
 build_packages=("${build_requirements[@]#*=}")
 # What deploy/package needs in addition.
-packaging_packages=(build-essential debhelper libnats-dev patchelf pkg-config)
+packaging_packages=(build-essential debhelper jq libnats-dev patchelf pkg-config)
 
 has_apt() { hash dpkg-query apt-get 2>/dev/null; }
 
@@ -161,6 +161,21 @@ need_libraries() {
     # Without a compiler, every header would seem to be missing.
     need_files gcc=gcc stdio.h=libc6-dev
     need_files "${build_requirements[@]}"
+    need_recent_libcurl
+}
+
+# Prints the text of the macro $2 of the header $1.
+macro_text() { gcc -E -dM -include "$1" -x c /dev/null | sed -n "s/^#define $2 \"\(.*\)\"$/\1/p"; }
+
+# Of all libraries, only libcurl is too old on a supported distribution. The compiler would say so only after minutes.
+need_recent_libcurl() {
+    local found required
+    found=$(macro_text curl/curlver.h LIBCURL_VERSION)
+    required=$(macro_text "$root/Sources/System/CCurl/include/CCurl.h" CCURL_VERSION_MIN)
+    ! say "$required" "$found" | sort --version-sort --check=quiet || return 0
+    fail "libcurl $found is too old: building Tandem requires $required or newer.
+Run Tandem from its archive, which needs no libraries, or build it with a newer libcurl.
+\"Older systems\" in docs/CONTRIBUTING.md has the commands."
 }
 
 # Adds tandem-gateway to later builds.
@@ -221,6 +236,22 @@ need_python_tools() {
     python3 -m venv --clear "$venv" || fail "cannot create the virtual environment $venv"
     "$venv/bin/pip" install --quiet --disable-pip-version-check "$@" || fail "pip could not install (see above): $*"
     say "$venv $*" >"$venv/installed"
+}
+
+# Installs conda-forge packages into $tools/NAME, and adds them to PATH. Usage: need_conda_tools NAME PACKAGE ...
+need_conda_tools() {
+    local prefix=$tools/$1
+    shift
+    if [[ ! -f $prefix/installed || $(<"$prefix/installed") != "$prefix $*" ]]; then
+        command -v micromamba >/dev/null ||
+            fail "micromamba is required to install $*. See https://mamba.readthedocs.io to install it."
+        say "Installing conda-forge packages: $*"
+        rm -rf "$prefix"
+        micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" ||
+            fail "micromamba could not install (see above): $*"
+        say "$prefix $*" >"$prefix/installed"
+    fi
+    PATH=$prefix/bin:$PATH
 }
 
 # Whether something listens on port $1 of this machine's loopback.

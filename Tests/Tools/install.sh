@@ -39,22 +39,6 @@ need_daemons() {
     say "$@" >"$directory/unpacked"
 }
 
-# Installs conda-forge packages into $tools/NAME, and adds them to PATH. Usage: need_conda_tools NAME PACKAGE ...
-need_conda_tools() {
-    local prefix=$tools/$1
-    shift
-    if [[ ! -f $prefix/installed || $(<"$prefix/installed") != "$prefix $*" ]]; then
-        command -v micromamba >/dev/null ||
-            fail "micromamba is required to install $*. See https://mamba.readthedocs.io to install it."
-        say "Installing conda-forge packages: $*"
-        rm -rf "$prefix"
-        micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" ||
-            fail "micromamba could not install (see above): $*"
-        say "$prefix $*" >"$prefix/installed"
-    fi
-    PATH=$prefix/bin:$PATH
-}
-
 # Runs Tests/Tools/phases/pytest with its own network, /run and process tree. The suite can then use fixed addresses
 # and ports, cannot reach the host's services, and leaves no process behind.
 isolated_pytest() {

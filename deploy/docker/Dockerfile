@@ -13,6 +13,13 @@ ARG VERSION
 RUN --mount=type=cache,id=tandem,target=/src/.build-package,sharing=locked \
     deploy/package --only server --output /dist --version "${VERSION:-}"
 
+# Only deploy/release uses this stage. With micromamba, deploy/package also makes the archive.
+FROM build AS release
+COPY --from=docker.io/mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+ARG VERSION
+RUN --mount=type=cache,id=tandem,target=/src/.build-package,sharing=locked \
+    deploy/package --only server --output /dist --version "${VERSION:-}" && ls /dist/tandem_*.tar.gz
+
 FROM docker.io/library/debian:12-slim
 LABEL org.opencontainers.image.title="Tandem" \
       org.opencontainers.image.description="Fault-tolerant messaging server with an HTTP/JSON API" \

@@ -55,7 +55,7 @@ class Clone:
         self.port = three_free_ports(sandbox)
         self.ports = {str(12345 + offset): str(self.port + offset) for offset in range(3)}
         self.ports["8000"] = str(sandbox.port())
-        for folder in ["deploy", "Sources/Client/Python"]:
+        for folder in ["deploy", "Sources/Client/Python", "Sources/System/CCurl"]:
             shutil.copytree(ROOT / folder, self.directory / folder)
         sandbox.write("deploy/run", self.with_own_ports((ROOT / "deploy/run").read_text()))
         for folder in ["bin", ".build-run/release"]:
@@ -116,6 +116,16 @@ def test_readme_follows_a_message_and_runs_a_safe_queue(clone: Clone) -> None:
     expected = ["201 Created", "2 of 2 copies", '"content":"hello"', "b is the primary", "resize photo 17"]
     assert_in_order(clone.run(rest), expected)
     assert_safe_and_empty(clone, "jobs")
+
+
+def test_run_names_an_old_libcurl_before_it_builds(clone: Clone) -> None:
+    (clone.directory / "include/curl").mkdir(parents=True)
+    clone.sandbox.write("include/curl/curlver.h", '#define LIBCURL_VERSION "7.81.0"\n')
+    environment = clone.environment | {"CPATH": str(clone.directory / "include")}
+    process = clone.sandbox.start("deploy/run", env=environment, stdout=PIPE, stderr=PIPE)
+    output, errors = process.communicate(timeout=TIMEOUT)
+    assert process.returncode == 1 and "Building" not in output
+    assert_in_order(errors, ["libcurl 7.81.0 is too old", "7.87.0 or newer", "archive"])
 
 
 def test_installed_python_package_runs_a_task(clone: Clone) -> None:
