@@ -12,6 +12,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case diskSlow = "disk-slow"
     case diskStalled = "disk-stalled"
     case erasureOverdue = "erasure-overdue"
+    case formatHeld = "format-held"
     case forming
     case historyDiffers = "history-differs"
     case hookKeyAsymmetric = "hook-key-asymmetric"
@@ -43,8 +44,8 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     /// Whether `/status` lists it in `notices`. Scripts and alerts treat a node with any `problems` as unhealthy.
     package var isNotice: Bool {
         [
-            .keepHoldsLog, .memberDistant, .noFaultTolerance, .oldSecretInUse, .recipientFull, .recurringBlocked,
-            .subjectRefused,
+            .formatHeld, .keepHoldsLog, .memberDistant, .noFaultTolerance, .oldSecretInUse, .recipientFull,
+            .recurringBlocked, .subjectRefused,
         ].contains(self)
     }
 }

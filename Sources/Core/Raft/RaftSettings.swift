@@ -37,6 +37,8 @@ package struct RaftSettings: Hashable, Sendable {
     package var snapshotGrace: Duration = .seconds(60)
     /// The newest format that this node reads. Only tests lower it, to simulate an older release.
     package var reads: Format
+    /// The newest format to which the operator lets the cluster change. The node still reads newer ones.
+    package var formatMax: Format
 
     package init(
         heartbeatInterval: Duration = .milliseconds(50),
@@ -51,7 +53,8 @@ package struct RaftSettings: Hashable, Sendable {
         uncommittedBytesMax: Int = 64 << 20,
         retainedBytesMax: Int = 32 << 20,
         degradeAfter: Duration = .seconds(1),
-        reads: Format = .latest
+        reads: Format = .latest,
+        formatMax: Format = .latest
     ) {
         precondition(heartbeatInterval > .zero && electionTimeout > heartbeatInterval, "timeouts must be ordered")
         precondition(appendsInFlightMax > 0 && appendEntriesMax > 0 && appendBytesMax > 0, "windows must be open")
@@ -69,7 +72,11 @@ package struct RaftSettings: Hashable, Sendable {
         self.retainedBytesMax = retainedBytesMax
         self.degradeAfter = degradeAfter
         self.reads = reads
+        self.formatMax = formatMax
     }
+
+    /// The newest format that this node reports to its peers. A cluster adopts only a format that all members offer.
+    package var offeredFormat: Format { min(reads, formatMax) }
 
     /// The maximum time that a candidate waits for votes. Votes are persisted first, and a write to a slow disk can
     /// exceed an election timeout.

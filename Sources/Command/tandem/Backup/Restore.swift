@@ -36,6 +36,12 @@ struct Restore: ParsableCommand {
     )
     var advertise: BaseURL?
 
+    @Option(
+        "Use at most this data format, so that an earlier version can open the directory. Give tandem serve the same.",
+        default: "no limit"
+    )
+    var maxFormat: FormatLimit?
+
     @Flag(help: "Only verify the backup and describe its contents.")
     var check = false
 
@@ -86,7 +92,11 @@ struct Restore: ParsableCommand {
     }
 
     private func read(_ source: Int32, into directory: DataDirectory?) throws -> BackupSummary {
-        var restorer = BackupRestorer(into: directory, url: advertise?.memberURL ?? SocketAddress.usual.url)
+        var restorer = BackupRestorer(
+            into: directory,
+            url: advertise?.memberURL ?? SocketAddress.usual.url,
+            formatMax: maxFormat?.format ?? .latest
+        )
         var progress = BackupProgress()
         defer { progress.clear() }
         while case let bytes = try StandardInput.read(from: source, named: file), !bytes.isEmpty {

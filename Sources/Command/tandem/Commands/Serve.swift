@@ -114,7 +114,8 @@ struct Serve: AsyncParsableCommand {
                 heartbeatInterval: behaviour.heartbeat,
                 idleHeartbeatInterval: behaviour.idleHeartbeat,
                 electionTimeout: behaviour.electionTimeout,
-                degradeAfter: behaviour.degradeAfter
+                degradeAfter: behaviour.degradeAfter,
+                formatMax: behaviour.maxFormat?.format ?? .latest
             ),
             retention: retention.policy,
             clockOffsetMax: behaviour.maxClockOffset,

@@ -95,6 +95,15 @@ struct BehaviourOptions: ParsableArguments {
     )
     var maxClockOffset = Duration.milliseconds(500)
 
+    @Option(
+        """
+        Keep the cluster from changing to a data format above this one, so that you can roll an upgrade back. \
+        cluster.format in /status shows the format in use.
+        """,
+        default: "no limit"
+    )
+    var maxFormat: FormatLimit?
+
     // Unset durations are derived from the given ones, so that each option can be set alone.
 
     var heartbeat: Duration {

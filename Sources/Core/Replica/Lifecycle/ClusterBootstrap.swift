@@ -97,7 +97,7 @@ final class ClusterBootstrap {
         var members: [Membership.Member] = []
         var missing = [String]()
         var cutOff = [String]()
-        var format = node.settings.raft.reads
+        var format = node.settings.raft.offeredFormat
         for peer in listed {
             var incarnation = node.own.incarnation
             switch replies[peer.id] {
@@ -168,7 +168,7 @@ final class ClusterBootstrap {
             sameList: isSameList,
             senderUnreachable: unreachable,
             start: node.directory.recovered.boots.latest.id.hexadecimal,
-            reads: node.settings.raft.reads.rawValue
+            reads: node.settings.raft.offeredFormat.rawValue
         )
         return .success(reply)
     }

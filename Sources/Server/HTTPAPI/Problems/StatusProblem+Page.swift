@@ -34,7 +34,15 @@ extension StatusProblemName {
                 title: "Some nodes run an older version",
                 meaning: "The cluster stays available during a rolling upgrade, but enables new features only when "
                     + "every member supports them.",
-                remedy: "Restart the nodes listed in `detail` with the new version, one at a time."
+                remedy: "Restart the nodes listed in `detail` with the new version and without `--max-format`, one at "
+                    + "a time."
+            )
+        case .formatHeld:
+            ProblemPage(
+                title: "The data format is held",
+                meaning: "This node has `--max-format`, so the cluster does not change to a later data format. The "
+                    + "earlier version can still open its data, and features of later formats are disabled.",
+                remedy: "When you no longer need to roll back, restart each node without `--max-format`."
             )
         case .clockOff:
             ProblemPage(

@@ -87,6 +87,7 @@ extension BackupHeader {
 package enum BackupError: Error, Equatable, CustomStringConvertible {
     case notABackup
     case newer
+    case aboveMaxFormat(UInt8)
     case truncated(bytes: Int)
     case corrupt(String)
     case aborted(String)
@@ -97,6 +98,8 @@ package enum BackupError: Error, Equatable, CustomStringConvertible {
             "This is not a file from tandem backup. If it is compressed or encrypted, unpack it first. To import JSON "
                 + "messages, use tandem send --json."
         case .newer: "The backup is from a newer release. Upgrade tandem."
+        case .aboveMaxFormat(let format):
+            "The backup has data format \(format), which is above --max-format. Raise that, or use an earlier backup."
         case .truncated(let bytes): "The backup is truncated after \(bytes) bytes. Copy it again, or take a new one."
         case .corrupt(let reason): "The backup is corrupt: \(reason). Copy it again, or take a new one."
         case .aborted(let reason): "The node aborted the backup: \(reason). Take a new one."

@@ -1,7 +1,7 @@
 package import Messaging
 import TandemCoding
 import TandemConsumers
-import TandemRaft
+package import TandemRaft
 import TandemReplica
 package import TandemStorage
 
@@ -29,6 +29,7 @@ package struct BackupRestorer {
     package private(set) var parser = BackupParser()
     private let directory: DataDirectory?
     private let url: String
+    private let formatMax: Format
     private let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
     private var state = ReplicatedState()
     /// The parts of the snapshot; nil once it is complete.
@@ -44,9 +45,11 @@ package struct BackupRestorer {
     /// - Parameters:
     ///   - directory: a new data directory; nil only verifies.
     ///   - url: the address of its node.
-    package init(into directory: DataDirectory? = nil, url: String = "") {
+    ///   - formatMax: the format of the new cluster. A backup in a later one is refused.
+    package init(into directory: DataDirectory? = nil, url: String = "", formatMax: Format = .latest) {
         self.directory = directory
         self.url = url
+        self.formatMax = formatMax
     }
 
     /// - Throws: `BackupError` or `StorageError`.
@@ -103,6 +106,7 @@ package struct BackupRestorer {
     }
 
     private mutating func begin(_ header: BackupHeader, _ snapshot: [UInt8]) throws {
+        guard header.format <= formatMax else { throw BackupError.aboveMaxFormat(header.format.rawValue) }
         state = try ReplicatedState(base: snapshot.isEmpty ? nil : snapshot)
         guard state.broker.appliedIndex == header.base.index.rawValue else {
             throw BackupError.corrupt("its snapshot does not match its header")
@@ -120,7 +124,7 @@ package struct BackupRestorer {
         )
         let identity = directory.identity
         let member = Membership.Member(id: identity.node, kind: .voter, incarnation: identity.incarnation, url: url)
-        let membership = Membership([member], epoch: epoch, format: .latest)
+        let membership = Membership([member], epoch: epoch, format: formatMax)
         try directory.adopt(cluster: cluster, bootstrap: MembershipCoding.encode(membership, cluster: cluster))
         if last.index > .zero { try write(Snapshot(last: last, chain: chain, membership: membership, state: snapshot)) }
     }

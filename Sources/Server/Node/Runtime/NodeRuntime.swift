@@ -95,7 +95,7 @@ package final class NodeRuntime: Sendable {
         replyEncoder = ReplyEncoder(
             own: own,
             ownBoots: EncodedBoots(directory.recovered.boots),
-            reads: configuration.settings.reads,
+            reads: configuration.settings.offeredFormat,
             isIndexOverloaded: isIndexOverloaded
         )
         copies = RepairServer(

@@ -32,7 +32,7 @@ extension ReplicaCore {
         for peer in status.peers where peer.isOut {
             found.append(.init(name: .degraded, detail: degraded(without: peer), member: peer.id))
         }
-        if let detail = mixedVersions { found.append(.init(name: .mixedVersions, detail: detail)) }
+        if let problem = formatReport.mixedVersions { found.append(problem) }
         if status.role == .leader, lacksBackup { found.append(.init(name: .degraded, detail: withoutBackup)) }
         for peer in status.peers where !peer.isAvailable {
             found.append(.init(name: .memberUnreachable, detail: unreachable(peer.id), member: peer.id))
@@ -82,20 +82,16 @@ extension ReplicaCore {
         return .init(name: .diskFilling, detail: "The disk is almost full: \(left) MiB left. \(remedy)")
     }
 
-    /// Describes the members whose older version blocks new features, or can't read the cluster's data format.
-    private var mixedVersions: String? {
-        let format = context.node.membership.format
-        let older = peers.formats.filter {
-            $0.1 < context.settings.raft.reads && context.node.membership[$0.0] != nil
-        }
-        guard context.node.role == .leader, !older.isEmpty else { return nil }
-        let names = older.map(\.0.rawValue).sorted().joined(separator: ", ")
-        guard format < context.settings.raft.reads else {
-            return "Nodes with an earlier version of tandem can't replicate this cluster's data format: \(names). "
-                + "Upgrade them to this version."
-        }
-        return "Nodes with an earlier version of tandem: \(names). New features are disabled until they are upgraded. "
-            + "Until then, you can still roll back."
+    var formatReport: FormatReport {
+        let membership = context.node.membership
+        let isPrimary = context.node.role == .leader
+        let offers = peers.formats.filter { member, _ in membership[member] != nil }
+        return FormatReport(
+            node: context.identity.id,
+            current: membership.format,
+            settings: context.settings.raft,
+            offers: isPrimary ? offers.map { (member: $0.0, format: $0.1) } : []
+        )
     }
 
     /// The remedy: empty the directory, or the node would restart as the removed member.

@@ -58,6 +58,7 @@ extension ReplicaCore {
         updateProgress(in: &published, status)
         published.problems = problems(status) + published.retentionProblems
         published.distanceNotices = published.members.compactMap(distanceNotice)
+        published.formatNotice = formatReport.holdNotice
         return published
     }
 

@@ -142,6 +142,7 @@ package struct ReplicaStatus: Sendable {
     package var problems: [Problem] = []
     /// The notices about members that are too far away for the election timeout.
     package var distanceNotices: [Problem] = []
+    package var formatNotice: Problem?
     /// The notices that come from the consumer state and from tokens.
     package var consumerNotices: [Problem] = []
 

@@ -29,7 +29,11 @@ extension Problem {
     }
 
     init(requiringUpgrade subject: String) {
-        self.init(.notSupportedYet, "\(subject) requires a newer version on every node. See mixed-versions in /status.")
+        self.init(
+            .notSupportedYet,
+            "\(subject) requires a newer version on every node, without --max-format. See mixed-versions or "
+                + "format-held in /status."
+        )
     }
 
     /// The problem for a request that the cluster did not accept.

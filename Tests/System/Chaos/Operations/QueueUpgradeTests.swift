@@ -5,7 +5,9 @@ import TandemRaft
 import TandemTesting
 import XCTest
 
-/// A rolling upgrade of a secured cluster while workers drain a queue. The release must support format 3.
+/// Rolling upgrades and a rollback of a secured cluster while workers drain a queue.
+///
+/// The release must support format 3.
 final class QueueUpgradeTests: UpgradeTestCase {
     func testThreeNodesAreUpgradedWhileWorkersRun() async throws { try await upgradeWithWorkers(Self.three) }
 
@@ -30,6 +32,13 @@ final class QueueUpgradeTests: UpgradeTestCase {
         let schedule = try await admin.schedule([message], deliver: .after(.seconds(3600)), idempotencyKey: "once")
 
         let load = QueueLoad(nodes.client(0, 1, token: try token("worker", of: nodes)))
+        let current = try TandemBinary.locate()
+        try await upgradeAndRollBack(
+            nodes,
+            progress: { try await load.waitForProgress() },
+            whileUpgraded: { try await assertBackup(of: nodes, takenBy: current, isRestoredBy: released) }
+        )
+        try await assertBackup(of: nodes, takenBy: released, isRestoredBy: current)
         try await upgrade(
             nodes,
             progress: { try await load.waitForProgress() },
@@ -75,6 +84,31 @@ final class QueueUpgradeTests: UpgradeTestCase {
         let result = try Shell.result(of: [released, "restore", "--check", file])
         XCTAssertEqual(result.status == 0, isReadableByRelease, result.errors)
         XCTAssertEqual(result.errors.contains("Upgrade tandem"), !isReadableByRelease, result.errors)
+    }
+
+    /// Starts a node of the version `restorer` from a backup, and compares it with the cluster.
+    private func assertBackup(
+        of nodes: WanderingNodes,
+        takenBy taker: String,
+        isRestoredBy restorer: String
+    ) async throws {
+        let name = "restored-\(UUID().uuidString)"
+        let file = nodes.data("\(name).backup").path
+        let secret = ["--secret", nodes.secretFile]
+        let resultsBefore = try await jobs(sentTo: "results", nodes.client(0))
+        try Shell.run([taker, "backup", file, "--url", nodes.url(0)] + secret)
+        try Shell.run([restorer, "restore", file, "--id", "r", "--data", nodes.data(name).path])
+        try await nodes.start("r", at: sparePlace, secret, data: name, program: restorer)
+        let restored = nodes.client(sparePlace)
+        let slow = try await nodes.eventually("the restored node serves") {
+            try? await restored.consumer("slow").status()
+        }
+        XCTAssertEqual(slow.leased, 1)
+        let results = try await jobs(sentTo: "results", restored)
+        XCTAssertFalse(resultsBefore.isEmpty)
+        XCTAssertEqual(Set(resultsBefore).subtracting(results), [])
+        XCTAssertEqual(Set(results).count, results.count)
+        try await nodes.stop(name)
     }
 
     private func jobs(sentTo recipient: String, _ client: TandemClient) async throws -> [Int] {

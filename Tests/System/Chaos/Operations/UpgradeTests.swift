@@ -1,7 +1,7 @@
 import ProcessTestSupport
 import XCTest
 
-/// A rolling upgrade while clients send messages.
+/// Rolling upgrades and a rollback while clients send messages.
 final class UpgradeTests: UpgradeTestCase {
     func testThreeNodesAreUpgradedUnderLoad() async throws { try await upgradeUnderLoad(Self.three) }
 
@@ -11,6 +11,7 @@ final class UpgradeTests: UpgradeTestCase {
         let nodes = try await startReleased(ids)
         let urls = ids.indices.filter { ids[$0] != "w" }.map(nodes.url)
         let load = Load(on: urls)
+        try await upgradeAndRollBack(nodes, progress: { try await load.waitForAcknowledgements() })
         try await upgrade(nodes, progress: { try await load.waitForAcknowledgements() })
         try await load.stop()
         print("\(ids.count) nodes upgraded under load: \(load.summary)")

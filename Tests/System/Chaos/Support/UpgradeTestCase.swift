@@ -33,7 +33,7 @@ class UpgradeTestCase: ChaosTestCase {
 
     /// Starts a cluster of the released version. A node's place is its index in `ids`, and `w` is the witness.
     func startReleased(_ ids: [String], secured: Bool = false) async throws -> WanderingNodes {
-        let nodes = try WanderingNodes(ports: ids.count)
+        let nodes = try WanderingNodes(ports: ids.count + 1)
         started = nodes
         self.ids = ids
         // At this distance, a current primary pipelines its appends to the nodes that support it.
@@ -46,7 +46,37 @@ class UpgradeTestCase: ChaosTestCase {
         return nodes
     }
 
-    /// Upgrades one node at a time, and rolls one back in between.
+    /// The options with which the current version stays at the released format. It needs none if that is the latest.
+    var hold: [String] { releasedFormat < Format.latest.rawValue ? ["--max-format", "\(releasedFormat)"] : [] }
+
+    /// The place of a node that is no member of the cluster.
+    var sparePlace: Int { ids.count }
+
+    /// Upgrades every node with `hold`, and then rolls every node back.
+    ///
+    /// - Parameters:
+    ///   - progress: waits until the clients have made progress; called after each step.
+    ///   - whileUpgraded: called when all nodes run the current version.
+    func upgradeAndRollBack(
+        _ nodes: WanderingNodes,
+        progress: () async throws -> Void,
+        whileUpgraded: () async throws -> Void = {}
+    ) async throws {
+        try await progress()
+        for place in ids.indices {
+            try await replace(place, of: nodes, with: nil, adding: hold)
+            try await progress()
+        }
+        try await whileUpgraded()
+        let upgraded = try await nodes.client(0).status(of: nodes.url(0))
+        XCTAssertEqual(upgraded.cluster.format, releasedFormat)
+        for place in ids.indices {
+            try await replace(place, of: nodes, with: released)
+            try await progress()
+        }
+    }
+
+    /// Upgrades one node at a time, without `hold`, and rolls one back in between.
     ///
     /// - Parameters:
     ///   - progress: waits until the clients have made progress; called after each step.
@@ -76,9 +106,14 @@ class UpgradeTestCase: ChaosTestCase {
         try await progress()
     }
 
-    private func replace(_ place: Int, of nodes: WanderingNodes, with program: String?) async throws {
+    private func replace(
+        _ place: Int,
+        of nodes: WanderingNodes,
+        with program: String?,
+        adding options: [String] = []
+    ) async throws {
         try await nodes.stop(ids[place])
-        try await nodes.start(ids[place], at: place, flags, program: program)
+        try await nodes.start(ids[place], at: place, flags + options, program: program)
         let client = nodes.client(place)
         try await nodes.eventually("\(ids[place]) has caught up") { () -> Bool? in
             guard let status = try? await client.status(of: nodes.url(place)), let leader = status.leader,
