@@ -39,7 +39,9 @@ class System:
             (self.root / folder).mkdir(parents=True, exist_ok=True)
         mounts = "".join(f"mount --bind {path} {self.root}{path}\n" for path in ("/proc", "/dev", sandbox.directory))
         enter = f'exec unshare --root {self.root} --wd {sandbox.directory} /opt/tandem/usr/bin/tandem "$@"\n'
-        self.program = sandbox.write("tandem", "#!/usr/bin/env -S unshare --mount sh -e\n" + mounts + enter)
+        # These variables would override the search for the system's CAs.
+        start = "#!/usr/bin/env -S unshare --mount sh -e\nunset SSL_CERT_FILE SSL_CERT_DIR\n"
+        self.program = sandbox.write("tandem", start + mounts + enter)
         self.program.chmod(0o755)
 
     def write(self, name, text):
@@ -116,7 +118,8 @@ def test_webhooks_trust_the_systems_cas_and_no_others(sandbox, family, adds_a_ca
     (node,) = sandbox.cluster(1, *flags, program=system.program)
 
     for name, (origin, _) in servers.items():
-        node.call("PUT", f"/consumers/{name}", {"recipient": "bob", "push": {"url": origin}})
+        push = {"url": origin, "headers": {"X-Key": "test"}}
+        node.call("PUT", f"/consumers/{name}", {"recipient": "bob", "push": push})
     node.send("hello")
 
     _, refused = servers.pop("unknown")
@@ -138,7 +141,7 @@ def test_the_manual_installs_it_and_upgrades_it(sandbox):
     system = System(sandbox, "debian-13")
     shutil.copy(os.environ["ARCHIVE_FILE"], system.root)
     commands = recipe("On any Linux", {"sudo systemctl daemon-reload": "", "sudo ": ""}, name="operating")
-    inside = ["unshare", "--root", system.root, "env", "PATH=/usr/sbin:/usr/bin", "sh", "-ec"]
+    inside = ["unshare", "--root", system.root, "--mount-proc", "env", "PATH=/usr/sbin:/usr/bin", "sh", "-ec"]
     sandbox.run(*inside, commands)
     settings = system.write("etc/default/tandem", "TANDEM_ID=mine\n")
     sandbox.run(*inside, commands)
