@@ -245,6 +245,23 @@ final class DiskFaultTests: StorageTestCase {
         XCTAssertTrue(directory.diskSpace.acceptsProposals)
     }
 
+    func testTheSpaceForProposalsDoesNotDipDuringAPreallocation() throws {
+        var settings = settings()
+        settings.preparesInBackground = true
+        for seed in 1...UInt64(200) {
+            let disk = FaultyDisk(seed: seed)
+            let directory = try openFormed(disk, settings: settings)
+            disk.setCapacity(disk.usedBytes + 20_000)
+            try fillFirstSegment(of: directory)
+            var samples = [directory.diskSpace]
+            while samples[samples.count - 1].preparedBytes == 0, samples.count < 100_000 {
+                samples.append(directory.diskSpace)
+            }
+            directory.log.preparer.wait()
+            XCTAssertEqual(Set(samples.map(\.proposalBytes)), [directory.diskSpace.proposalBytes])
+        }
+    }
+
     func testPreallocationIsNotRetriedBeforeRetryInterval() throws {
         let disk = FaultyDisk(seed: 1)
         let clock = Mutex(Instant(nanoseconds: 0))

@@ -266,9 +266,8 @@ package final class DataDirectory: Sendable {
     package var diskSpace: DiskSpace {
         log.prepareNext()
         let segmentBytes = log.segmentBytesLeft
-        let preparedBytes = log.preparer.readyBytes
+        let (preparedBytes, freeBytes) = log.preparer.space
         let failure = preparedBytes == 0 ? log.preparer.failure : nil
-        let freeBytes = try? disk.freeBytes()
         // Free disk space counts only while new segments can be created.
         let usableBytes = segmentBytes + (failure == nil ? preparedBytes + min(freeBytes ?? .max, 1 << 40) : 0)
         let accepts = failure == nil || segmentBytes >= settings.lowWaterBytes

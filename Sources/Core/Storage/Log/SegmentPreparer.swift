@@ -15,10 +15,19 @@ final class SegmentPreparer: Sendable {
         case failed(StorageError, at: Instant)
     }
 
+    private struct Creation: Equatable, Sendable {
+        let capacity: Int
+        let freeBytesBefore: Int
+    }
+
     private struct State: Sendable {
         var phase = Phase.idle
         /// The sequence number of the last segment that `take` returned.
         var taken: UInt64
+        /// Set while a segment is being created.
+        var creation: Creation?
+
+        var readyBytes: Int { if case .ready(let segment) = phase { segment.header.capacity } else { 0 } }
 
         var failure: StorageError? {
             switch phase {
@@ -26,6 +35,11 @@ final class SegmentPreparer: Sendable {
             case .due(_, let error): error
             case .idle, .ready: nil
             }
+        }
+
+        mutating func endCreation(as result: Phase) {
+            phase = result
+            creation = nil
         }
     }
 
@@ -46,9 +60,17 @@ final class SegmentPreparer: Sendable {
         state = Mutex(State(phase: ready.map { .ready($0) } ?? .idle, taken: current))
     }
 
-    /// The size of the segment that is ready; zero if there is none.
-    var readyBytes: Int {
-        state.withLock { state in if case .ready(let segment) = state.phase { segment.header.capacity } else { 0 } }
+    /// The size of the segment that is ready, and the free space of the disk, which is nil if it is unknown. A segment
+    /// that is being created still counts as free, so that the sum does not dip meanwhile.
+    var space: (readyBytes: Int, freeBytes: Int?) {
+        while true {
+            let (readyBytes, creation) = state.withLock { ($0.readyBytes, $0.creation) }
+            let freeBytes = try? disk.freeBytes()
+            // A creation that has begun or ended in between would make the two figures disagree.
+            guard state.withLock({ $0.readyBytes == readyBytes && $0.creation == creation }) else { continue }
+            guard let creation, let freeBytes else { return (readyBytes, freeBytes) }
+            return (readyBytes, max(freeBytes, min(creation.freeBytesBefore, freeBytes + creation.capacity)))
+        }
     }
 
     /// Why the last attempt failed; nil once one succeeds.
@@ -120,7 +142,7 @@ final class SegmentPreparer: Sendable {
             state.withLock { $0 = State(taken: header.sequence) }
             return taken
         } catch {
-            state.withLock { $0.phase = .failed(error, at: settings.now()) }
+            state.withLock { $0.endCreation(as: .failed(error, at: settings.now())) }
             throw error
         }
     }
@@ -132,14 +154,15 @@ final class SegmentPreparer: Sendable {
         guard let header else { return }
         do throws(StorageError) {
             let segment = try create(header)
-            state.withLock { $0.phase = .ready(segment) }
+            state.withLock { $0.endCreation(as: .ready(segment)) }
         } catch {
-            state.withLock { $0.phase = .failed(error, at: settings.now()) }
+            state.withLock { $0.endCreation(as: .failed(error, at: settings.now())) }
         }
     }
 
     private func create(_ header: SegmentHeader) throws(StorageError) -> SegmentFile {
-        guard try disk.freeBytes() >= header.capacity else {
+        let freeBytes = try disk.freeBytes()
+        guard freeBytes >= header.capacity else {
             throw StorageError(
                 .diskFull,
                 "Not enough disk space for a new log segment of \(header.capacity) bytes. Free space on the data "
@@ -148,6 +171,7 @@ final class SegmentPreparer: Sendable {
         }
         // An earlier attempt that failed after its rename may have left a file. Remove it.
         if try disk.size(header.path) != nil { try disk.remove(header.path) }
+        state.withLock { $0.creation = Creation(capacity: header.capacity, freeBytesBefore: freeBytes) }
         return try SegmentFile.create(header, on: disk) {
             isAwaited.load(ordering: .relaxed) || hasLargeBatches.load(ordering: .relaxed)
         }

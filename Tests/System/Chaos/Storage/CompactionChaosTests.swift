@@ -54,10 +54,9 @@ final class CompactionChaosTests: ChaosTestCase {
         for _ in 1...6 { survivors += try await send(10, to: "audit", client) }
         while try await acceptsJobs(client) {}
 
-        // A segment counts as used while it is being preallocated, so even this small write can fail for a moment.
-        try await eventually("space for the queue") { try await fits { _ = try await createQueue(client) } }
+        let queue = try await createQueue(client)
         _ = try await client.setRetentionRule(Self.rule)
-        try await drain(client.consumer("jobs"))
+        try await drain(queue)
         try await eventually("space for writes") { try await acceptsJobs(client) }
         let stored = try await auditTrail(client)
         XCTAssertTrue(stored == survivors, "the survivors have changed")
@@ -89,12 +88,8 @@ final class CompactionChaosTests: ChaosTestCase {
     }
 
     private func acceptsJobs(_ client: TandemClient) async throws -> Bool {
-        try await fits { try await send(10, to: "jobs", client) }
-    }
-
-    private func fits(_ write: () async throws -> Void) async throws -> Bool {
         do {
-            try await write()
+            try await send(10, to: "jobs", client)
             return true
         } catch let error as TandemError where error.problem?.name == "disk-full" {
             return false
