@@ -41,14 +41,22 @@ struct TotalsChecker {
         let changes = isRecord ? (try? ConsumerRecord(body: RecordPayload.body(of: entry.payload)))?.changes : nil
         let restarted = Set((changes ?? []).compactMap(restartedConsumer)).sorted()
         for name in restarted { endPeriod(of: name) }
+        var rerouted: [ExactText: Set<UInt64>] = [:]
         for change in changes ?? [] {
             switch change {
+            case .setPeriods(let name, _, _) where periods[name] != nil && snapshot[name]?.isDraining == true:
+                rerouted[name] = pending(for: name)
             case .close(let name, let ids, isAck: true), .moved(let name, let ids): periods[name]?.owed.subtract(ids)
             default: break
             }
         }
         // Ignore errors, because the oracle already reports entries that can't be applied.
         try? state.apply(entry)
+        // A draining consumer can take back stored messages, and still owes those that it had.
+        for (name, earlier) in rerouted {
+            let gained = pending(for: name).subtracting(earlier)
+            periods[name]?.owed.formUnion(gained)
+        }
         for name in restarted where format >= .fifth && snapshot[name]?.isWatched == true {
             periods[name] = Period(owed: pending(for: name), countedBefore: counted(for: name))
         }
@@ -58,8 +66,6 @@ struct TotalsChecker {
         switch change {
         case .define(let new): snapshot[new.name]?.settings.filter == new.settings.filter ? nil : new.name
         case .seek(let name, _), .remove(let name), .noteWorkers(let name): name
-        // A draining consumer can take back stored messages.
-        case .setPeriods(let name, _, _) where snapshot[name]?.isDraining == true: name
         default: nil
         }
     }
