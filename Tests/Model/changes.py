@@ -5,7 +5,7 @@ These are promises to users, and not copies of the node's rules:
 - A change loses, repeats and exposes the jobs that the command has counted.
 - `tandem apply` does none of that without `--force`.
 - A move leaves every stored job in its queue, and a replaced queue stays until it has none.
-- A draining queue takes back the jobs of its replacement if that is removed.
+- A draining queue takes back the jobs that its replacement gives up: see takeovers.py.
 - A queue without open jobs accepts one.
 - A rule's limits hold for readers without compaction.
 """
@@ -16,9 +16,10 @@ import re
 from collections.abc import Callable
 from itertools import permutations
 
-from driver import FAILED, FILTER_FIELDS, RECIPIENTS, Driver
+from driver import FAILED, FILTER_FIELDS, RECIPIENTS
 from jobs import JSON, PENDING, Consumer, Message, covers, require
 from session import require_within
+from takeovers import Takeovers, loss_of
 
 COUNTS = {
     "unprotected": r"could then delete (\d+) messages? to q",
@@ -43,7 +44,7 @@ def with_filter(settings: JSON, fields: JSON) -> JSON:
     return {key: value for key, value in settings.items() if key not in FILTER_FIELDS} | fields
 
 
-class Changes(Driver):
+class Changes(Takeovers):
     def command(self, *arguments: str, file: JSON | None = None, may_fail: bool = False) -> tuple[int, str, str]:
         text = json.dumps(file) if file else ""
         result = self.node.run(arguments, text)
@@ -111,30 +112,47 @@ class Changes(Driver):
 
     def remove(self) -> None:
         for consumer in self.pick(lambda each: each.name != FAILED):
-            self.remove_draining(besides=consumer)
-            self.remove_queue(consumer.name)
+            self.remove_queue(consumer)
 
-    def remove_draining(self, besides: Consumer) -> None:
-        """The model does not track which queue has replaced which, so only `undo_rename` causes a takeover."""
-        for each in [each for each in self.model.consumers.values() if each.is_draining and each is not besides]:
-            self.remove_queue(each.name)
+    def remove_queue(self, consumer: Consumer) -> None:
+        self.await_background()
+        loss = loss_of(consumer)
+        unknown: list[Consumer] = []
 
-    def remove_queue(self, name: str) -> None:
         def follow() -> None:
-            del self.model.consumers[name]
+            del self.model.consumers[consumer.name]
+            unknown.extend(self.follow_takeovers(loss))
 
-        self.verify(lambda: self.command("queue", "remove", name)[2], follow)
+        self.verify(lambda: self.command("queue", "remove", consumer.name)[2], follow)
+        self.discard(unknown)
+
+    def discard(self, consumers: list[Consumer]) -> None:
+        """Removes the draining queues that the model can't follow. The others go first, because they could resume."""
+        if not consumers:
+            return
+        draining = [each for each in self.model.consumers.values() if each.is_draining]
+        for each in draining:
+            self.call("DELETE", f"/consumers/{each.name}")
+            del self.model.consumers[each.name]
+        self.reconfigured()
 
     def change_filter(self) -> None:
         for consumer in self.pick(lambda each: each.name != FAILED):
-            self.remove_draining(besides=consumer)
-            fields = self.draw_filter()
-            self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
-            for job in self.model.change_filter(consumer, with_filter(consumer.settings, fields)):
-                if self.job_state(consumer, job)["state"] != "unread":
-                    job.doubts |= {job.state} - PENDING
-                    job.state = "absent"
-            self.reconfigured()
+            self.set_filter(consumer, self.draw_filter())
+
+    def set_filter(self, consumer: Consumer, fields: JSON) -> None:
+        self.await_background()
+        loss = loss_of(consumer)
+        self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
+        for job in self.model.change_filter(consumer, with_filter(consumer.settings, fields)):
+            if self.job_state(consumer, job)["state"] != "unread":
+                job.doubts |= {job.state} - PENDING
+                job.state = "absent"
+        unknown = self.follow_takeovers(loss)
+        self.model.doubt_heirs(consumer)
+        consumer.heirs.clear()
+        self.reconfigured()
+        self.discard(unknown)
 
     def cut_over(self, routes: dict[str, JSON | None]) -> None:
         """Applies a file in which these queues have new settings, or are missing."""
@@ -150,12 +168,18 @@ class Changes(Driver):
                     queues[name] = {"removeHandled": None} | {k: v for k, v in settings.items() if k != "paused"}
 
         def follow() -> None:
+            earlier = {name: model.consumers[name].route for name in routes.keys() & model.consumers.keys()}
+            # The file lacks the draining queues, so --prune ends their takeovers.
+            for each in model.consumers.values():
+                if each.is_draining and each.route and each.name not in routes:
+                    model.cut_over(each, None, self.last_id)
             for name, settings in routes.items():
                 if name in model.consumers:
                     model.cut_over(model.consumers[name], settings, self.last_id)
                 elif settings:
                     model.consumers[name] = Consumer(name, settings | {"paused": False}, self.last_id)
                     model.consumers[name].periods = [(self.last_id, {})]
+            self.record_heirs({model.consumers[name]: earlier.get(name, {}) for name in routes})
             listed = {each["name"]: each for each in self.call("GET", "/consumers")["consumers"]}
             for each in list(model.consumers.values()):
                 if each.name in listed:
@@ -184,21 +208,31 @@ class Changes(Driver):
             if self.random.random() < 0.4:
                 self.send_to(old)
                 self.cut_over({name: None, old.name: old.settings})
-            elif self.random.random() < 0.5:
-                self.undo_rename(old, name)
 
-    def undo_rename(self, old: Consumer, name: str) -> None:
-        """Rolls back by removing the new queue, which has unread jobs."""
+    def replace_by_hand(self) -> None:
+        """Renames or splits a queue, works on the replacements, and then removes or narrows them one by one."""
+        for old in self.pick(is_movable):
+            parts = [old.settings]
+            if "recipients" in old.settings and self.random.random() < 0.6:
+                conditions = {key: value for key, value in filter_of(old.settings).items() if key != "recipients"}
+                parts = [
+                    with_filter(old.settings, conditions | {"recipient": name}) for name in old.settings["recipients"]
+                ]
+            elif "match" not in old.settings and self.random.random() < 0.3:
+                parts = [old.settings | {"match": {"kind": kinds}} for kinds in (["x"], ["y", "z"])]
+            routes: dict[str, JSON | None] = {self.new_name(): part for part in parts}
+            self.cut_over({old.name: None} | routes)
+            for name in self.random.sample(list(routes), self.random.randint(1, len(routes))):
+                self.send_to(old)
+                self.give_up(self.model.consumers[name])
 
-        def follow() -> None:
-            old.periods[-1] = (old.periods[-2][0], {})
-            for job in self.model.consumers.pop(name).jobs.values():
-                is_racing = job.doubts or job.state != "unread"
-                old.open_job(job.message, job.doubts | {"absent"} if is_racing else set()).state = job.state
-
-        self.remove_draining(besides=old)
-        self.send_to(old)
-        self.verify(lambda: self.command("queue", "remove", name)[2], follow)
+    def give_up(self, consumer: Consumer) -> None:
+        if self.random.random() < 0.5:
+            self.settle(consumer, self.lease(consumer, self.random.choice([1, 2, 5])), "ack")
+        if self.random.random() < 0.6:
+            self.remove_queue(consumer)
+        else:
+            self.set_filter(consumer, {"recipient": self.random.choice(RECIPIENTS)})
 
     def split(self) -> None:
         """Divides a queue by an attribute. Sometimes merges the parts again, while both have jobs."""

@@ -50,6 +50,17 @@ def includes(wide: JSON, narrow: JSON) -> bool:
     return has_sender and has_kinds and all(covers(wide, each) for each in recipients)
 
 
+def overlaps(left: JSON, right: JSON) -> bool:
+    """Whether a message can match both filters. Empty settings match nothing."""
+    if not (left and right):
+        return False
+    names = [name for each in (left, right) for name in each.get("recipients") or [each.get("recipient")] if name]
+    names += [each["recipientPrefix"] for each in (left, right) if "recipientPrefix" in each]
+    kinds = [set(each["match"]["kind"]) for each in (left, right) if "match" in each]
+    shares_kind = len(kinds) < 2 or bool(kinds[0] & kinds[1])
+    return shares_kind and any(covers(left, name) and covers(right, name) for name in names)
+
+
 @dataclass(eq=False)
 class Message:
     id: int
@@ -77,6 +88,12 @@ class Message:
     is_handled_excess: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)
+
+
+def selects(selector: JSON, message: Message) -> bool:
+    has_sender = selector.get("sender", message.sender) == message.sender
+    has_kind = "match" not in selector or message.kind in selector["match"]["kind"]
+    return covers(selector, message.recipient) and has_sender and has_kind
 
 
 @dataclass(eq=False)
@@ -115,6 +132,11 @@ class Consumer:
     formerly_cleaned: set[Message] = field(default_factory=set)
     # The last message before each cutover, and the settings until then. Empty settings match nothing.
     periods: list[tuple[float, JSON]] = field(default_factory=list)
+    # How many of the periods had ended when it began to drain.
+    own_periods: int = 0
+    # The queues that have certainly, and those that have possibly, replaced it since it began to drain.
+    heirs: set["Consumer"] = field(default_factory=set, repr=False)
+    possible_heirs: set["Consumer"] = field(default_factory=set, repr=False)
     # The group of each lease that counts towards the rates, and the earliest and the latest time of its grant.
     grants: list[tuple[str | None, float, float]] = field(default_factory=list)
 
@@ -126,13 +148,15 @@ class Consumer:
     def is_draining(self) -> bool:
         return bool(self.periods) and self.periods[-1][0] == math.inf
 
+    @property
+    def route(self) -> JSON:
+        """The filter for new messages."""
+        return self.periods[-1][1] if self.is_draining else self.settings
+
     def matches(self, message: Message) -> bool:
         # A message that is not stored yet has the ID 0.
         id = message.id or math.inf
-        selector = next((earlier for last, earlier in self.periods if id <= last), self.settings)
-        has_sender = selector.get("sender", message.sender) == message.sender
-        has_kind = "match" not in selector or message.kind in selector["match"]["kind"]
-        return covers(selector, message.recipient) and has_sender and has_kind
+        return selects(next((earlier for last, earlier in self.periods if id <= last), self.settings), message)
 
     def rewind(self, position: int, handled: float, target: int) -> None:
         """A backward seek applies the current filter to the periods that the consumer has finished."""
@@ -143,10 +167,11 @@ class Consumer:
                 return last < math.inf
             return last < position and (last < handled or includes(self.settings, earlier))
 
-        passed = list(takewhile(is_finished, self.periods))
+        passed = list(takewhile(is_finished, self.periods[: self.own_periods] if self.is_draining else self.periods))
         if passed and target <= passed[-1][0] and target < position:
             pending = self.periods[len(passed) :]
             self.periods = [(passed[-1][0], self.settings), *pending] if pending else []
+            self.own_periods -= len(passed) - 1
 
     def having(self, *states: str) -> list[Job]:
         return [job for job in self.jobs.values() if job.state in states]

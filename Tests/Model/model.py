@@ -57,6 +57,7 @@ class Model:
             job.state = "deleted"
 
     def seek(self, consumer: Consumer, after: int) -> None:
+        self.doubt_heirs(consumer)
         # A seek back may stop after the messages that a limit hides. Their jobs then keep their outcomes.
         limited = [m.id for m in self.stored() if consumer.matches(m) and m.limited_at > self.began - LIMIT_DELAY]
         for job in consumer.having(*PENDING):
@@ -104,11 +105,26 @@ class Model:
 
     def cut_over(self, consumer: Consumer, settings: JSON | None, last: int) -> None:
         """Changes the filter for the messages after `last`. Without settings, the consumer drains."""
-        ended: JSON = {} if consumer.is_draining else consumer.settings
-        consumer.periods = [*(each for each in consumer.periods if each[0] < math.inf), (last, ended)]
+        was_draining = consumer.is_draining
+        consumer.periods = [*(each for each in consumer.periods if each[0] < math.inf), (last, consumer.route)]
         self.change_filter(consumer, settings or consumer.settings)
+        if not was_draining:
+            consumer.own_periods, consumer.heirs, consumer.possible_heirs = len(consumer.periods), set(), set()
         if settings is None:
             consumer.periods.append((math.inf, {}))
+
+    def take_over(self, consumer: Consumer, route: JSON, last: int) -> None:
+        """Gives a draining consumer this route after `last`. With its whole filter, it no longer drains."""
+        consumer.periods[-1] = (last, consumer.route)
+        if route is consumer.settings:
+            consumer.changed_after = max(consumer.changed_after, last)
+        else:
+            consumer.periods.append((math.inf, route))
+
+    def doubt_heirs(self, consumer: Consumer) -> None:
+        """After a backward seek or another filter, the node may not know which queues this one has replaced."""
+        for each in self.consumers.values():
+            each.heirs.discard(consumer)
 
     def change_former_cleanup(self, consumer: Consumer, age: str) -> None:
         for message in consumer.formerly_cleaned:

@@ -25,6 +25,7 @@ OPTIONAL_STEPS: dict[Step, int] = {
     Changes.move: 2,
     Changes.rename: 1,
     Changes.split: 1,
+    Changes.replace_by_hand: 2,
     Changes.cover_dead_letters: 1,
     Changes.reject_under_quota: 1,
     Changes.limit_room: 1,
