@@ -4441,6 +4441,9 @@ components:
         consumer: { $ref: '#/components/schemas/Consumer' }
         attention: { $ref: '#/components/schemas/Attention' }
         reason: { type: string, description: Why a waiting or dead message has failed. Only with `failing` or `dead`. }
+        full:
+          type: boolean
+          description: Present if the size limit had no space for a job of average size at the latest measurement.
         workers:
           type: object
           required: [waiting, lastSeen]
@@ -5200,6 +5203,7 @@ components:
             - recurring-blocked
             - repairing
             - replication-blocked
+            - rules-paused
             - secret-differs
             - state-filling
             - state-full
@@ -5440,8 +5444,14 @@ components:
                 x-extensible-enum: [fan-out, no-filter, keep-off, limit-without-keep, limit-drops, cleanup-overridden,
                   dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
                   already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
-                  resumed, incomplete-rollback]
+                  resumed, incomplete-rollback, stored-messages, unserved-recipient, sqs-queue, workers-polling]
               detail: { type: string }
+              consumer: { $ref: '#/components/schemas/Party' }
+        lastMessage:
+          type: integer
+          format: int64
+          minimum: 0
+          description: As the `after` of a new queue, this id skips the messages that `stored-messages` counts.
     RetentionUsage:
       type: object
       description: A message's size includes its names and attributes.

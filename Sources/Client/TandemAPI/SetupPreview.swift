@@ -29,12 +29,19 @@ package struct SetupPreview: Codable, Sendable {
 
     /// A consequence that loses no stored message.
     package struct Notice: Codable, Sendable {
+        // The names on which `tandem apply` acts.
+        package static let storedMessages: String = "stored-messages"
+        package static let unservedRecipient: String = "unserved-recipient"
+        package static let workersPolling: String = "workers-polling"
+
         package let name: String
         package let detail: String
+        package let consumer: String?
 
-        package init(_ name: String, _ detail: String) {
+        package init(_ name: String, _ detail: String, consumer: String? = nil) {
             self.name = name
             self.detail = detail
+            self.consumer = consumer
         }
     }
 
@@ -46,6 +53,8 @@ package struct SetupPreview: Codable, Sendable {
     /// The largest effects of each kind.
     package var effects: [Effect] = []
     package var notices: [Notice] = []
+    /// The id of the last message that was stored at the time of the count. Nil before version 0.7.0.
+    package var lastMessage: UInt64?
 
     package init() {}
 }

@@ -35,6 +35,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case recurringBlocked = "recurring-blocked"
     case repairing
     case replicationBlocked = "replication-blocked"
+    case rulesPaused = "rules-paused"
     case secretDiffers = "secret-differs"
     case stateFilling = "state-filling"
     case stateFull = "state-full"
@@ -45,7 +46,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     package var isNotice: Bool {
         [
             .formatHeld, .keepHoldsLog, .memberDistant, .noFaultTolerance, .oldSecretInUse, .recipientFull,
-            .recurringBlocked, .subjectRefused,
+            .recurringBlocked, .rulesPaused, .subjectRefused,
         ].contains(self)
     }
 }

@@ -54,6 +54,13 @@ extension TandemClient {
         return try await (result(of: call) as Response).draining
     }
 
+    /// Whether the queue's size limit has no space for another job, at the primary's latest measurement.
+    package func isFull(queue: String) async throws(TandemError) -> Bool {
+        struct Activity: Decodable { let full: Bool? }
+        let call = Call(.get, "/consumers/\(queue.asPathSegment)/activity", isWrite: false)
+        return try await (result(of: call) as Activity).full == true
+    }
+
     private static func body(of writes: [PlannedWrite], adding members: String = "") -> [UInt8] {
         var body = Array(#"{"changes":["#.utf8)
         body += writes.map(\.json).joined(separator: ",".utf8)

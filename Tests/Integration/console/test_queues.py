@@ -96,6 +96,9 @@ def test_queue_can_be_created_edited_purged_and_removed(page, node):
     dialog.get_by_label("Name", exact=True).fill("bob")
     dialog.get_by_label("Backoff").fill("1h, 2h")
     press(dialog, "Create")
+    question = page.get_by_role("dialog", name="Make this change?")
+    expect(question).to_contain_text("The new queue bob gets 25 stored messages")
+    press(question, "Continue")
     expect(previews(page)).to_have_text([str(number) for number in range(20)])
     press(page, "Next page", "link")
     expect(previews(page)).to_have_text([str(number) for number in range(20, 25)])
@@ -186,6 +189,7 @@ def test_unreachable_webhook_is_on_the_front_page(page, sandbox):
     for label, value in values.items():
         page.get_by_label(label, exact=True).fill(value)
     press(page, "Create")
+    press(page, "Continue")
     expect(page.get_by_role("region", name="Settings")).to_contain_text(origin)
     press(page, "Overview", "link")
     expect(page.get_by_role("region", name="Needs attention")).to_contain_text(re.compile("FailingWebhook.*held"))

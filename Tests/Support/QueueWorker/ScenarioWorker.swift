@@ -1,7 +1,8 @@
 import Foundation
 import TandemClient
 
-/// The Swift worker for Tests/Integration/clients/scenarios.yaml, which describes what it does.
+/// The Swift worker for Tests/Integration/clients/scenarios.yaml, which describes what it does. If `CREATE_FOR`
+/// lists recipients, it first creates its queue for them.
 enum ScenarioWorker {
     private struct Script: Decodable {
         let name: String
@@ -19,9 +20,14 @@ enum ScenarioWorker {
 
     static func run(queue: String, concurrency: Int, grace: Double) async {
         let urls = ProcessInfo.processInfo.environment["TANDEM_URL"]?.split(separator: ",").map(String.init) ?? []
-        let consumer = TandemClient(urls: urls).consumer(queue)
+        let client = TandemClient(urls: urls)
+        let consumer = client.consumer(queue)
         let options = TandemConsumer.WorkOptions(concurrency: concurrency, gracePeriod: .seconds(grace))
-        let worker = Task { try await consumer.workAndSend(options) { try await handle($0, of: queue) } }
+        let recipients = ProcessInfo.processInfo.environment["CREATE_FOR"]?.split(separator: ",").map(String.init)
+        let worker = Task {
+            if let recipients { _ = try await client.createQueue(queue) { $0.recipients = recipients } }
+            try await consumer.workAndSend(options) { try await handle($0, of: queue) }
+        }
         signal(SIGTERM, SIG_IGN)
         let termination = DispatchSource.makeSignalSource(signal: SIGTERM)
         termination.setEventHandler { @Sendable in

@@ -1,5 +1,6 @@
 import ArgumentParser
 import HTTPTypes
+import Messaging
 import TandemClient
 import TandemCommandSupport
 import TandemNodeAPI
@@ -18,7 +19,9 @@ struct Apply: AsyncParsableCommand {
     )
 
     /// Options that are never read from the environment.
-    static let commandLineOnly: [String] = ["file", "dry-run", "prune", "force", "update-secrets"]
+    static let commandLineOnly: [String] = [
+        "file", "dry-run", "prune", "force", "skip-stored", "yes", "update-secrets",
+    ]
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
@@ -33,6 +36,12 @@ struct Apply: AsyncParsableCommand {
 
     @Flag(help: "Apply the file even if that loses messages or repeats jobs.")
     var force = false
+
+    @Flag(help: "Start new queues after the stored messages, for example to restore a queue that was removed.")
+    var skipStored = false
+
+    @Flag(help: "On a terminal, don't ask whether a new queue should get the stored messages.")
+    var yes = false
 
     @Flag(help: "Replace the stored secrets with those that the file refers to.")
     var updateSecrets = false
@@ -62,36 +71,102 @@ struct Apply: AsyncParsableCommand {
         let current = try await ClusterSetup(reading: client)
         let plan = try SetupPlan(setup, cluster: current, prunes: prune, updatesSecrets: updateSecrets)
         if !updateSecrets { warnAboutUnsentSecrets(in: setup, current) }
-        var draining = plan.draining.map(\.name)
+        var remaining = plan.draining.map(\.name)
+        var spared: [SetupPlan.Step] = []
         if plan.count == 0 {
             try StandardOutput.print("No changes.")
         } else {
-            draining = try await apply(plan, using: client) ?? draining
+            (remaining, spared) = try await apply(plan, using: client)
         }
-        for name in draining {
-            let advice = "Once it has no jobs or dead letters, stop its workers, and --prune removes it."
+        let removal = prune ? "--prune removes it" : "the next apply removes it"
+        for name in remaining + spared.filter({ $0.current?.isDraining == true }).map(\.name) {
+            let advice = "Once it has no jobs or dead letters, stop its workers, and \(removal)."
             StandardError.write("The queue \(PlainText.line(name)) is draining. \(advice)")
         }
+        for step in spared where step.current?.isDraining != true {
+            StandardError.write("The queue \(PlainText.line(step.name)) stays. Stop its workers, and \(removal).")
+        }
+        warnAboutPauses(in: current, besides: plan, of: setup)
         if !dryRun { try await InterruptedRun.clear(current.standIns, of: setup, using: client) }
     }
 
-    /// Returns the queues that drain; nil unless the plan was committed atomically.
-    private func apply(_ plan: SetupPlan, using client: TandemClient) async throws -> [String]? {
-        try await requireAccess(to: plan.changes.filter { $0.current == nil }.map(\.entry), using: client)
-        for line in plan.lines { try StandardOutput.print(line) }
-        let safety = SetupGuard(plan: plan, client: client, file: file, isForced: force)
-        let atomic = try await AtomicApply(checkedBy: safety)
-        if atomic == nil { try await StepwiseApply(safety: safety).check() }
-        let changes = plan.count == 1 ? "1 change" : "\(plan.count) changes"
-        guard !dryRun else {
-            try StandardOutput.print("Would apply \(changes).")
-            return nil
+    private func apply(_ wanted: SetupPlan, using client: TandemClient) async throws
+        -> (draining: [String], spared: [SetupPlan.Step])
+    {
+        try await requireAccess(to: wanted.changes.filter { $0.current == nil }.map(\.entry), using: client)
+        let safety = SetupGuard(plan: wanted, client: client, file: file, isForced: force)
+        var atomic = try await AtomicApply(checkedBy: safety)
+        let createsQueue = wanted.changes.contains { $0.entry.kind == .consumer && $0.current == nil }
+        if skipStored, createsQueue, atomic?.preview.lastMessage == nil { throw Self.cannotSkip }
+        if let preview = atomic?.preview, let skipping = try queuesThatSkipStoredMessages(in: preview) {
+            try await atomic?.skipStoredMessages(in: skipping)
         }
-        if atomic == nil { try await StepwiseApply(safety: safety).run() }
-        let draining = try await atomic?.run()
-        try StandardOutput.print("Applied \(changes).")
-        await warnAboutIneffectiveRules(among: plan.changes.map(\.entry), using: client)
-        return draining
+        let plan = atomic?.safety.plan ?? wanted
+        for line in plan.lines { try StandardOutput.print(line) }
+        if let atomic { try await atomic.review() } else { try await StepwiseApply(safety: safety).check() }
+        if let preview = atomic?.preview { offerToSkipStoredMessages(in: preview) }
+        var draining = plan.draining.map(\.name)
+        let changes = plan.count == 1 ? "1 change" : "\(plan.count) changes"
+        if plan.count == 0 {
+            try StandardOutput.print("No changes.")
+        } else if dryRun {
+            try StandardOutput.print("Would apply \(changes).")
+        } else {
+            if let atomic { draining = try await atomic.run() } else { try await StepwiseApply(safety: safety).run() }
+            try StandardOutput.print("Applied \(changes).")
+            await warnAboutIneffectiveRules(among: plan.changes.map(\.entry), using: client)
+        }
+        return (draining, plan.spared)
+    }
+
+    // MARK: Stored messages
+
+    private static var cannotSkip: CommandFailure {
+        let cause = "--skip-stored needs a cluster of version 0.7.0, and at most \(ResourceKind.changesMax) changes."
+        let remedy = "Create the queue first, with tandem queue create and --after latest."
+        return CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
+    }
+
+    private var asks: Bool { !skipStored && !yes && !force && !dryRun && StandardInput.isInteractive }
+
+    /// Nil if there is nothing to decide.
+    private func queuesThatSkipStoredMessages(in preview: SetupPreview) throws -> Set<ExactText>? {
+        let notices = preview.notices.filter { $0.name == SetupPreview.Notice.storedMessages }
+        guard !notices.isEmpty, skipStored || asks else { return nil }
+        var queues: Set<ExactText> = []
+        for notice in notices {
+            guard let queue = notice.consumer else { continue }
+            if try skipStored || StandardInput.confirms("\(PlainText.line(notice.detail))\nSkip them?") {
+                queues.insert(ExactText(queue))
+            }
+        }
+        return queues
+    }
+
+    private func offerToSkipStoredMessages(in preview: SetupPreview) {
+        guard !asks, !preview.queues(withNotice: SetupPreview.Notice.storedMessages).isEmpty else { return }
+        let remedy = dryRun ? "add --skip-stored" : "run tandem queue seek NAME ID before its workers start"
+        StandardError.write("To start a new queue after its stored messages, \(remedy).")
+    }
+
+    // MARK: Warnings
+
+    /// A file has no pauses, so a cluster that matches it may still do nothing, for example after a restore.
+    private func warnAboutPauses(in current: ClusterSetup, besides plan: SetupPlan, of setup: SetupFile) {
+        let commands: [(kind: ResourceKind, command: String, options: String)] = [
+            (.consumer, "queue set", " --paused false"), (.rule, "retention rule resume", ""),
+            (.recurring, "recurring resume", ""),
+        ]
+        for (kind, command, options) in commands {
+            let listed = Set(setup.entries.filter { $0.kind == kind }.map { ExactText($0.name) })
+            let ending = plan.steps.filter { $0.kind == kind && ($0.method == .delete || $0.body?["paused"] != nil) }
+            let unpaused = Set(ending.map { ExactText($0.name) })
+            for name in current.paused[kind] ?? [] where !unpaused.contains(name) {
+                guard kind == .rule || listed.contains(name) else { continue }
+                let remedy = "tandem \(command) \(PlainText.shellWord(name.text))\(options)"
+                StandardError.write("Warning: \(kind.title(name.text)) is paused. To resume it, run: \(remedy)")
+            }
+        }
     }
 
     private func warnAboutUnsentSecrets(in setup: SetupFile, _ current: ClusterSetup) {

@@ -38,7 +38,7 @@ extension ConsumerCommand {
                 let (status, isNew) = try await create(consumer)
                 if !isNew { StandardError.write(notice(forExisting: status.settings)) }
                 if status.draining == true {
-                    let remedy = "To give it new jobs, apply a file that lists it."
+                    let remedy = "To give it new jobs, apply a file that lists it instead of its replacement."
                     StandardError.write("Warning: \(PlainText.line(target.name)) is draining. \(remedy)")
                 }
                 try StandardOutput.print(text(of: status))

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Messaging
 import TandemClient
 import TandemCommandSupport
 
@@ -32,10 +33,24 @@ struct ConsumerCommand: AsyncParsableCommand {
                 do {
                     try await body(client.consumer(name))
                 } catch let error as TandemError where error.problem?.name == "no-such-consumer" {
-                    let advice = "To create it, run: tandem queue create \(word)"
+                    var advice = "To create it, run: tandem queue create \(word)"
+                    if let other = await queueWithThisRecipient(using: client) {
+                        advice = "The queue \(PlainText.line(other)) gets the jobs to \(word). Use that name."
+                    }
                     throw CommandFailure(status: .refused, message: "\(error.message)\n\(advice)")
                 }
             }
+        }
+
+        /// Creating a second queue for the recipient would run each job twice. The result only improves an error
+        /// message, so this searches one page, and ignores a failure.
+        private func queueWithThisRecipient(using client: TandemClient) async -> String? {
+            let recipient = ExactText(name)
+            let found = try? await client.consumers().prefix(1000).first { status in
+                let recipients = status.settings.recipient.map { [$0] } ?? status.settings.recipients ?? []
+                return status.draining != true && recipients.contains { ExactText($0) == recipient }
+            }
+            return found?.name
         }
     }
 
@@ -115,6 +130,7 @@ extension ConsumerCommand {
         /// New columns go last, because scripts select them by position.
         private static let header: [String] = [
             "NAME", "TO", "AFTER", "LEASED", "WAITING", "DEAD", "BACKLOG", "OLDEST", "MODE", "ATTENTION", "TOTALS",
+            "LIMIT",
         ]
 
         func run() async throws {
@@ -124,7 +140,8 @@ extension ConsumerCommand {
                     if json {
                         try StandardOutput.print(try JSONLine.text(of: status))
                     } else {
-                        rows.append(row(for: status))
+                        let size = await limit(of: status, using: client)
+                        rows.append(row(for: status) + [size])
                     }
                 }
                 if !json { try StandardOutput.print(StatusTable.aligned(rows)) }
@@ -141,6 +158,21 @@ extension ConsumerCommand {
                 + (status.draining == true ? ",draining" : "")
             let reports = [ConsumerCommand.attention(of: status) ?? "-", ConsumerCommand.totals(of: status) ?? "-"]
             return names + counts + backlog + [mode] + reports
+        }
+
+        private func limit(of status: TandemConsumer.Status, using client: TandemClient) async -> String {
+            let settings = status.settings
+            let limits = [settings.maxMessages.map { "\($0)" }, settings.maxBytes.map { ByteCount(bytes: $0).text }]
+            var words = limits.compactMap { $0 }
+            guard !words.isEmpty else { return "-" }
+            if status.unhandled >= settings.maxMessages ?? .max {
+                words.append("full")
+            } else if status.unhandled > 0 {
+                // Only the primary knows the size of the jobs. A failure to ask it must not hide the list.
+                let isFull = try? await client.isFull(queue: status.name)
+                if isFull != false { words.append(isFull == nil ? "unknown" : "full") }
+            }
+            return words.joined(separator: ",")
         }
     }
 

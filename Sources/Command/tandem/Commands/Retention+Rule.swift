@@ -33,7 +33,8 @@ extension Retention {
                 """
                 Warning: --until-handled of the rule \(PlainText.line(rule.name)) can remove nothing, because no \
                 consumer with keep receives its recipients.
-                Run tandem queue create NAME, or for an existing consumer: tandem consumer set NAME --keep true
+                Run tandem queue create NAME --to RECIPIENT, or for an existing consumer: \
+                tandem consumer set NAME --keep true
                 """
             )
         }

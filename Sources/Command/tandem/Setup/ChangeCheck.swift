@@ -1,4 +1,5 @@
 import ArgumentParser
+import Messaging
 import TandemClient
 import TandemCommandSupport
 
@@ -6,7 +7,7 @@ import TandemCommandSupport
 struct ChangeCheck: ParsableArguments, WriteCheck {
     /// These notices usually mean a mistake.
     private static let seriousNotices: Set<String> = [
-        "no-filter", "dead-to-covered", "outdated-content", "collapse", "draining",
+        "no-filter", "dead-to-covered", "outdated-content", "collapse", "draining", SetupPreview.Notice.workersPolling,
     ]
 
     @Flag(help: "On a terminal, don't ask before a change that loses or repeats jobs.")
@@ -54,6 +55,11 @@ extension SetupPreview {
             unknown.isLowerBound = true
             return isUnsupported ? nil : unknown
         }
+    }
+
+    /// The queues that the notices with this name are about.
+    func queues(withNotice name: String) -> Set<ExactText> {
+        Set(notices.filter { $0.name == name }.compactMap(\.consumer).map { ExactText($0) })
     }
 
     func writeWarnings() {

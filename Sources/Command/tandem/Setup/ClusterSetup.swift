@@ -15,6 +15,8 @@ struct ClusterSetup {
     private var queueStates: [ExactText: SetupValue] = [:]
     /// See `InterruptedRun`. They are not in `settings`.
     private(set) var standIns: [String] = []
+    /// The names of what is paused, in order. A file has no pauses.
+    private(set) var paused: [ResourceKind: [ExactText]] = [:]
     /// Why a kind is missing from `settings`.
     private(set) var refusals: [ResourceKind: TandemError] = [:]
     private(set) var isGateway = false
@@ -34,6 +36,7 @@ struct ClusterSetup {
             do {
                 let responses = try await Self.read(kind, from: client)
                 settings[kind] = responses.mapValues(kind.settings(in:))
+                paused[kind] = responses.filter { $0.value["paused"]?.literal == "true" }.keys.sorted()
                 if kind == .consumer { readStates(of: responses) }
             } catch let error as TandemError where Self.refusalNames.contains(error.problem?.name) {
                 refusals[kind] = error

@@ -35,6 +35,11 @@ struct SetupChange {
         if current?["labels"]?[InterruptedRun.pauseLabel] != nil { body["paused"] = SetupValue(.literal("false")) }
     }
 
+    mutating func start(after id: UInt64) {
+        assert(entry.kind == .consumer && current == nil, "only a new queue has a start")
+        body["after"] = SetupValue(.literal("\(id)"))
+    }
+
     /// Only `PATCH` keeps a pause, and can change a filter.
     var method: HTTPRequest.Method { current == nil || [.hook, .policy].contains(entry.kind) ? .put : .patch }
 
@@ -80,6 +85,7 @@ struct SetupChange {
             if field == "push.url", entry.hasSecretURL { return "\(field): from its reference" }
             return "\(field): " + (current == nil ? "" : "\(Self.text(old[field])) → ") + Self.text(new[field])
         }
+        if let start = body["after"] { details.append("after: \(Self.text(start))") }
         if sendsHeaders { details.append("push.headers: from their references") }
         if sendsSecrets, entry.hasSecrets { details.append("secrets: from their references") }
         return ["\(current == nil ? "+" : "~") \(entry.title)"] + details.map { "    " + PlainText.line($0) }

@@ -9,7 +9,11 @@ import TandemNodeAPI
 struct SetupFile {
     static let bytesMax: Int = 64 << 20
 
+    private static let removedSection: String = "removed"
+
     let entries: [SetupEntry]
+    /// The queues that the cluster must not have.
+    let removedQueues: Set<ExactText>
 
     /// - Parameter path: `-` for standard input.
     init(path: String) throws {
@@ -22,7 +26,8 @@ struct SetupFile {
     init(text: String, directory: String = "") throws {
         var errors = SetupErrors()
         var entries: [SetupEntry] = []
-        for (kind, section) in try errors.collect({ try Self.sections(of: text) }) ?? [] {
+        let root = try errors.collect { try Self.parse(text) }
+        for (kind, section) in try root.flatMap({ root in try errors.collect { try Self.sections(of: root) } }) ?? [] {
             let named: [SetupValue.Member]? =
                 kind == .policy ? [("", section)] : try errors.collect { try Self.members(of: section) }
             for (name, source) in named ?? [] {
@@ -30,8 +35,31 @@ struct SetupFile {
                 if let entry { entries.append(entry) }
             }
         }
+        let removed = try errors.collect { try Self.removedQueues(in: root?[Self.removedSection], besides: entries) }
         try errors.requireNone()
         self.entries = entries
+        removedQueues = removed ?? []
+    }
+
+    private static func removedQueues(in section: SetupValue?, besides entries: [SetupEntry]) throws -> Set<ExactText> {
+        guard let section, !section.isNull else { return [] }
+        let form = "The section must list names of queues, as in removed: {queues: [mail]}."
+        let list = section[ResourceKind.consumer.section] ?? .null
+        guard section.members != nil, section.names.allSatisfy({ $0 == ResourceKind.consumer.section }),
+            section.names.count <= 1, let items = list.isNull ? [] : list.items
+        else { throw SetupError(section.line, form) }
+        let listed = Set(entries.filter { $0.kind == .consumer }.map { ExactText($0.name) })
+        var names: Set<ExactText> = []
+        for item in items {
+            guard let name = item.text else {
+                throw SetupError(item.line, "\(form) Quote a name that looks like a number.")
+            }
+            guard !listed.contains(ExactText(name)) else {
+                throw SetupError(item.line, "\(name.excerpt) is both in queues and in removed. Remove one of them.")
+            }
+            names.insert(ExactText(name))
+        }
+        return names
     }
 
     /// YAML reads most JSON, but not the surrogate pairs with which many programs write emoji.
@@ -47,8 +75,8 @@ struct SetupFile {
         }
     }
 
-    private static func sections(of text: String) throws -> [(ResourceKind, SetupValue)] {
-        var root = try parse(text)
+    private static func sections(of document: SetupValue) throws -> [(ResourceKind, SetupValue)] {
+        var root = document
         let version = root["version"] ?? SetupValue(.literal("1"))
         guard ["1", "2"].contains(version.literal) else {
             throw SetupError(
@@ -57,10 +85,11 @@ struct SetupFile {
             )
         }
         root["version"] = nil
-        let valid = "Its sections are \(ResourceKind.allCases.map(\.section).joined(separator: ", "))."
+        let sectionNames = ResourceKind.allCases.map(\.section) + [removedSection]
+        let valid = "Its sections are \(sectionNames.joined(separator: ", "))."
         // A failed export leaves an empty file, which must not prune everything.
         guard !root.names.isEmpty else { throw SetupError(max(root.line, 1), "The file has no set-up. \(valid)") }
-        return try members(of: root).map { name, section in
+        return try members(of: root).filter { $0.name != removedSection }.map { name, section in
             guard let kind = ResourceKind.allCases.first(where: { $0.section == name }) else {
                 throw SetupError(section.line, "The file can't have \(name.excerpt). \(valid)")
             }

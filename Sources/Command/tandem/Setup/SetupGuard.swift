@@ -3,7 +3,7 @@ import TandemCommandSupport
 
 /// Keeps `tandem apply` from losing or repeating jobs.
 struct SetupGuard {
-    let plan: SetupPlan
+    var plan: SetupPlan
     let client: TandemClient
     let file: String
     let isForced: Bool
@@ -15,7 +15,10 @@ struct SetupGuard {
     func review(_ preview: SetupPreview) async throws {
         preview.writeWarnings()
         if preview.notices.contains(where: { $0.name == "incomplete-rollback" }) {
-            try refuse("To roll back, add --prune. To run the jobs in both queues, list both in the file.")
+            try refuse(
+                "To roll back, add --prune, or list the replacement under removed in the file. "
+                    + "To run the jobs in both queues, list both under queues."
+            )
         } else if preview.undelivered > 0 {
             try refuse("Keep a queue for those jobs in the file, or let workers finish them first.")
         } else if preview.repeated > 0 {
@@ -41,7 +44,7 @@ struct SetupGuard {
         guard !isForced, step.removesQueue else { return }
         let status = try await client.consumer(step.name).status()
         guard status.unhandled > 0 || status.unreadIsLowerBound == true else { return }
-        let cause = "--prune would remove \(PlainText.line(step.name)), which has unhandled messages."
+        let cause = "this would remove \(PlainText.line(step.name)), which has unhandled messages."
         let remedy = "Add it to the file, let workers finish them, or pass --force."
         throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
     }

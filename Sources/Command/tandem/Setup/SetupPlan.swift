@@ -29,10 +29,12 @@ struct SetupPlan {
         }
     }
 
-    let changes: [SetupChange]
-    let removals: [Step]
-    /// The queues to prune that have yet to finish their jobs.
-    let draining: [Step]
+    private(set) var changes: [SetupChange]
+    private(set) var removals: [Step]
+    /// The queues to remove that have yet to finish their jobs.
+    private(set) var draining: [Step]
+    /// A `GET` for each queue to remove that stays because workers still poll it.
+    private(set) var spared: [Step] = []
     /// A `GET` for each queue that already is as the file says.
     let unchanged: [Step]
 
@@ -53,14 +55,34 @@ struct SetupPlan {
             }
         }
         try errors.requireNone()
+        if !file.removedQueues.isEmpty, let refusal = cluster.refusals[.consumer] { throw refusal }
         self.changes = changes.sorted { Self.rank(of: $0) < Self.rank(of: $1) }
-        let extra = prunes ? Self.removals(from: cluster, except: file.entries) : []
+        let extra = Self.removals(from: cluster, except: file.entries).filter {
+            prunes || ($0.removesQueue && file.removedQueues.contains(ExactText($0.name)))
+        }
         func mustStay(_ step: Step) -> Bool { step.removesQueue && cluster.isStillDraining(step.name) }
         removals = extra.filter { !mustStay($0) }
         draining = extra.filter(mustStay)
         let changed = Set(changes.filter { $0.entry.kind == .consumer }.map { ExactText($0.entry.name) })
         unchanged = file.entries.filter { $0.kind == .consumer && !changed.contains(ExactText($0.name)) }.map {
             Step(method: .get, kind: .consumer, name: $0.name, source: $0.source, current: $0.settings)
+        }
+    }
+
+    /// Leaves these queues as they are instead of removing them.
+    mutating func spare(_ queues: Set<ExactText>) {
+        func isSpared(_ step: Step) -> Bool { step.removesQueue && queues.contains(ExactText(step.name)) }
+        spared += (removals + draining).filter(isSpared).map {
+            Step(method: .get, kind: .consumer, name: $0.name, current: $0.current)
+        }
+        removals.removeAll(where: isSpared)
+        draining.removeAll(where: isSpared)
+    }
+
+    /// Makes these new queues skip the messages up to an id.
+    mutating func start(_ queues: Set<ExactText>, after id: UInt64) {
+        for index in changes.indices where changes[index].entry.kind == .consumer {
+            if queues.contains(ExactText(changes[index].entry.name)) { changes[index].start(after: id) }
         }
     }
 

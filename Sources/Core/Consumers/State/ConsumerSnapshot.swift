@@ -3,7 +3,7 @@ package import Messaging
 /// What consumers need to know about the applied log.
 package struct LogExtent: Sendable {
     package var applied: UInt64
-    var lastMessage: UInt64
+    package var lastMessage: UInt64
     /// The time of the latest entry.
     var time: Timestamp
     package var contents: LogContents

@@ -64,6 +64,8 @@ extension ConsumerState {
     /// Nil unless the consumer has `maxMessages` or `maxBytes`.
     package func sizeLimits(of name: ExactText) -> RetentionPolicy? { receivers.limits[name] }
 
+    package var limitedQueueNames: [ExactText] { receivers.limits.map { $0.key } }
+
     package func limitedQueues(receiving envelope: Envelope) -> [ExactText] {
         var names: [ExactText] = []
         receivers.limited.forEach(matching: envelope) { names.append($0) }

@@ -31,6 +31,8 @@ package struct StorageUsage: Hashable, Sendable {
     package var total = Amount()
     /// The largest recipients, largest first.
     package var recipients: [Recipient] = []
+    /// The queues whose size limit has no space for another job of their average size.
+    package var fullQueues: Set<ExactText> = []
 
     package init(measuredAt: Timestamp) { self.measuredAt = measuredAt }
 }

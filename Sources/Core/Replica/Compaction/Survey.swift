@@ -57,6 +57,7 @@ struct Survey: Sendable {
             }
         }
         keepLargest()
+        reportFullQueues(in: aged ?? ledger)
         // Without exemptions, the policy finds its cutoff from the number of all messages.
         let countLimit = RetentionPolicy(maxMessages: broker.retention?.maxMessages)
         if ledger.state.exemptsFromPolicy, unruled.kept(under: nil).exceeds(countLimit) {
@@ -76,6 +77,15 @@ struct Survey: Sendable {
         guard amount.messages > 0, amount.bytes > smallestListedBytes, !Pool.isKey(key) else { return }
         usage.recipients.append(StorageUsage.Recipient(name: key, amount: amount))
         if usage.recipients.count >= 4 * StorageUsage.recipientsMax { keepLargest() }
+    }
+
+    private mutating func reportFullQueues(in ledger: UsageLedger) {
+        for name in ledger.state.consumers.limitedQueueNames {
+            let jobs = ledger.tallies[Subtotal.queue.key(name)]?[.unhandled] ?? .zero
+            guard jobs.messages > 0, let limits = ledger.state.consumers.sizeLimits(of: name) else { continue }
+            let average = Amount(messages: 1, bytes: jobs.bytes / jobs.messages)
+            if (jobs + average).exceeds(limits) { usage.fullQueues.insert(name) }
+        }
     }
 
     private mutating func keepLargest() {

@@ -239,6 +239,14 @@ extension StatusProblemName {
                     + "messages. The policy then removes the others. To continue as before without this notice, run "
                     + "`tandem retention set --keep log`."
             )
+        case .rulesPaused:
+            ProblemPage(
+                title: "Retention rules are paused",
+                meaning: "A paused rule removes and refuses nothing, so its recipients can fill the disk. A restore "
+                    + "pauses all rules, and `tandem apply` does not resume them.",
+                remedy: "Check that their limits would remove nothing that you need. Then run "
+                    + "`tandem retention rule resume --all`, or remove the rules."
+            )
         case .secretDiffers:
             ProblemPage(
                 title: "A peer has a different secret",

@@ -12,6 +12,7 @@ final class PublishedStatus: Sendable {
     private struct State {
         var status: ReplicaStatus
         var leaderContact: Instant?
+        var primarySince: Instant?
         var healthHeader: String?
         var problems = ProblemLog()
     }
@@ -71,6 +72,7 @@ final class PublishedStatus: Sendable {
             var status = status
             status.copiesMin = copiesMin
             state.healthHeader = status.role == .leader ? status.verdict().fieldValue : nil
+            state.primarySince = status.role == .leader ? state.primarySince ?? Clocks.monotonic() : nil
             state.status = status
             state.leaderContact = leaderContact
         }
@@ -89,7 +91,8 @@ final class PublishedStatus: Sendable {
 
     /// The current status.
     func status() -> ReplicaStatus {
-        var (status, leaderContact) = state.withLock { ($0.status, $0.leaderContact) }
+        var (status, leaderContact, primarySince) = state.withLock { ($0.status, $0.leaderContact, $0.primarySince) }
+        status.timeAsPrimary = primarySince.map { Clocks.monotonic().since($0) }
         if status.role == .leader {
             status.sinceLeaderContactMilliseconds = 0
         } else if let leaderContact {

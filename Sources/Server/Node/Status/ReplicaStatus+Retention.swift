@@ -42,6 +42,13 @@ extension ReplicaStatus {
             let detail = sentences.joined() + "Add workers, or raise their limits (tandem retention show)."
             found.append(Problem(name: .recipientFull, detail: detail))
         }
+        // Only an administrator may read the rules' names.
+        if case let paused = compaction.rules.sorted.count(where: \.isPaused), paused > 0 {
+            let detail =
+                "Paused retention rules remove and refuse nothing (\(paused) now). A restore pauses all rules. "
+                + "Check them with tandem retention rule list, and run tandem retention rule resume --all."
+            found.append(Problem(name: .rulesPaused, detail: detail))
+        }
         let isUndecided = compaction.options.keepsPerMessage == nil
         if role == .leader, keepHoldsLog, isUndecided, format?.allows(.compaction) == true {
             let detail =

@@ -112,6 +112,8 @@ package struct ReplicaStatus: Sendable {
     package var kernelClock: KernelClock?
     /// How long ago this node last heard from a primary, or stalled if that was earlier; zero on the primary itself.
     package var sinceLeaderContactMilliseconds: Int?
+    /// Nil unless this node is the primary.
+    package var timeAsPrimary: Duration?
     package var storageBytes: UInt64 = 0
     /// What the policy's `maxBytes` limits: `storageBytes` without preallocated space and entries that await a trim.
     package var uncutBytes: UInt64 = 0

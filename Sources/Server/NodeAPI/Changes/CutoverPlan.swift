@@ -75,6 +75,12 @@ struct CutoverPlan {
 
     // MARK: The preview
 
+    /// The queues that the list deletes without moving their messages to another one.
+    var unreplaced: [Consumer] { list.difference.removed.filter { !moves.sources.contains($0.name) } }
+
+    /// The queues that the list deletes to no effect, because they already drain and still have jobs.
+    var idleDraining: Set<ExactText> { Set(draining.filter { snapshot[$0]?.route == nil }) }
+
     func difference() throws -> SetupDifference {
         let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, at: step.now)
         for next in steps { try dispatcher.rehearse(next) }
@@ -113,16 +119,17 @@ struct CutoverPlan {
     private var noticesOfMoves: [SetupPreview.Notice] {
         guard !moves.sources.isEmpty else { return [] }
         let sources = SetupNotices.text(of: moves.sources.sorted())
+        let destinations = SetupNotices.text(of: moves.destinations.sorted())
         let workers =
             "The jobs that are already stored stay in \(sources), so keep those workers running until they are done. "
-            + "Later jobs need the workers of \(SetupNotices.text(of: moves.destinations.sorted()))."
+            + "Later jobs need the workers of \(destinations)."
         let hasOrder = list.difference.queues.contains { queue in
             cutOver.contains(queue.name)
                 && [queue.old, queue.new].contains { $0?.settings.ordered == true || $0?.settings.collapse == true }
         }
         let overlap =
             "An ordered group can overlap: its later jobs may start before \(sources) finishes the earlier ones. "
-            + "To prevent that, pause the receiving queue until then."
+            + "To prevent that, run no worker of \(destinations) until then."
         var notices = [SetupPreview.Notice("cutover", workers)]
         if hasOrder { notices.append(.init("ordered-overlap", overlap)) }
         let paused = moves.sources.filter { snapshot[$0]?.settings.paused == true }.sorted()

@@ -16,8 +16,11 @@ struct ConsumerHistory: Sendable {
 
     static let failuresMax = 100
     private static let runningMax = 1000
+    private static let workersMax = 5
 
     private(set) var rates = Rates()
+    /// The workers that have most recently asked for a lease with their name.
+    private(set) var workers: [(name: String, time: Timestamp)] = []
     /// The leases without a result, by message id. A worker's ack or nack does not say which attempt it ends.
     private var running: [UInt64: (attempt: Int, until: Timestamp)] = [:]
     private var lastPruning: UInt64 = 0
@@ -29,7 +32,8 @@ struct ConsumerHistory: Sendable {
         lastCall = now
         var counts = Rates.Counts()
         switch operation {
-        case .lease:
+        case .lease(_, _, _, let worker):
+            if let worker { remember(worker, at: now) }
             guard case .leased(let deliveries) = result else { break }
             counts.leased = deliveries.count
             begin(deliveries, at: now)
@@ -68,6 +72,15 @@ struct ConsumerHistory: Sendable {
     func failures(of consumer: Consumer) -> [Failure] {
         // Earlier failures belong to a consumer of the same name that another primary has removed.
         failures.filter { $0.time >= consumer.created.timestamp }.sorted { $0.time < $1.time }.reversed()
+    }
+
+    private mutating func remember(_ worker: String, at now: Timestamp) {
+        if let index = workers.firstIndex(where: { $0.name == worker }) {
+            workers.remove(at: index)
+        } else if workers.count == Self.workersMax {
+            workers.removeFirst()
+        }
+        workers.append((worker, now))
     }
 
     private mutating func begin(_ deliveries: [LeasedMessage], at now: Timestamp) {

@@ -3,6 +3,7 @@ import TandemCoding
 import TandemConsumers
 import TandemHTTPAPI
 import TandemNode
+import TandemReplica
 import TandemThreads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.
@@ -41,7 +42,11 @@ struct OverviewHandler: RouteHandler {
             survey.record(backlogs)
             let waiting = try await awaiting { replica.countWaitingLeases(of: name, completion: $0) }
             let check = check(in: snapshot)
-            return .object { $0.add(activityOf: backlogs[0], waitingLeases: waiting, check: check, for: call.caller) }
+            let isFull = replica.status.cleaningAsPrimary?.usage?.fullQueues.contains(name) == true
+            return .object { json in
+                json.add(activityOf: backlogs[0], waitingLeases: waiting, check: check, for: call.caller)
+                if isFull { json.add("full", true) }
+            }
         }
     }
 

@@ -1,4 +1,6 @@
+import Messaging
 import TandemAPI
+import TandemConsumers
 import TandemHTTPAPI
 import TandemHTTPServer
 
@@ -8,17 +10,27 @@ struct PreviewHandler: RouteHandler {
 
     func preview(_ call: RoutedRequest) throws(Problem) {
         try node.serve(call, isRepeatable: true) { step in
-            let snapshot = try await step.snapshotOnPrimary()
-            let body = try messages.fields(of: call, ["changes", "atomic"], example: ListedChange.example)
-            let isAtomic = try body.flag("atomic")
-            let list = try ChangeList(body, isAtomic: isAtomic, snapshot, step)
-            let plan = isAtomic ? try await CutoverPlan(list, step) : nil
+            var (list, plan) = try await rehearse(call, step)
+            var watch = WorkerWatch(step)
+            try await watch.run(on: plan?.unreplaced ?? list.difference.removed, staying: plan?.idleDraining ?? [])
+            if watch.hasWaited { (list, plan) = try await rehearse(call, step) }
             let difference = try (plan?.difference() ?? list.difference).withTakeovers
             let risks = SetupNotices(difference: difference, caller: call.caller).all()
             var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()
-            preview.notices = (plan?.notices ?? list.notices) + risks + preview.notices
+            let routes = try await RouteNotices(difference: difference, step: step).all()
+            preview.notices = (plan?.notices ?? list.notices) + risks + preview.notices + routes + watch.notices
+            preview.lastMessage = difference.before.consumers.log.lastMessage
             return .json(preview)
         }
+    }
+
+    /// The plan is nil unless the list is atomic.
+    private func rehearse(_ call: RoutedRequest, _ step: ConsumerAttempt) async throws -> (ChangeList, CutoverPlan?) {
+        let snapshot = try await step.snapshotOnPrimary()
+        let body = try messages.fields(of: call, ["changes", "atomic"], example: ListedChange.example)
+        let isAtomic = try body.flag("atomic")
+        let list = try ChangeList(body, isAtomic: isAtomic, snapshot, step)
+        return (list, isAtomic ? try await CutoverPlan(list, step) : nil)
     }
 }

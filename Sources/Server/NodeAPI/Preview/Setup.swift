@@ -52,6 +52,8 @@ struct SetupDifference: Sendable {
         before.policy != after.policy || before.limits(of: nil, isKept: true) != after.limits(of: nil, isKept: true)
     }
 
+    var removed: [Consumer] { queues.filter { $0.new == nil }.compactMap(\.old) }
+
     /// Adds the draining queues that take messages back, although no request names them.
     var withTakeovers: SetupDifference {
         let others = Set(before.consumers.state.drainingNames).subtracting(queues.map(\.name))

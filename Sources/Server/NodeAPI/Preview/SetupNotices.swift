@@ -90,7 +90,7 @@ struct SetupNotices {
                     "The queue \(name) takes back the jobs that its replacement gives up. \(remedy)"
                 )
             }
-            let remedy = "To change that, apply a file that lists it, with tandem 0.6.0 or later."
+            let remedy = "To change that, apply a file that lists it instead of its replacement."
             return .init("draining", "The queue \(name) is draining, and gets no new jobs. \(remedy)")
         }
     }
