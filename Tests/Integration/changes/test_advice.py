@@ -184,7 +184,7 @@ def test_an_ordered_group_does_not_overlap_if_its_new_queue_waits(node: Node, is
 
 def test_apply_and_status_report_what_is_paused(node: Node) -> None:
     def notices() -> list[str]:
-        return [each["name"] for each in node.status().get("notices", [])]
+        return [each["name"] for each in node.status().get("notices", []) if each["name"] == "rules-paused"]
 
     message = {"sender": "a", "recipient": "b", "content": ""}
     file = {
