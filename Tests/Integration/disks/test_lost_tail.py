@@ -81,3 +81,18 @@ def test_one_file_reveals_the_loss_until_the_node_is_salvaged(sandbox: Sandbox, 
     node.restart()
     node.send("after")
     assert node.contents("bob")[-1] == "after"
+
+
+def test_salvage_pauses_retention_and_tells_how_to_resume_it(sandbox: Sandbox) -> None:
+    (node,) = sandbox.cluster(1, "--segment-size=1MiB")
+    node.call("PUT", "/retention", {"maxAge": "7d"})
+    node.call("PUT", "/retention/rules/chat", {"recipient": "chat", "maxMessages": 5})
+    node.send(*MESSAGES)
+    wait_until("the index to be written", lambda: stop_and_check_index(node))
+    zero_tail(node)
+    output = sandbox.run(node.program, "salvage", "--data", directory(node), "--accept-loss")
+    assert "tandem retention set --max-age 7d" in output
+    assert "Paused 1 retention rule. To resume: tandem retention rule resume --all" in output
+    node.restart()
+    rule = node.get("/retention/rules/chat").json()
+    assert rule["paused"] and rule["maxMessages"] == 5

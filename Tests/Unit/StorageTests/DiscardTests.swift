@@ -66,7 +66,7 @@ final class DiscardTests: CorruptionTestCase {
         let loss = try directory.findLoss()
         XCTAssertEqual(try directory.findLoss(), loss, context)
         XCTAssertNil(loss.end, context)
-        if !loss.isEmpty { try directory.discard(loss, directive: directive) }
+        if !loss.isEmpty { try directory.discard(loss, directives: [directive]) }
         XCTAssertEqual(directory.log.corruption, [], context)
         var expected = model.entries
         for index in loss.entries.joined() {
@@ -192,7 +192,7 @@ final class DiscardTests: CorruptionTestCase {
         let directory = try reopen(disk)
         let loss = try directory.findLoss()
         XCTAssertTrue(loss.mayHaveDirective)
-        try directory.discard(loss, directive: directive)
+        try directory.discard(loss, directives: [directive])
         let last = try directory.log.entry(at: directory.log.summary.last.index)
         XCTAssertEqual(last.kind, .directive)
         XCTAssertEqual(last.payload, directive)
@@ -208,7 +208,7 @@ final class DiscardTests: CorruptionTestCase {
         let loss = try directory.findLoss()
         XCTAssertEqual(loss.entries, [])
         XCTAssertEqual(loss.end, directory.log.summary.last.index.next)
-        try directory.discard(loss, directive: directive)
+        try directory.discard(loss, directives: [directive])
         XCTAssertNil(directory.obstacle)
         let last = Int(directory.log.summary.last.index.rawValue)
         XCTAssertGreaterThan(last, 3)
@@ -224,7 +224,7 @@ final class DiscardTests: CorruptionTestCase {
         let directory = try reopen(disk)
         let loss = try directory.findLoss()
         XCTAssertTrue(loss.mayHaveDirective)
-        try directory.discard(loss, directive: directive)
+        try directory.discard(loss, directives: [directive])
         let left = try contents(of: reopen(disk.reboot(.lost))).entries
         XCTAssertEqual(left.first, model.entries.first)
         XCTAssertEqual(left.map(\.kind), [.membership, .directive])
@@ -238,7 +238,7 @@ final class DiscardTests: CorruptionTestCase {
         func discard(_ disk: FaultyDisk) throws -> (DataDirectory, LogLoss) {
             let directory = try reopen(disk)
             let loss = try directory.findLoss()
-            if !loss.isEmpty { try directory.discard(loss, directive: directive) }
+            if !loss.isEmpty { try directory.discard(loss, directives: [directive]) }
             return (directory, loss)
         }
         let rehearsal = disk.copy()

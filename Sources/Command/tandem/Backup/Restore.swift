@@ -69,21 +69,7 @@ struct Restore: ParsableCommand {
             return try StandardOutput.print("Verified \(Self.describe(try read(source, into: nil))).")
         }
         let summary = try RestoreTarget.fill(data, as: NodeID(id.text)) { try read(source, into: $0) }
-        var lines = ["Restored \(Self.describe(summary))."]
-        if let policy = summary.retention {
-            let limits: [String?] = [
-                policy.maxAge.map { "--max-age \(Duration.milliseconds($0).shortForm)" },
-                policy.maxMessages.map { "--max-messages \($0)" },
-                policy.maxBytes.map { "--max-bytes \(ByteCount(bytes: Int(clamping: $0)).text)" },
-            ]
-            let options = limits.compactMap { $0 }.joined(separator: " ")
-            lines.append("Retention is off. To enable it again: tandem retention set \(options)")
-        }
-        if summary.rules > 0 {
-            lines.append(
-                "Paused \(Self.count(summary.rules, "retention rule")). To resume: tandem retention rule resume --all"
-            )
-        }
+        var lines = ["Restored \(Self.describe(summary))."] + summary.retention.instructions
         if summary.pushes > 0 {
             lines.append("Paused \(Self.count(summary.pushes, "push consumer")). Resume each with tandem consumer set.")
         }

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Messaging
 import TandemCommandSupport
 import TandemMessageIndex
+import TandemNode
 import TandemRaft
 import TandemStorage
 
@@ -65,9 +65,12 @@ struct Salvage: ParsableCommand {
                 message: "\(description)\nNothing was changed. To discard the lost entries, add --accept-loss."
             )
         }
-        try directory.discard(loss, directive: Directive.retain(RetentionPolicy()).payload)
+        let pause = loss.mayHaveDirective ? try RetentionPause(salvaging: directory, despite: loss) : nil
+        try directory.discard(loss, directives: pause?.directives ?? [])
         let next = loss.others.isEmpty ? "" : " If it finds no primary, run tandem promote."
-        return "\(description)\nDiscarded the lost entries. Restart the node.\(next)"
+        let lines =
+            [description] + (pause?.instructions ?? []) + ["Discarded the lost entries. Restart the node.\(next)"]
+        return lines.joined(separator: "\n")
     }
 
     static func description(of loss: LogLoss) -> String {
@@ -82,9 +85,9 @@ struct Salvage: ParsableCommand {
         }
         if loss.mayHaveDirective {
             lines.append(
-                "The retention limits may be lost too. They are disabled until you run tandem retention set."
+                "Changes to the retention limits and rules may be lost too, so --accept-loss pauses retention. Check "
+                    + "tandem retention rule list before you resume it."
             )
-            lines.append("Changes to retention rules may be lost too. Check tandem retention rule list.")
             lines.append("Token revocations may be lost too. Check GET /revocations and repeat any that are missing.")
         }
         if loss.mayHaveRecord {

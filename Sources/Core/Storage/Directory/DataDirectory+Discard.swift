@@ -53,14 +53,29 @@ extension DataDirectory {
         return loss
     }
 
+    /// The directives in the log that are still readable, in order.
+    ///
+    /// - Parameter loss: the result of `findLoss`.
+    package func readableDirectives(despite loss: LogLoss) throws(StorageError) -> [Entry] {
+        let summary = log.summary
+        var directives: [Entry] = []
+        for number in summary.base.index.rawValue..<summary.last.index.rawValue {
+            let index = LogIndex(number + 1)
+            let isLost = loss.entries.contains { $0.lowerBound <= index && index <= $0.upperBound }
+            guard !isLost, try log.kindIfKnown(of: index) == .directive else { continue }
+            if let entry = try ignoring(\.isCorruption, log.entry(at: index)) { directives.append(entry) }
+        }
+        return directives
+    }
+
     /// Replaces all unreadable entries with no-ops and accepts the loss of the tail. Other entries keep their indexes.
     /// Durable on return, and safe to retry after a crash. No other member may be running, now or later, because the
     /// chain values do not show that this log differs from theirs.
     ///
     /// - Parameters:
     ///   - loss: the result of `findLoss`.
-    ///   - directive: the payload of the directive to append if one may have been lost.
-    package func discard(_ loss: LogLoss, directive: [UInt8]) throws(StorageError) {
+    ///   - directives: the payloads of the directives to append if one may have been lost.
+    package func discard(_ loss: LogLoss, directives: [[UInt8]]) throws(StorageError) {
         try guarded { state throws(StorageError) in
             // Make these appends durable before clearing the record that entries were lost.
             if log.summary.last == .zero {
@@ -72,9 +87,13 @@ extension DataDirectory {
                 let term = max(hardState.term, summary.last.term).next
                 try state.vote.write(HardState(term: term, vote: identity.node))
                 published.withLock { $0.hardState = state.vote.hardState }
-                let id = EntryID(term: term, index: summary.last.index.next)
-                let entry = Entry(id: id, kind: .directive, payload: directive, after: summary.lastChain)
-                try log.append([.append([entry])])
+                var entries: [Entry] = []
+                for payload in directives {
+                    let id = EntryID(term: term, index: (entries.last?.index ?? summary.last.index).next)
+                    let chain = entries.last?.chain ?? summary.lastChain
+                    entries.append(Entry(id: id, kind: .directive, payload: payload, after: chain))
+                }
+                try log.append([.append(entries)])
             }
             // Discard the checkpoint and the usage, which still include the lost messages.
             removeUsage()

@@ -1,4 +1,4 @@
-package import Messaging
+import Messaging
 import TandemCoding
 import TandemConsumers
 package import TandemRaft
@@ -13,10 +13,7 @@ package struct BackupSummary: Sendable {
     package var scheduled: Int
     package var recurring: Int
     package var hooks: Int
-    /// The limits that a restore removes; nil if there were none.
-    package var retention: RetentionPolicy?
-    /// How many retention rules a restore pauses.
-    package var rules: Int
+    package var retention: RetentionPause
     /// How many push consumers a restore pauses.
     package var pushes: Int
 }
@@ -76,7 +73,6 @@ package struct BackupRestorer {
         }
         guard state.broker.awaitedCarry == nil else { throw BackupError.corrupt("carried messages are missing") }
         let pause = state.consumers.recordPausingPushes
-        let rules = state.broker.compaction.rules.sorted.filter(\.hasEffect)
         let summary = BackupSummary(
             header: header,
             messages: Int(state.broker.messageCount) - state.consumers.deleted.count,
@@ -84,16 +80,13 @@ package struct BackupRestorer {
             scheduled: state.consumers.scheduledCount,
             recurring: state.consumers.recurring.count,
             hooks: state.consumers.hooks.count,
-            retention: state.broker.retention.flatMap { $0.isUnlimited ? nil : $0 },
-            rules: rules.count,
+            retention: RetentionPause(state.broker),
             pushes: pause?.changes.count ?? 0
         )
         // Disable retention and pushes: an age limit would empty an old backup, and a trial restore must not call
         // webhooks.
-        if summary.retention != nil { try append(.directive, Directive.retain(RetentionPolicy()).payload) }
-        for var rule in rules {
-            rule.isPaused = true
-            try append(.directive, Directive.setRule(rule).payload)
+        if !summary.retention.isEmpty {
+            for payload in summary.retention.directives { try append(.directive, payload) }
         }
         if let pause {
             var payload = RecordPayload.unstamped(pause.body)
