@@ -3441,7 +3441,7 @@ paths:
       operationId: delivered
       tags: [internal]
       x-internal: true
-      summary: Tell the primary which forwarded leases were sent to their workers.
+      summary: Tell the primary which leases were sent to their workers, and which never will be.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
 

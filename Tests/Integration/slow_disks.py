@@ -28,6 +28,11 @@ class SlowDiskNode(Node):
         """Also applies to the operations in progress, and after a restart."""
         replace_symlink(self.delays / operations, str(milliseconds))
 
+    def delay_most_syncs(self, milliseconds):
+        """Delays three of four syncs, chosen at random."""
+        replace_symlink(self.delays / "fast-percent", "25")
+        self.delay(milliseconds)
+
     def problems(self):
         return {problem["name"]: problem["detail"] for problem in self.status()["problems"]}
 

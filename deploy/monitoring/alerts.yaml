@@ -102,14 +102,11 @@ groups:
           runbook_url: docs/operate/alerts.md#tandemdiskstalled
 
       - alert: TandemSlowDisk
-        expr: |
-          histogram_quantile(0.99, rate(tandem_sync_duration_seconds_bucket[5m])) > 0.25
-          or histogram_quantile(0.99, rate(tandem_sync_duration_seconds_bucket[5m]))
-            and ignoring (name) tandem_problem{name="disk-slow"} == 1
+        expr: max_over_time(tandem_problem{name="disk-slow"}[2m]) == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The fsync p99 of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          summary: "The disk of {{ $labels.instance }} is slow"
           description: Move other workloads off the disk, or use a faster one.
           runbook_url: docs/operate/alerts.md#tandemslowdisk
 

@@ -63,6 +63,7 @@ package final class RaftNode {
     var reads = ReadQueue()
     var forwardedReads: ForwardedReads
     var lastToken = PersistToken(0)
+    var diskSpeed = DiskSpeed()
     /// An installed snapshot that has not been passed to the shell yet.
     var pendingSnapshot: Snapshot?
 

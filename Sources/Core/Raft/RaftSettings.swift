@@ -78,7 +78,7 @@ package struct RaftSettings: Hashable, Sendable {
     /// The newest format that this node reports to its peers. A cluster adopts only a format that all members offer.
     package var offeredFormat: Format { min(reads, formatMax) }
 
-    /// The maximum time that a candidate waits for votes. Votes are persisted first, and a write to a slow disk can
+    /// How long a request for a vote waits for its reply. Votes are persisted first, and a write to a slow disk can
     /// exceed an election timeout.
     package var voteTimeout: Duration { electionTimeout * 10 }
 

@@ -43,6 +43,9 @@ package protocol ReplicaShell: AnyObject {
     /// Reads messages in the background. Exactly one `ConsumerInput` with this token reports the result.
     func readCandidates(_ read: CandidateRead, token: UInt64)
 
+    /// Asks the primary to release leases. `ConsumerInput.released` reports a success, and nothing reports a failure.
+    func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary)
+
     /// Publishes the applied index.
     ///
     /// - Parameter messages: the messages applied since the last call; nil if no reader needed them.

@@ -53,14 +53,13 @@ def test_a_backup_with_a_hung_disk_is_reported_and_sends_its_clients_to_the_prim
 def test_a_replaced_primary_ends_every_kind_of_pending_write(sandbox):
     primary, backup, _ = start(sandbox, 3)
     primary.call("PUT", "/consumers/jobs", {"recipient": "bob"})
-    primary.send("job")
     primary.delay(HANG)
     keyed = {"data": "once", "headers": {"Idempotency-Key": "key"}}
     with ThreadPoolExecutor() as pool:
         pending = [
             pool.submit(primary.request, "POST", WRITE, **keyed),
             pool.submit(backup.request, "POST", WRITE, data="forwarded"),
-            pool.submit(primary.request, "POST", "/consumers/jobs/lease?wait=40s", json={}),
+            pool.submit(primary.request, "PATCH", "/consumers/jobs", json={"attempts": 2}),
             pool.submit(primary.request, "PUT", "/retention", json={"maxMessages": 1000}),
         ]
     assert [request.result().status_code for request in pending] == [504] * 4

@@ -160,18 +160,12 @@ tests:
   - name: TandemSlowDisk
     interval: 1m
     input_series:
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="a",le="0.1"}', values: 0+90x20 }
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="a",le="1"}', values: 0+100x20 }
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="a",le="+Inf"}', values: 0+100x20 }
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="b",le="0.1"}', values: 0+100x20 }
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="b",le="+Inf"}', values: 0+100x20 }
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="c",le="0.25"}', values: 0+100x20 }
-      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="c",le="+Inf"}', values: 0+100x20 }
+      - { series: 'tandem_problem{job="tandem",instance="a",name="disk-slow"}', values: 1x4 0 1x14 }
       - { series: 'tandem_problem{job="tandem",instance="b",name="disk-slow"}', values: 0x20 }
       - { series: 'tandem_problem{job="tandem",instance="c",name="disk-slow"}', values: 1x20 }
-    alert_rule_test: [{ alertname: TandemSlowDisk, eval_time: 10m, exp_alerts: [] }]
+    alert_rule_test: [{ alertname: TandemSlowDisk, eval_time: 9m, exp_alerts: [] }]
     promql_expr_test:
-      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemSlowDisk",alertstate="firing"})
+      - expr: sum without (alertname, alertstate, name) (ALERTS{alertname="TandemSlowDisk",alertstate="firing"})
         eval_time: 11m
         exp_samples:
           - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }

@@ -6,7 +6,7 @@ import XCTest
 @testable import TandemNode
 
 final class HealthVerdictTests: XCTestCase {
-    private func verdict(isCatchingUp: Bool) -> HealthVerdict {
+    private func verdict(isCatchingUp: Bool = false, hasSlowDisk: Bool = false) -> HealthVerdict {
         var status = ReplicaStatus(nodeID: "a", url: "http://a:1", kind: .voter, role: .leader)
         status.leader = Primary(id: "a", url: "http://a:1")
         status.commitIndex = 900
@@ -15,11 +15,19 @@ final class HealthVerdictTests: XCTestCase {
             .init(id: "b", url: "http://b:1", kind: .voter, matchIndex: 900),
             .init(id: "c", url: "http://c:1", kind: .voter, matchIndex: 500, isCatchingUp: isCatchingUp),
         ]
+        status.members[1].hasSlowDisk = hasSlowDisk
         return status.verdict()
     }
 
     func testBackupThatLacksOnlyTheLatestWritesIsCurrent() {
         XCTAssertEqual(verdict(isCatchingUp: false), HealthVerdict(.ok, "a is the primary; 3 of 3 copies are current"))
+    }
+
+    func testVoterWithASlowDiskIsAWarning() {
+        XCTAssertEqual(
+            verdict(hasSlowDisk: true),
+            HealthVerdict(.warning, "a is the primary; 3 of 3 copies are current; the disk of b is slow")
+        )
     }
 
     func testBackupThatIsCatchingUpIsNotCurrent() {

@@ -35,28 +35,10 @@ final class StallTests: XCTestCase {
         XCTAssertNotNil(report(after: 200, primaryCommit: 9).stall)
     }
 
-    func testADiskIsSlowOnlyWhileAllOfItsWritesAre() {
-        XCTAssertNil(write(times: 20, milliseconds: 250, bytes: 16 << 20))
-        XCTAssertNil(write(times: 9, milliseconds: 250))
-        XCTAssertEqual(write(times: 1, milliseconds: 250), .diskSlow)
-        XCTAssertEqual(write(times: 1, milliseconds: 0, bytes: 0), .diskSlow)
-        XCTAssertNil(disk.problem(of: "a", at: now + .seconds(60)))
-        XCTAssertNil(write(times: 1, milliseconds: 20))
-    }
-
     private func report(after milliseconds: Int, primaryCommit: UInt64 = 0) -> ReplicaStatus {
         now = now + .milliseconds(milliseconds)
         var report = status
         detector.update(&report, primaryCommit: primaryCommit, disk: disk, now: now)
         return report
-    }
-
-    private func write(times: Int, milliseconds: Int, bytes: Int = 100) -> StatusProblemName? {
-        for _ in 0..<times {
-            disk.beginWrite(at: now)
-            now = now + .milliseconds(milliseconds)
-            disk.endWrite(bytes: bytes, at: now)
-        }
-        return disk.problem(of: "a", at: now)?.name
     }
 }

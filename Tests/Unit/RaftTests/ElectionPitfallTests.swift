@@ -264,6 +264,30 @@ final class ElectionPitfallTests: XCTestCase {
         XCTAssertEqual(node.role, .leader)
     }
 
+    /// C5: a candidate that can't reach a quorum repeats its request for ever.
+    func testC5RepeatedVoteRequestDoesNotResetTheElectionTimer() {
+        let node = Fixture.node()
+        let request = RequestVote(term: 2, isPreVote: false, lastEntry: node.lastEntry)
+        for time in [0, 100, 200, 290] {
+            node.receive(.requestVote(request), from: "b", now: .zero + .milliseconds(time))
+            node.persistAll(now: .zero + .milliseconds(time))
+        }
+        node.step(.deadline, now: .milliseconds(300))
+        XCTAssertEqual(node.role, .preCandidate)
+    }
+
+    /// C10: a voter with a slow disk would answer the pre-votes of both at the same moment.
+    func testC10OnlyOneCandidateOfASplitVoteContinues() {
+        let node = Fixture.node()
+        _ = Fixture.makeCandidate(node)
+        node.receive(reply(2, isPreVote: false, false), from: "b")
+        node.step(.deadline, now: .milliseconds(400))
+        XCTAssertEqual(node.role, .preCandidate)
+        node.receive(.requestVote(RequestVote(term: 3, isPreVote: true, lastEntry: node.lastEntry)), from: "b")
+        node.receive(reply(3, isPreVote: true, true), from: "c")
+        XCTAssertEqual(node.status.term, 2)
+    }
+
     /// C11: the node's own vote becomes durable after another node has won.
     func testC11OwnVoteIsIgnoredAfterLosingTheElection() {
         let node = Fixture.node()

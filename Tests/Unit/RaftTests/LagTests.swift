@@ -109,8 +109,27 @@ final class LagTests: XCTestCase {
         write(steps: 60, syncing: ["a": 1])
         write(steps: 80, syncing: ["a": 5])
         XCTAssertEqual(successors, [])
-        write(steps: 40, syncing: ["a": 5])
+        write(steps: 70, syncing: ["a": 5])
         XCTAssertEqual(successors, ["b", "c"])
+    }
+
+    func testDiskThatIsSlowForMostWritesNeedsASuccessor() {
+        start()
+        for _ in 1...6 {
+            write(steps: 30, syncing: ["a": 10])
+            write(steps: 2, syncing: ["a": 1])
+        }
+        XCTAssertEqual(successors, ["b", "c"])
+    }
+
+    func testLongWriteDeposesALeaderOnlyIfItsPeersAreNeverAsSlow() {
+        start()
+        write(steps: 60, syncing: ["a": 20, "b": 20, "c": 20])
+        write(steps: 5, syncing: ["a": 1, "b": 1, "c": 1])
+        write(steps: 40, syncing: ["a": 40, "b": 1, "c": 1])
+        XCTAssertEqual(network.status("a").term, 2)
+        write(steps: 120, syncing: ["a": 1000, "b": 1, "c": 1])
+        XCTAssertNotEqual(network.leader, "a")
     }
 
     func testSimilarDisksChangeNothing() throws {

@@ -115,10 +115,16 @@ final class PaperElectionTests: XCTestCase {
         XCTAssertEqual(ready.announcements, [])
     }
 
-    /// "each candidate will time out and start a new election by incrementing its term".
+    /// "each candidate will time out and start a new election by incrementing its term". It does so after a split
+    /// vote. Without a rejection, the voters may only be slow.
     func testCandidateStartsNewElectionOnTimeout() {
         let node = Fixture.node()
-        guard let deadline = Fixture.makeCandidate(node).last?.deadline else { return XCTFail("no deadline") }
+        guard let first = Fixture.makeCandidate(node).last?.deadline else { return XCTFail("no deadline") }
+        node.step(.deadline, now: first)
+        XCTAssertEqual(node.role, .candidate)
+        XCTAssertEqual(node.persistAll(now: first).voteRequests(to: "c").map(\.term), [2])
+        node.receive(.requestVote(.init(term: 2, isPreVote: false, granted: false)), from: "b", now: first)
+        let deadline = first + node.settings.electionTimeout * 2
         node.step(.deadline, now: deadline)
         XCTAssertEqual(node.role, .preCandidate)
         XCTAssertEqual(node.persistAll(now: deadline).voteRequests(to: "c").map(\.term), [3])

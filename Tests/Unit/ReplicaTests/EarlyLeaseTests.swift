@@ -128,16 +128,16 @@ final class EarlyLeaseTests: LaneTestCase {
     }
 
     func testLeaseThatEndsBeforeItsCommitIsRetried() throws {
-        let queue = try ConsumerFixture {
-            $0.lease = .milliseconds(50)
-            $0.backoff = []
-        }
-        let workers = try [wait(on: queue), wait(on: queue)]
+        let queue = try ConsumerFixture()
+        let first = try wait(on: queue)
+        let firstCall = queue.lastCall
+        let second = try wait(on: queue)
         XCTAssertTrue(propose(drafts("-1"), to: queue))
+        queue.replica.turn(.consumers(.cancelLease(firstCall)))
         for _ in 0..<3 { queue.replica.turn(after: .milliseconds(30)) }
         XCTAssertFalse(try queue.completeRead(), "a read would miss the message, and close its job")
         try queue.settle()
-        XCTAssertEqual(workers.map(jobs), ["-1", "-1"])
+        XCTAssertEqual([first, second].map(jobs), ["", "-1"])
     }
 
     func testSeekToTheLatestMessageDoesNotRepeatAJob() throws {

@@ -25,6 +25,7 @@ final class RecordingShell: ReplicaShell {
     func begin(_ work: DiskWork) { self.work.append(work) }
     func readCandidates(_ read: CandidateRead, token: UInt64) { reads.append((read, token)) }
     func publish(_ consumers: ConsumerSnapshot) { self.consumers = consumers }
+    func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary) {}
     func reportCorruption() {}
     func ask(whoIsAt url: String) {}
     var wantsMessages: Bool { false }

@@ -20,7 +20,7 @@ final class ScenarioTests: XCTestCase {
             .crash("a", power: nil, operations: 3), .crash("a", power: .lost, operations: 0),
             .trap("b", power: .kept, operation: 2), .trap("b", power: .drawn, operation: 2), .start("a"), .pause("a"),
             .resume("a"), .cut("a", "b"), .restoreLink("a", "b"), .set(.lossPermille, 7), .slowDisk("a", 5),
-            .hangDisk("a"), .narrowLinks("a", 600), .loseTail("b"),
+            .hangDisk("a"), .narrowLinks("a", 600), .loseTail("b"), .erraticDisk("c", 7),
             .fillDisk("a"), .healDisk("a"), .failDisk("a", operation: 9), .jumpClock("a", -5), .rateClock("a", 8),
             .crowdDisk("a", operation: 3), .lackFile("b", operation: 4),
             .transfer(nil), .transfer("b"), .wipe("c"), .flip("a", .log, 17), .flip("b", .base, 0),

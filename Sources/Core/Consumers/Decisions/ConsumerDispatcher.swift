@@ -55,7 +55,7 @@ package final class ConsumerDispatcher {
     private let prefetcher: Prefetcher
     private let positions: LanePositions
     private let selector: LeaseSelector
-    private let leases: Leases
+    let leases: Leases
     private let deadLetters: DeadLetters
     private let holds: RetentionHolds
     private let mover: MoveTaskRunner

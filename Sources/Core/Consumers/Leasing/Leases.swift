@@ -104,6 +104,42 @@ struct Leases {
         return until
     }
 
+    /// The open message of a lease; nil if the lease has ended.
+    func running(_ lease: Lease, of name: ExactText) -> OpenMessage? {
+        guard let message = context.state.open[name]?[lease.id] else { return nil }
+        return message.state == .leased && message.stamp == lease.stamp ? message : nil
+    }
+
+    /// Starts leases again that their worker has not received yet. Returns those that have not ended meanwhile.
+    func restart(_ deliveries: [LeasedMessage], of consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
+        let until = now.adding(duration ?? consumer.settings.lease)
+        var messages: [OpenMessage] = []
+        var restarted: [LeasedMessage] = []
+        for var delivery in deliveries {
+            guard var message = running(delivery.lease, of: consumer.name) else { continue }
+            if message.storedStart != nil { message.storedStart = now }
+            let limit = message.timeLimit(under: consumer.settings.timeout)
+            messages.append(message.entering(.leased, at: now, until: min(until, limit)))
+            delivery.until = until
+            restarted.append(delivery)
+        }
+        tracker.update(messages, of: consumer.name)
+        return restarted
+    }
+
+    /// Starts an extension again whose worker has not received the reply yet. Returns its new end.
+    func restartExtension(of leases: [Lease], _ consumer: Consumer, by duration: Duration?) -> Timestamp {
+        let until = now.adding(duration ?? consumer.settings.lease)
+        let messages = Set(leases).compactMap { running($0, of: consumer.name) }.sorted { $0.id < $1.id }
+        let extended = messages.compactMap { message -> OpenMessage? in
+            let end = min(until, message.timeLimit(under: consumer.settings.timeout))
+            // A later request may have extended the lease further.
+            return end > message.until ? message.entering(.leased, at: now, until: end) : nil
+        }
+        tracker.update(extended, of: consumer.name)
+        return until
+    }
+
     /// The distinct open messages that these leases refer to. Throws if any lease is no longer valid.
     ///
     /// - Parameter closedThrough: the lease of a closed message up to this id is skipped instead of lost. By default,

@@ -18,6 +18,10 @@ struct OpenTimers {
     let tracker: OpenTracker
     let attempts: Attempts
     let scheduler: Scheduler
+    var findUnsentReplies: () -> [Lease: UnsentReply] = { [:] }
+
+    /// Keeps a short lease from writing many records while its reply waits.
+    private static let prolongationMin = Duration.seconds(1)
 
     private var now: Timestamp { context.now }
     var hasWork: Bool { indexing != nil }
@@ -28,6 +32,7 @@ struct OpenTimers {
     }
 
     func advance() {
+        lazy var unsentReplies = findUnsentReplies()
         for _ in 0..<DispatcherPart.stepsPerTurn {
             guard !context.batch.isFull else { return }
             if let expiry = tracker.index.expiries.popFirst(through: context.trustedNow) {
@@ -42,9 +47,22 @@ struct OpenTimers {
                 tracker.addToIndex([message], of: name)
                 continue
             }
+            let unsent = unsentReplies[Lease(id: message.id, stamp: message.stamp)]
+            if let unsent, let prolonged = prolong(message, of: consumer, awaiting: unsent) {
+                tracker.update([prolonged], of: name)
+                continue
+            }
             let next = attempts.timedOut(message, of: consumer, wasCutOff: tracker.forwarded.wasCutOff(message))
             if let next { tracker.update([next], of: name) } else { tracker.expire([message.id], of: name) }
         }
+    }
+
+    /// Keeps a lease running while its worker waits for the reply. Returns nil if the handler has reached its timeout.
+    private func prolong(_ message: OpenMessage, of consumer: Consumer, awaiting reply: UnsentReply) -> OpenMessage? {
+        let limit = reply == .grant ? .latest : message.timeLimit(under: consumer.settings.timeout)
+        guard now < limit else { return nil }
+        let time = max(message.until.duration(since: message.since), Self.prolongationMin)
+        return message.entering(.leased, at: now, until: min(now.adding(time), limit))
     }
 
     mutating func restartIndexing() { indexing = IndexingCursor() }

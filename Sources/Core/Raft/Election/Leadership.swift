@@ -26,8 +26,6 @@ final class Leadership {
     var diskLag = Lag()
     /// How far the commit index is behind the leader's disk.
     var commitLag = Lag()
-    /// The current run of writes that were much slower than the peers'.
-    var slowWrites: (count: Int, since: Instant, last: Instant)?
     var lastStallCheck: Instant
 
     init(

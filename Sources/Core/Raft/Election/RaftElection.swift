@@ -8,7 +8,8 @@
 /// preCandidate → preCandidate   election timeout
 /// preCandidate → follower       a quorum rejected it, or it saw a leader or a higher term
 /// candidate    → leader         a quorum voted for it; its own vote counts once durable
-/// candidate    → preCandidate   election timeout
+/// candidate    → candidate      election timeout, while no voter has rejected it
+/// candidate    → preCandidate   election timeout, after a rejection
 /// candidate    → follower       a quorum rejected it, or it saw a leader or a higher term
 /// leader       → follower       it saw a higher term, lost contact with a quorum, can't commit, or its disk hangs
 /// ```
@@ -34,8 +35,6 @@ package struct RaftElection: Hashable, Sendable {
     private(set) var deadline: Instant
     /// The current randomized election timeout.
     private var timeout: Duration
-    /// How much longer a candidate waits, because votes have arrived too late since this node last knew a leader.
-    private var extraVoteWait: Duration = .zero
     /// The time at which fast failover ends. Until then, rejected pre-votes are retried quickly.
     private var expeditedUntil: Instant = .zero
     /// The voters that granted their vote in the current campaign, without duplicates.
@@ -73,14 +72,13 @@ package struct RaftElection: Hashable, Sendable {
         forgetVotes()
         campaignStart = now
         self.timeout = timeout
-        deadline = now + timeout + extraVoteWait
+        deadline = now + timeout
     }
 
     mutating func becomeLeader(_ id: NodeID) {
         precondition(role == .candidate, "a \(role.rawValue) cannot become leader")
         role = .leader
         leader = id
-        extraVoteWait = .zero
         expeditedUntil = .zero
         forgetVotes()
     }
@@ -92,7 +90,6 @@ package struct RaftElection: Hashable, Sendable {
         self.leader = leader
         leaderHeard = now
         leaderPause = pause
-        extraVoteWait = .zero
         expeditedUntil = .zero
         deadline = now + pause + timeout
     }
@@ -126,13 +123,6 @@ package struct RaftElection: Hashable, Sendable {
     /// Delays the next campaign by at least `delay`, so that the current one can succeed.
     mutating func postpone(for delay: Duration, now: Instant) { deadline = max(deadline, now + delay) }
 
-    /// Backs off after a vote that arrived too late. Each new term needs another write on the voter, so a voter with a
-    /// slow disk would otherwise miss every campaign.
-    mutating func recordLateVote(_ settings: RaftSettings) {
-        guard leader == nil else { return }
-        extraVoteWait = min(max(extraVoteWait, settings.electionTimeout) * 2, settings.voteTimeout)
-    }
-
     // MARK: Counting
 
     mutating func count(_ voter: NodeID, granted isGranted: Bool) {
@@ -141,6 +131,7 @@ package struct RaftElection: Hashable, Sendable {
     }
 
     var grants: [NodeID] { granted }
+    var isUnopposed: Bool { refused.isEmpty }
 
     enum Outcome { case won, lost, open }
 

@@ -10,18 +10,24 @@ extension RaftNode {
     /// §5.2: "If a follower receives no communication over a period of time called the election timeout, then it
     /// assumes there is no viable leader and begins an election to choose a new leader."
     func electionDeadlineReached() {
-        guard mayCampaign, now >= nextCampaign else {
+        // Don't campaign until the pending vote is durable. Each new term needs another write, so on a slow disk the
+        // node would otherwise never finish persisting a vote.
+        let isPersistingVote = hardState.vote != nil && hardStateDurability != .durable
+        guard mayCampaign, now >= nextCampaign, !isPersistingVote else {
             cancelTransfer()
             election.forgetLeader()
             if !mayCampaign { askWhetherRemoved() }
             return election.wait(drawElectionTimeout(), now: now)
         }
-        // Don't campaign again until the pending vote is durable. Each new term needs another write, so on a slow disk
-        // the node would otherwise never finish persisting a vote.
-        if election.role == .candidate, hardStateDurability != .durable {
-            return election.wait(drawElectionTimeout(), now: now)
-        }
+        if election.role == .candidate, election.isUnopposed { return askForVotesAgain() }
         askForPreVotes()
+    }
+
+    /// Continues the campaign in the same term. A new term would need another write on each voter, so a voter whose
+    /// writes outlast the timeout would miss every campaign. A repeated request needs none.
+    private func askForVotesAgain() {
+        election.wait(drawElectionTimeout(), now: now)
+        askVoters(RequestVote(term: term, isPreVote: false, lastEntry: log.lastEntry))
     }
 
     /// Dissertation §9.6: "a candidate only increments its term if it first learns from a majority of the cluster that
@@ -49,7 +55,7 @@ extension RaftNode {
     func campaignForTransfer() { askForVotes(isTransfer: true) }
 
     private func askVoters(_ request: RequestVote) {
-        for voter in membership.voters where voter.id != identity.id {
+        for voter in membership.voters where voter.id != identity.id && !election.grants.contains(voter.id) {
             promises.append(.request(.requestVote(request), to: voter.id))
         }
     }
@@ -78,6 +84,10 @@ extension RaftNode {
         if granted, election.isExpedited(now: now) {
             election.postpone(for: drawPreVoteRetry(), now: now)
         }
+        // After a split vote, only one pre-candidate continues. A slow voter would answer both at the same moment, and
+        // they would split the vote again.
+        let hasFailedCampaign = election.role == .preCandidate && hardState.vote == identity.id
+        if granted, hasFailedCampaign { becomeFollower() }
         sendReply(request, granted: granted, to: candidate, token: token)
     }
 
@@ -85,10 +95,13 @@ extension RaftNode {
         adopt(request.term)
         let granted = mayVote(for: candidate) && isUpToDate(request.lastEntry)
         if granted {
-            if hardState.vote == nil { setHardState(HardState(term: term, vote: candidate)) }
             if election.role != .follower { becomeFollower() }
-            // C5: only granting a vote resets the election timer.
-            election.waitAgain(now: now)
+            // C5: only casting a vote resets the election timer. A repeated request does not, because a candidate that
+            // can't reach a quorum would keep this node from campaigning.
+            if hardState.vote == nil {
+                setHardState(HardState(term: term, vote: candidate))
+                election.waitAgain(now: now)
+            }
         }
         sendReply(request, granted: granted, to: candidate, token: token)
     }
@@ -128,10 +141,7 @@ extension RaftNode {
             reply.isPreVote
             ? election.role == .preCandidate && (!reply.granted || reply.term == term.next)
             : election.role == .candidate && reply.term == term
-        guard answersCampaign else {
-            if reply.granted, !reply.isPreVote { election.recordLateVote(settings) }
-            return
-        }
+        guard answersCampaign else { return }
         election.count(voter, granted: reply.granted)
         if !reply.granted { expediteAfterRefusal() }
         concludeElection()

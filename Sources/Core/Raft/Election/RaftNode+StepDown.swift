@@ -4,9 +4,6 @@ extension RaftNode {
     /// A peer is much faster if the leader's write takes this many times as long as the peer's acknowledgement. Equal
     /// disks can differ by a factor of two, because an entry may wait for the preceding sync.
     private static let slownessFactor = 4
-    /// A faster write is never worth a change of leader.
-    private static let slowWrite = Duration.milliseconds(100)
-    private static let slowWritesMin = 8
 
     /// Returns whether the leader stepped down.
     func stepDownIfStalled(_ leading: Leadership) -> Bool {
@@ -43,35 +40,19 @@ extension RaftNode {
     }
 
     private func isMuchFaster(_ peer: Progress, than write: Duration) -> Bool {
-        peer.kind == .voter && isAvailable(peer) && peer.lag.delay(at: now) * Self.slownessFactor <= write
+        guard peer.kind == .voter, isAvailable(peer) else { return false }
+        // A peer that is as slow at times would do no better. That can't excuse a write that seems never to end.
+        let peak = write < settings.stallTimeout ? peer.delays.peak : .zero
+        return max(peer.lag.delay(at: now), peak) * Self.slownessFactor <= write
     }
 
-    /// The voters that were much faster than the leader's last write, if they can commit without it. They can't in a
-    /// pair, where each write waits for both disks.
-    private func fasterVoters(_ leading: Leadership) -> [NodeID] {
-        guard let write = leading.diskLag.lastRound, write >= Self.slowWrite else { return [] }
-        let faster = leading.peers.filter { isMuchFaster($0, than: write) }
-        return faster.count >= quorum ? faster.map(\.id) : []
-    }
-
-    /// Called when the leader has timed one of its writes.
-    func compareDisks(_ leading: Leadership) {
-        guard let write = leading.diskLag.lastRound, write >= Self.slowWrite else {
-            leading.slowWrites = nil
-            return
-        }
-        // A write that the peers were late for as well is no evidence, but one hiccup must not erase all of it.
-        let count = (leading.slowWrites?.count ?? 0) + (fasterVoters(leading).isEmpty ? -2 : 1)
-        let since = leading.slowWrites?.since ?? now
-        leading.slowWrites = count > 0 ? (min(count, Self.slowWritesMin), since, now) : nil
-    }
-
-    /// The voters to transfer leadership to, if this leader's disk has been much slower than theirs for `stallTimeout`.
+    /// The voters to transfer leadership to, if this leader's disk has been slow for `stallTimeout`. They must be much
+    /// faster, and able to commit without it. They can't in a pair, where each write waits for both disks.
     package var successorsForSlowDisk: [NodeID] {
-        guard let leading = leadership, let slow = leading.slowWrites, slow.count >= Self.slowWritesMin,
-            slow.last.since(slow.since) >= settings.stallTimeout
+        guard diskSpeed.slowPeriod >= settings.stallTimeout, let average = slowDiskAverage, let leading = leadership
         else { return [] }
-        return fasterVoters(leading)
+        let faster = leading.peers.filter { $0.lag.lastRound != nil && isMuchFaster($0, than: average) }
+        return faster.count >= quorum ? faster.map(\.id) : []
     }
 
     // MARK: The leader's links

@@ -57,6 +57,8 @@ final class Progress {
     var toldCommit: LogIndex = .zero
     var window = AppendWindow()
     private(set) var lag = Lag()
+    /// How long the latest entries took to reach the peer's disk.
+    private(set) var delays = WriteTimes()
     private(set) var availableSince: Instant?
     /// How much longer an entry takes to reach the peer's disk than the leader's; nil until one has arrived.
     private var extraDelay: Duration?
@@ -108,7 +110,8 @@ final class Progress {
     // MARK: Lag
 
     func measure(goal: LogIndex, leaderDelay: Duration, _ settings: RaftSettings, now: Instant) {
-        lag.update(position: match, goal: goal, now: now)
+        let hasEndedRound = lag.update(position: match, goal: goal, now: now)
+        if hasEndedRound, let delay = lag.lastRound { delays.record(delay) }
         grace.renewIfGaining(match: match, goal: goal, period: settings.snapshotGrace, now: now)
         availableSince = isAvailable(within: settings.electionTimeout, now: now) ? availableSince ?? now : nil
         extraDelay = lag.lastRound == nil ? nil : lag.delay(at: now) - leaderDelay

@@ -3,13 +3,12 @@ extension RaftNode {
     /// Called once per batch of events, before anything is sent.
     func measureLags() {
         guard let leading = leadership else { return }
-        let hasWritten = leading.diskLag.update(position: log.durableIndex, goal: log.lastIndex, now: now)
+        leading.diskLag.update(position: log.durableIndex, goal: log.lastIndex, now: now)
         let ownDelay = leading.diskLag.lastRound ?? .zero
         for peer in leading.peers {
             peer.measure(goal: sendLimit(for: peer, leading) ?? peer.match, leaderDelay: ownDelay, settings, now: now)
         }
         leading.commitLag.update(position: commit, goal: log.durableIndex, now: now)
-        if hasWritten { compareDisks(leading) }
     }
 
     /// Whether the peer lacks committed entries other than the latest ones.

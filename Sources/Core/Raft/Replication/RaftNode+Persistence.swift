@@ -40,6 +40,7 @@ extension RaftNode {
         }
         swap(&persist.install, &pendingSnapshot)
         log.submit(into: &persist)
+        diskSpeed.begin(persist, at: now)
         return persist
     }
 
@@ -49,6 +50,7 @@ extension RaftNode {
             "write \(token.rawValue) was never requested; the last is \(lastToken.rawValue)"
         )
         log.persisted(token)
+        diskSpeed.end(through: token, at: now)
         if case .writing(let writing) = hardStateDurability, writing <= token {
             hardStateDurability = .durable
             ownVotePersisted()

@@ -197,6 +197,10 @@ package enum ConsumerInput: Sendable {
     case cancelLease(UInt64)
     /// A forwarding member has sent the leases with these stamps to their workers.
     case delivered([HybridTimestamp])
+    /// A former primary asks this node to release leases. The completion tells whether their end is already committed.
+    case withdrawn([WithdrawnLeases], @Sendable (Bool) -> Void)
+    /// The result of `ReplicaShell.reportWithdrawn`.
+    case released([WithdrawnLeases])
     /// Asks for the applied state.
     case inspect(@Sendable (ConsumerSnapshot?) -> Void)
     /// Asks how many lease requests of a consumer wait for messages.

@@ -8,6 +8,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
     private let requests: RequestCoordinator
     private var applier: LogApplier { requests.applier }
     private var session: ConsumerSession?
+    private let outbox = WithdrawalOutbox()
     /// Requests that arrived in this turn, or that wait for a primary or for another request with the same key.
     private var held: [ConsumerCall] = []
     /// State that carries over to the next session. The indexes are valid only within the same leadership.
@@ -46,7 +47,9 @@ package final class ConsumerCoordinator: ReplicaComponent {
     /// Describes a broken invariant of leasing; nil if all hold. Only the simulator and tests evaluate this.
     package var brokenInvariant: String? { session?.brokenInvariant }
 
-    private var isUnused: Bool { held.isEmpty && session == nil && published.isEmpty && applier.consumers.isEmpty }
+    private var isUnused: Bool {
+        held.isEmpty && session == nil && outbox.isEmpty && published.isEmpty && applier.consumers.isEmpty
+    }
 
     func handle(_ input: ConsumerInput) {
         switch input {
@@ -60,12 +63,17 @@ package final class ConsumerCoordinator: ReplicaComponent {
                 held[position].detachNext(at: now)?.completeEmpty()
             }
         case .delivered(let stamps): session?.confirmDelivery(of: stamps)
+        case .withdrawn(let report, let completion): completion(release(report))
+        case .released(let report): outbox.remove(report)
         case .inspect(let completion): completion(snapshot)
         case .countWaiters(let name, let completion): completion(session?.waiterCount(of: name) ?? 0)
         case .candidates(let token, let candidates): session?.completeRead(token, with: candidates)
         case .readFailed(let token, let reason): session?.failRead(token, reason)
         }
     }
+
+    /// Releases the leases that another node has withdrawn. Returns whether their end is already committed.
+    package func release(_ report: [WithdrawnLeases]) -> Bool { session?.release(report) ?? false }
 
     /// Call this before the turn's writes are sent, so that their leases share the append.
     func leaseProposed() { session?.leaseProposed() }
@@ -88,14 +96,26 @@ package final class ConsumerCoordinator: ReplicaComponent {
             call.completion(.notAccepted(reason))
             return true
         }
-        return hasStepped
+        return reportWithdrawals() || hasStepped
+    }
+
+    /// Asks the primary, which may be this node, to release withdrawn leases. Returns whether this may have stepped the
+    /// Raft node.
+    private func reportWithdrawals() -> Bool {
+        guard let report = outbox.takeReport(at: now) else { return false }
+        if let primary = requests.peers.otherPrimary {
+            shell.reportWithdrawn(report, to: primary)
+            return false
+        }
+        if release(report) { outbox.remove(report) }
+        return session != nil
     }
 
     var nextDeadline: Instant {
         guard !isUnused else { return .never }
         guard seen == applier.broker.appliedIndex, session?.isOver != true else { return now }
         let next = min(session?.nextDeadline ?? .never, published.index == seen ? .never : nextPublication)
-        return held.reduce(next) { min($0, $1.holdUntil) }
+        return held.reduce(min(next, outbox.nextDeadline)) { min($0, $1.holdUntil) }
     }
 
     /// Reports a carry that was just appended to the log.
@@ -118,7 +138,8 @@ package final class ConsumerCoordinator: ReplicaComponent {
             requests,
             leadership: earlier?.leadership ?? .init(since: since, lastInheritedStamp: applier.broker.latestStamp),
             lastRead: previous?.lastRead ?? 0,
-            lastAvailable: lastAvailable
+            lastAvailable: lastAvailable,
+            outbox: outbox
         )
     }
 
@@ -126,7 +147,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
         guard let ended = session else { return }
         previous = (ended.leadership, ended.lastProposed, ended.lastRead)
         session = nil
-        held = ended.unfinishedCalls.map { $0.heldAgain(at: now) } + held
+        held = ended.end().map { $0.heldAgain(at: now) } + held
     }
 
     private func reasonToRefuse(_ call: ConsumerCall) -> NotAccepted? {

@@ -24,12 +24,12 @@ final class ConsumerSession: ReplicaComponent {
 
     let context: ReplicaContext
     let leadership: Leadership
-    private let requests: RequestCoordinator
-    private let dispatcher: ConsumerDispatcher
-    private var replies: ConsumerReplies
+    let requests: RequestCoordinator
+    let dispatcher: ConsumerDispatcher
+    private(set) var replies: ConsumerReplies
     private let forwarders: ForwarderWatch
     /// The requests that the dispatcher has not replied to. Between turns, these are lease requests and redrives.
-    private var calls: [UInt64: ConsumerCall] = [:]
+    private(set) var calls: [UInt64: ConsumerCall] = [:]
     private var waits = Heap<WaitDeadline>()
     /// The reads in progress, each with the applied index at its start.
     private var reads: [UInt64: (read: CandidateRead, applied: UInt64)] = [:]
@@ -39,15 +39,15 @@ final class ConsumerSession: ReplicaComponent {
     private var proposed: Deque<(index: UInt64, calls: Int)> = []
     /// The client requests that were decided since the last batch.
     private var decidedCount = 0
-    private var observed: UInt64
+    private(set) var observed: UInt64
     private var nextSweep = Instant.zero
     /// When the dispatcher may try again, after the cluster could not accept its work.
     private var pausedUntil = Instant.zero
-    private var wasRejected = false
+    private(set) var wasRejected = false
+    /// The entry that last released withdrawn leases.
+    var lastRelease: UInt64 = 0
 
     private static let readsMax = 8
-    /// The most entries that `leaseProposed` examines. It does so again in each turn that has a write.
-    private static let unappliedMax: UInt64 = 64
     private static let waitingMax = 100_000
     private static let pause = Duration.milliseconds(20)
     /// How long a lease request may wait for a read in progress, beyond its own `wait`.
@@ -56,7 +56,13 @@ final class ConsumerSession: ReplicaComponent {
     private static let largeBytes = 64 << 10
 
     /// - Parameter lastAvailable: when the cluster could last serve workers; nil if that was before this process began.
-    init(_ requests: RequestCoordinator, leadership: Leadership, lastRead: UInt64, lastAvailable: Instant?) {
+    init(
+        _ requests: RequestCoordinator,
+        leadership: Leadership,
+        lastRead: UInt64,
+        lastAvailable: Instant?,
+        outbox: WithdrawalOutbox
+    ) {
         let applier = requests.applier
         context = requests.context
         self.requests = requests
@@ -64,7 +70,6 @@ final class ConsumerSession: ReplicaComponent {
         self.lastRead = lastRead
         lastProposed = applier.broker.appliedIndex
         observed = applier.broker.appliedIndex
-        replies = ConsumerReplies(requests)
         forwarders = ForwarderWatch(requests)
         let now = requests.context.now
         let time = applier.clock.time.millisecondsSinceEpoch
@@ -87,9 +92,10 @@ final class ConsumerSession: ReplicaComponent {
             if case .full = quotas.check($0, applier, mayWait: false) { true } else { false }
         }
         dispatcher = ConsumerDispatcher(applier.consumers, environment: environment)
+        replies = ConsumerReplies(requests, leases: LeaseReplies(context, dispatcher: dispatcher, outbox: outbox))
     }
 
-    private var applier: LogApplier { requests.applier }
+    var applier: LogApplier { requests.applier }
     private var admission: Admission { requests.admission }
 
     var isOver: Bool { node.leadingSince != leadership.since || (wasRejected && now >= pausedUntil) }
@@ -111,13 +117,16 @@ final class ConsumerSession: ReplicaComponent {
 
     var proposedCallCount: Int { proposed.reduce(0) { $0 + $1.calls } }
 
-    /// The requests that are safe to decide again.
-    var unfinishedCalls: [ConsumerCall] { (calls.values + replies.unconfirmedCalls).sorted { $0.id < $1.id } }
+    /// Ends the session, and returns the requests that are safe to decide again.
+    func end() -> [ConsumerCall] {
+        (calls.values + replies.unconfirmedCalls + replies.leases.withdrawAll()).sorted { $0.id < $1.id }
+    }
 
     var nextDeadline: Instant {
         guard !wasRejected else { return pausedUntil }
         // Wake for the next sweep at the latest, so that a wall clock change can't delay a long timer.
-        let work = dispatcher.idleTime.map { max(now + min($0, settings.tuning.retentionCheck), pausedUntil) }
+        let idleTime = replies.leases.hasLateReply ? .zero : dispatcher.idleTime
+        let work = idleTime.map { max(now + min($0, settings.tuning.retentionCheck), pausedUntil) }
         return min(work ?? .never, waits.min?.at ?? .never, nextSweep)
     }
 
@@ -131,7 +140,9 @@ final class ConsumerSession: ReplicaComponent {
             nextSweep = now + settings.tuning.retentionCheck
             if observed >= lastProposed { dispatcher.share(applier.consumers) }
             dispatcher.sweep()
+            replies.leases.refuseOverdue()
         }
+        if !sendLateReplies() { pausedUntil = now + Self.pause }
         let count = arrived.count
         if !arrived.isEmpty, !node.isTransferring { arrived = arrived.compactMap(take) }
         let hasDecided = arrived.count != count
@@ -152,21 +163,7 @@ final class ConsumerSession: ReplicaComponent {
         return requests.waiting.submittedCount != submitted
     }
 
-    /// Proposes the leases of unapplied messages to waiting workers. See `EarlyLeases`.
-    func leaseProposed() {
-        guard !calls.isEmpty, !wasRejected, !isOver, !requests.isLeaving else { return }
-        let applied = applier.appliedIndex
-        guard (applied + 1...applied + Self.unappliedMax).contains(node.lastIndex.rawValue),
-            let entries = node.entries(in: LogIndex(applied + 1)...node.lastIndex)
-        else { return }
-        // A directive may revoke the worker's token or hide the message, so it must be applied first.
-        guard entries.allSatisfy(\.kind.holdsClientData), obstacleToWork == nil else { return }
-        updateDispatcher()
-        dispatcher.offer(proposed: entries.filter { $0.kind == .command }.map { ($0.index.rawValue, $0.payload) })
-        propose()
-    }
-
-    private func updateDispatcher() {
+    func updateDispatcher() {
         observeApplied()
         while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
         dispatcher.features = ConsumerFeatures(node.membership.format)
@@ -267,7 +264,7 @@ final class ConsumerSession: ReplicaComponent {
     }
 
     /// Why the dispatcher can't grant leases or handle timers now, if at all.
-    private var obstacleToWork: NotAccepted? {
+    var obstacleToWork: NotAccepted? {
         if let reason = obstacle(bytes: 0, copies: 1) { return reason }
         return admission.hasSpace(for: .record) ? nil : admission.recordLackOfSpace(bytes: 0)
     }
@@ -281,7 +278,7 @@ final class ConsumerSession: ReplicaComponent {
     }
 
     /// - Parameter directives: precede the batch, which must then have no messages.
-    private func propose(after directives: [Directive] = []) {
+    func propose(after directives: [Directive] = []) {
         guard !wasRejected, let batch = dispatcher.takeBatch() else { return }
         let decided = batch.replies.compactMap { id, result in calls.removeValue(forKey: id).map { ($0, result) } }
         let callCount = min(decidedCount, decided.count)
@@ -305,12 +302,14 @@ final class ConsumerSession: ReplicaComponent {
         lastProposed = node.lastIndex.rawValue
         proposed.append((lastProposed, callCount))
         if !directives.isEmpty { requests.retention.recordRuleChange() }
-        for case (let call, .success(let result)) in decided {
-            guard let peer = call.forwarder, let member = forwarders[peer] else { continue }
-            dispatcher.record(result, of: call.request, through: member)
-        }
+        for case (let call, .success(let result)) in decided { recordRoute(of: result, for: call) }
         requests.retention.recordProposed(batch.payloads, changesProtection: batch.changesProtection, applier)
         requests.retention.reportLosses(dispatcher.takeDropped())
+    }
+
+    func recordRoute(of result: ConsumerResult, for call: ConsumerCall) {
+        guard let peer = call.forwarder, let member = forwarders[peer] else { return }
+        dispatcher.record(result, of: call.request, through: member)
     }
 
     /// Tells the dispatcher about a carry that was just appended to the log.
@@ -366,7 +365,7 @@ final class ConsumerSession: ReplicaComponent {
 
     func confirmDelivery(of stamps: [HybridTimestamp]) { dispatcher.confirmDelivery(of: stamps) }
 
-    func cancelLease(_ id: UInt64) { withdraw(id)?.completeEmpty() }
+    func cancelLease(_ id: UInt64) { (withdraw(id) ?? replies.leases.withdrawGrant(id))?.completeEmpty() }
 
     func completeRead(_ token: UInt64, with candidates: Candidates) {
         if let read = reads.removeValue(forKey: token)?.read { dispatcher.complete(read, with: candidates) }
@@ -382,17 +381,5 @@ final class ConsumerSession: ReplicaComponent {
     func failRead(_ token: UInt64, _ reason: NotAccepted) {
         guard let read = reads.removeValue(forKey: token)?.read else { return }
         for id in dispatcher.fail(read) { calls.removeValue(forKey: id)?.completion(.notAccepted(reason)) }
-    }
-}
-
-extension ConsumerFeatures {
-    fileprivate init(_ format: Format) {
-        self = []
-        if format.allows(.extendedConsumers) { insert(.extendedConsumers) }
-        if format.allows(.safeQueues) { insert(.safeQueues) }
-        if format.allows(.typedMarkers) { insert(.typedMarkers) }
-        if format.allows(.runningJobs) { insert(.runningJobs) }
-        if format.allows(.deliveryReports) { insert(.deliveryReports) }
-        if format.allows(.queueLimits) { insert(.queueLimits) }
     }
 }

@@ -81,6 +81,7 @@ package struct OutboundReply: Sendable {
     package var roomBytes: Int
     /// See `ReplicaContext.missedErasure`.
     package var missedErasure: UInt64?
+    package var isDiskSlow = false
     /// Addresses that members reported, if they differ from the membership; only in replies to heartbeats and votes.
     package var addresses: [String: String]?
 }

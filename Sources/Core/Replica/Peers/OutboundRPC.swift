@@ -87,6 +87,7 @@ package struct InboundReply: Sendable {
     package var roomBytes: Int
     /// See `ReplicaContext.missedErasure`.
     package var missedErasure: UInt64?
+    package var isDiskSlow: Bool
     /// The addresses that other members reported to the peer.
     package var addresses: [String: String]
     /// The latest format that the peer reads.
@@ -103,6 +104,7 @@ package struct InboundReply: Sendable {
         diskFull: Bool,
         roomBytes: Int,
         missedErasure: UInt64? = nil,
+        isDiskSlow: Bool = false,
         addresses: [String: String],
         reads: Format,
         exchange: ClockExchange?
@@ -115,6 +117,7 @@ package struct InboundReply: Sendable {
         self.diskFull = diskFull
         self.roomBytes = roomBytes
         self.missedErasure = missedErasure
+        self.isDiskSlow = isDiskSlow
         self.addresses = addresses
         self.reads = reads
         self.exchange = exchange

@@ -150,7 +150,8 @@ package final class RPCReceiver: ReplicaComponent {
             knowsBoot: knowsBoot,
             diskFull: !disk.diskSpace.acceptsProposals,
             roomBytes: disk.diskSpace.proposalBytes,
-            missedErasure: context.missedErasure
+            missedErasure: context.missedErasure,
+            isDiskSlow: node.slowDiskAverage != nil
         )
     }
 }

@@ -155,6 +155,7 @@ package final class RPCSender: ReplicaComponent {
         recordContact(peer, hlc: inbound.hlc)
         reachability.recordDisk(of: peer, isFull: inbound.diskFull, roomBytes: inbound.roomBytes)
         reachability.missedErasures[peer] = inbound.missedErasure
+        reachability.isDiskSlow[peer] = inbound.isDiskSlow
         context.step(.reply(inbound.reply, from: inbound.from, epoch: inbound.epoch))
     }
 

@@ -11,6 +11,7 @@ package final class Reachability {
     private var roomBytes = PeerMap<Int>()
     /// What each peer last reported as its `ReplicaContext.missedErasure`.
     var missedErasures = PeerMap<UInt64>()
+    var isDiskSlow = PeerMap<Bool>()
 
     /// How long a peer counts as down after a refused connection.
     static let refusalLifetime = Duration.seconds(1)
@@ -65,6 +66,9 @@ package final class Reachability {
         guard let silence = silence[peer] else { return false }
         return now.since(silence.since) >= Self.silenceMax && now.since(silence.last) < Self.silenceMax
     }
+
+    /// Whether the peer last reported that its disk is slow. Releases up to 0.6.0 never do.
+    package func hasSlowDisk(_ peer: NodeID) -> Bool { isDiskSlow[peer] == true }
 
     /// Whether the peer last reported too little disk space for this many bytes.
     func lacksSpace(_ peer: NodeID, for bytes: Int) -> Bool {

@@ -80,8 +80,8 @@ extension StatusProblemName {
         case .diskSlow:
             ProblemPage(
                 title: "A disk is slow",
-                meaning: "Every recent write to this node's log took more than 100 ms. Each request that needs this "
-                    + "node's copy waits at least that long.",
+                meaning: "The recent writes to this node's log took 100 ms or more on average. Each request that needs "
+                    + "this node's copy waits for such a write.",
                 remedy: "Move other workloads off the disk, raise the volume's I/O limits, or use a faster disk. A "
                     + "primary transfers leadership by itself if that makes writes much faster."
             )

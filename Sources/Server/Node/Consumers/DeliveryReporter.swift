@@ -1,17 +1,38 @@
 import Dispatch
+import HTTPTypes
 import Logging
 import Messaging
 import Synchronization
 import TandemAPI
+import TandemConsumers
 import TandemHTTPClient
 import TandemHTTPTransport
 import TandemRaft
 import TandemReplica
 
-/// The body of `/delivered`: the stamps of the leases that a member has sent to their workers.
+/// The body of `/delivered`: what became of the leases that a member was to send to their workers.
 struct DeliveryReport: Codable {
+    struct Withdrawn: Codable {
+        var consumer: String
+        var stamp: UInt64
+        var ids: [UInt64]
+    }
+
     var from: String
-    var stamps: [UInt64]
+    /// The stamps of the leases that were sent.
+    var stamps: [UInt64] = []
+    /// The leases that the member granted as the primary, and never sent. Releases up to 0.6.0 ignore them.
+    var withdrawn: [Withdrawn]?
+}
+
+extension DeliveryReport.Withdrawn {
+    init(_ leases: WithdrawnLeases) {
+        self.init(consumer: leases.consumer.text, stamp: leases.stamp.rawValue, ids: leases.ids)
+    }
+
+    var leases: WithdrawnLeases {
+        WithdrawnLeases(consumer: ExactText(consumer), stamp: HybridTimestamp(rawValue: stamp), ids: ids)
+    }
 }
 
 /// Sends a forwarding node's `DeliveryReport`s to the primary.
@@ -38,18 +59,38 @@ final class DeliveryReporter: Sendable {
         let stamps = unreported.withLock { exchange(&$0, with: []) }
         let status = node.status
         guard let primary = status.leader, status.format?.allows(.deliveryReports) == true else { return }
-        let log: @Sendable (any Error) -> Void = {
-            node.logger.debug("can't report delivered leases", metadata: ["reason": "\($0)"])
+        node.send(DeliveryReport(from: node.own.id.rawValue, stamps: stamps), to: primary)
+    }
+}
+
+extension NodeRuntime {
+    func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary) {
+        let report = DeliveryReport(from: own.id.rawValue, withdrawn: leases.map { DeliveryReport.Withdrawn($0) })
+        send(report, to: primary) { [inbox] in inbox.send(.replica(.consumers(.released(leases)))) }
+    }
+
+    fileprivate func send(
+        _ report: DeliveryReport,
+        to primary: Primary,
+        onSuccess: @escaping @Sendable () -> Void = {}
+    ) {
+        let log: @Sendable (any Error) -> Void = { [logger] in
+            logger.debug("can't report on leases to the primary", metadata: ["reason": "\($0)"])
         }
         do {
             let request = HTTPClientRequest.toPeer(
                 at: primary.url,
-                address: node.addresses[primary.url].known.address,
+                address: addresses[primary.url].known.address,
                 PeerPath.delivered,
-                try WireJSON.coded(DeliveryReport(from: node.own.id.rawValue, stamps: stamps)),
+                try WireJSON.coded(report),
                 timeout: .seconds(1)
             )
-            node.client.send(request) { if case .failure(let error) = $0 { log(error) } }
+            client.send(request) { result in
+                switch result {
+                case .success(let response): if response.status == .ok { onSuccess() }
+                case .failure(let error): log(error)
+                }
+            }
         } catch {
             log(error)
         }

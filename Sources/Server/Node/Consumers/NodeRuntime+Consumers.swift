@@ -58,14 +58,20 @@ extension NodeRuntime: ConsumerService {
 
     package func confirmDelivery(of leases: [Lease]) { deliveries.add(Set(leases.map(\.stamp)), of: self) }
 
-    func receiveDeliveryReport(_ body: [UInt8]) -> PeerHTTPResponse {
+    func receiveDeliveryReport(_ body: [UInt8], respond: @escaping @Sendable (PeerHTTPResponse) -> Void) {
+        let report: DeliveryReport
         do {
-            let report = try WireJSON.decoded(DeliveryReport.self, from: body)
-            inbox.send(.replica(.consumers(.delivered(report.stamps.map { HybridTimestamp(rawValue: $0) }))))
-            return .answer(Array("{}".utf8), sender: NodeID(report.from))
+            report = try WireJSON.decoded(DeliveryReport.self, from: body)
         } catch {
-            return .malformed("invalid request: \(error)")
+            return respond(.malformed("invalid request: \(error)"))
         }
+        let success = PeerHTTPResponse.answer(Array("{}".utf8), sender: NodeID(report.from))
+        inbox.send(.replica(.consumers(.delivered(report.stamps.map { HybridTimestamp(rawValue: $0) }))))
+        guard let withdrawn = report.withdrawn else { return respond(success) }
+        let input = ConsumerInput.withdrawn(withdrawn.map(\.leases)) { hasEnded in
+            respond(hasEnded ? success : .unavailable("the release of the leases is not committed yet"))
+        }
+        inbox.send(.replica(.consumers(input)))
     }
 
     package func countWaitingLeases(of name: ExactText, completion: @escaping @Sendable (Int) -> Void) {

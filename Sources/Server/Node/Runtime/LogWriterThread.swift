@@ -30,9 +30,8 @@ final class LogWriterThread: ReplicaReporter, Sendable {
     }
 
     private func step(_ writer: inout LogWriter, monitor: DiskMonitor) -> Result<Instant?, StorageError> {
-        let bytes = writer.batch.reduce(0) { $1.entries.reduce($0) { $0 + $1.payload.count + Entry.overhead } }
         monitor.beginWrite(at: now)
-        defer { monitor.endWrite(bytes: bytes, at: now) }
+        defer { monitor.endWrite() }
         return Result { () throws(StorageError) in try writer.step(self) }
     }
 

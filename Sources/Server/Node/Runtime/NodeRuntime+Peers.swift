@@ -36,7 +36,7 @@ extension NodeRuntime {
             let handle = path == PeerPath.form ? lifecycle.reply : lifecycle.reject
             do { return try handle(body, respond) } catch { return respond(.malformed("invalid request: \(error)")) }
         }
-        if path == PeerPath.delivered { return respond(receiveDeliveryReport(body)) }
+        if path == PeerPath.delivered { return receiveDeliveryReport(body, respond: respond) }
         let identity = InboundRPC.Receiver(cluster: cluster, member: own)
         let received = Clocks.wallMicroseconds()
         if path == PeerPath.repair { return copies.answer(body, receiver: identity, respond: respond) }

@@ -62,6 +62,8 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         }
     }
 
+    func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary) { node.reportWithdrawn(leases, to: primary) }
+
     func reportCorruption() { node.scrubber.reportCorruption() }
 
     func ask(whoIsAt url: String) { node.lifecycle.queue.send { $0.lifecycle.ask(whoIsAt: url) } }

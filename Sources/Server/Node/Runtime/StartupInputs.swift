@@ -108,6 +108,7 @@ extension ThreadInput {
         case .replica(.consumers(.call(let call))): call.completion(.notAccepted(reason))
         case .replica(.consumers(.inspect(let completion))): completion(nil)
         case .replica(.consumers(.countWaiters(_, let completion))): completion(0)
+        case .replica(.consumers(.withdrawn(_, let completion))): completion(false)
         case .replica(.transfer(_, let completion)): completion(.notAccepted(reason))
         case .replica(.change(_, let completion)): completion(.notAccepted(reason))
         case .replica(.promote(_, let completion)): completion(.notAccepted(reason))

@@ -28,7 +28,8 @@ extension ReplicaCore {
             found.append(.init(name: .historyDiffers, detail: hasStopped(peer.id), member: peer.id))
         }
         if status.leader == nil { found.append(.init(name: .noPrimary, detail: noPrimary)) }
-        found += [diskProblem(as: status.role), health.problem, clockProblem, blockedProblem].compactMap { $0 }
+        let own = [diskProblem(as: status.role), slowDiskProblem, health.problem, clockProblem, blockedProblem]
+        found += own.compactMap { $0 }
         for peer in status.peers where peer.isOut {
             found.append(.init(name: .degraded, detail: degraded(without: peer), member: peer.id))
         }
@@ -44,6 +45,13 @@ extension ReplicaCore {
         guard let stall = peer.stall else { return nil }
         let detail = "Node \(peer.id) responds, but has stored no entry for \(stall.components.seconds) s."
         return .init(name: .memberStalled, detail: detail + " Check its disk and its link.", member: peer.id)
+    }
+
+    private var slowDiskProblem: ReplicaStatus.Problem? {
+        guard let average = context.node.slowDiskAverage else { return nil }
+        let milliseconds = Int(average / .milliseconds(1))
+        let detail = "The disk of node \(context.identity.id) takes \(milliseconds) ms for a write on average."
+        return .init(name: .diskSlow, detail: detail + " Reduce its other load, or use a faster disk.")
     }
 
     /// A backup sends no entries, so it can't tell when its links work again. It reports them long enough for an alert.

@@ -144,6 +144,7 @@ extension ReplicaCore {
             shown.reachable = progress.isAvailable
             shown.isStalled = progress.isAvailable ? progress.stall != nil : nil
             shown.isCatchingUp = progress.isCatchingUp
+            shown.hasSlowDisk = progress.isAvailable && peers.reachability.hasSlowDisk(member.id)
         } else if status.leader == member.id {
             shown.lastContactMilliseconds = leaderContact.map { Self.milliseconds(Clocks.sinceBoot().since($0)) }
             shown.reachable = !peers.reachability.isGone(member.id, now: context.now)

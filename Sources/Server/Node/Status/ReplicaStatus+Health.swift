@@ -56,7 +56,9 @@ extension ReplicaStatus {
         if let availableCopies, availableCopies < copiesMin {
             return HealthVerdict(.unavailable, "\(isPrimary), but can't store the \(copiesMin) copies of --min-copies")
         }
-        return verdict(of: nodeID, currentCopies: dataMembers.count(where: isCurrent))
+        let ofCopies = verdict(of: nodeID, currentCopies: dataMembers.count(where: isCurrent))
+        // A slow voter may delay no write now, but the election and the writes after a failure can depend on it.
+        return voters.filter(\.hasSlowDisk).reduce(ofCopies) { $0.addingWarning("the disk of \($1.id) is slow") }
     }
 
     /// A primary reports no verdict while it is `ok`, unless its version can't report one at all.

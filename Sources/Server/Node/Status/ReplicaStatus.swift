@@ -31,6 +31,8 @@ package struct ReplicaStatus: Sendable {
         package var isStalled: Bool?
         /// Whether the member is seconds behind. Only the primary knows.
         package var isCatchingUp = false
+        /// Whether another member reports a slow disk. Only the primary knows.
+        package var hasSlowDisk = false
     }
 
     /// A period in which this node applies nothing, so that clients would wait for it in vain.

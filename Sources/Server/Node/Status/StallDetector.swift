@@ -24,7 +24,7 @@ struct StallDetector {
         let diskProblem = disk.problem(of: status.nodeID, at: now)
         if let diskProblem { status.problems.append(diskProblem) }
         guard let place = status.members.firstIndex(where: { [id = status.nodeID] in $0.id == id }) else { return }
-        status.members[place].isStalled = status.stall != nil || diskProblem?.name == .diskStalled
+        status.members[place].isStalled = status.stall != nil || diskProblem != nil
     }
 
     private func ownStall(writeAge: Duration, now: Instant) -> ReplicaStatus.Stall? {

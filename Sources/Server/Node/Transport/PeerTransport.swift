@@ -228,6 +228,7 @@ final class PeerTransport: Sendable {
                     diskFull: answer.diskFull,
                     roomBytes: answer.roomBytes ?? .max,
                     missedErasure: answer.missedErasure,
+                    isDiskSlow: answer.diskSlow == true,
                     addresses: answer.addresses ?? [:],
                     // Treat a format that this release does not know as the latest one.
                     reads: answer.reads.map { Format(rawValue: $0) ?? .latest } ?? .first,

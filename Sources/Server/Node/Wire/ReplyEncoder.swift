@@ -52,6 +52,7 @@ struct ReplyEncoder: Sendable {
             case .reply:
                 coded.addresses = answer.addresses
                 coded.missedErasure = answer.missedErasure
+                if answer.isDiskSlow { coded.diskSlow = true }
                 if isIndexOverloaded() { coded.indexLags = true }
                 coded.clock = question.received.map { received in
                     PeerClock.ReplyMetadata(received: received, answered: Clocks.wallMicroseconds())
@@ -60,7 +61,7 @@ struct ReplyEncoder: Sendable {
             case .duplicateProcess: coded.duplicateProcess = true
             case .otherEpoch, .outdated: break
             }
-            let isCompact = question.isCompact && coded.missedErasure == nil
+            let isCompact = question.isCompact && coded.missedErasure == nil && coded.diskSlow == nil
             return try isCompact ? CompactFrame.encode(coded) : WireJSON.encode(coded)
         }
         guard case .reply(let reply) = answer.content else { return try encode(ReplicateReplyBody?.none) }

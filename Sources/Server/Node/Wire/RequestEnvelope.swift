@@ -75,6 +75,8 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     package var indexLags: Bool?
     /// The erasure that the sender asks the primary to repeat. Only JSON has this field.
     package var missedErasure: UInt64?
+    /// True if the sender's disk is slow; otherwise absent. Only JSON has this field.
+    package var diskSlow: Bool?
     /// Only if the request had `clock`.
     package var clock: PeerClock.ReplyMetadata?
     /// Addresses that members advertised, if they differ from the membership. A new primary needs them to reach members
@@ -102,7 +104,10 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
         field("diskFull", &diskFull)
         field("roomBytes", &roomBytes)
         field("indexLags", &indexLags)
-        if !field.isCompact { field("missedErasure", &missedErasure) }
+        if !field.isCompact {
+            field("missedErasure", &missedErasure)
+            field("diskSlow", &diskSlow)
+        }
         field("clock", &clock)
         field("addresses", &addresses)
         field("reads", &reads)

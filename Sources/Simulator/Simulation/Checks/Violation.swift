@@ -22,6 +22,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         // Rules for consumers.
         case leasedTwice, leasedAfterAck, leaseNotAllowed, messageSkipped, notStoredOnce, workerMisled, consumerStalls
         case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, formatTooNew, leasingInconsistent
+        case expiredLeaseSent, jobWithheld
         // Rules for retention.
         case removedWrongly, survivorChanged, removedReappears, gapUnreported, onlyCopyCut, diskNotFreed, notErased
         case retentionInconsistent, noRest

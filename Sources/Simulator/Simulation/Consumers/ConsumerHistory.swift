@@ -25,6 +25,13 @@ struct ConsumerHistory {
     private(set) var discardingConsumers: Set<ExactText> = []
     private(set) var discards: Set<UInt64> = []
     var replies: [Reply] = []
+    /// For each lease that a node has sent, its time when it did so, and the end that it stated.
+    private(set) var sent: [Lease: (time: Timestamp, until: Timestamp)] = [:]
+
+    mutating func record(_ outcome: ConsumerOutcome, sentAt time: Timestamp) {
+        guard case .success(.leased(let deliveries), _) = outcome else { return }
+        for delivery in deliveries { sent[delivery.lease] = (time, delivery.until) }
+    }
 
     mutating func record(_ request: ConsumerRequest) {
         switch request {

@@ -83,6 +83,7 @@ final class ConsumerWorkload {
     private func drawSettings(recipient: ExactText, sender: ExactText? = nil) -> ConsumerSettings {
         var settings = ConsumerSettings(recipient: recipient, sender: sender)
         settings.lease = .milliseconds(random.pick([10, 100, 400]))
+        if world.knobs.liveFrom > 0 { settings.lease = DeliveryChecker.lastingLease }
         settings.attempts = random.pick([0, 1, 3])
         settings.backoff = random.pick([[], [.milliseconds(5), .milliseconds(100)]])
         settings.maxLeased = random.pick([3, 1000])
@@ -324,6 +325,7 @@ final class ConsumerWorkload {
     func complete(_ id: UInt64, _ outcome: ConsumerOutcome, by replica: SimulatedReplica) {
         world.trace("worker call \(id) ends: \(outcome)")
         world.hash.mix(id)
+        history.record(outcome, sentAt: replica.core.clock.time)
         if case .notAccepted(let reason) = outcome { return retry(id, at: replica.machineNumber(of: reason)) }
         guard let attempt = attempts.removeValue(forKey: id) else { return }
         let line = replica.oracle.number

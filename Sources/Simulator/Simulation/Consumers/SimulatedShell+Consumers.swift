@@ -7,6 +7,16 @@ import TandemStorage
 extension SimulatedShell {
     func publish(_ consumers: ConsumerSnapshot) {}
 
+    func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary) {
+        guard let target = world.machine(at: primary.url) else { return }
+        let (from, to) = (machine.number, target.number)
+        let confirmation = machine.event(boot: machine.boot) { $0.receive(.replica(.consumers(.released(leases)))) }
+        let request = SimulatedReplica.Input.request { receiver in
+            if receiver.core.consumers.release(leases) { receiver.world.travel(from: to, to: from, confirmation) }
+        }
+        world.travel(from: from, to: to, target.event(boot: target.boot) { $0.receive(request) })
+    }
+
     func readCandidates(_ read: CandidateRead, token: UInt64) {
         process.runOnDisk { [self] in
             do {

@@ -49,7 +49,8 @@ final class SimulatedProcess: BackgroundShell {
         let knobs = world.knobs
         let isLong = machine.diskRandom.hits(permille: knobs.diskSpikePermille)
         let most = max(knobs.diskMin, isLong ? knobs.diskSpikeMax : knobs.diskMax)
-        let time = machine.diskRandom.next(in: knobs.diskMin...most) + machine.diskSlowness
+        let isSpared = machine.isDiskErratic && machine.diskRandom.hits(permille: 500)
+        let time = machine.diskRandom.next(in: knobs.diskMin...most) + (isSpared ? 0 : machine.diskSlowness)
         run(in: .microseconds(time), needsDisk: true, work)
     }
 

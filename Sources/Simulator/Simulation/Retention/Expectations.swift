@@ -126,7 +126,7 @@ struct Expectations {
 
 extension Entry {
     /// Ignores errors, because the oracle already reports entries that can't be applied.
-    fileprivate var consumerChanges: [ConsumerChange] {
+    var consumerChanges: [ConsumerChange] {
         guard kind == .record, !Carry.isCarry(payload) else { return [] }
         return (try? ConsumerRecord(body: RecordPayload.body(of: payload)))?.changes ?? []
     }

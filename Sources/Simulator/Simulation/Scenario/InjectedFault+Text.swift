@@ -60,6 +60,7 @@ extension InjectedFault {
         [
             .slowDisk(id, number), .failDisk(id, operation: number), .crowdDisk(id, operation: number),
             .lackFile(id, operation: number), .jumpClock(id, number), .rateClock(id, number), .narrowLinks(id, number),
+            .erraticDisk(id, number),
         ]
     }
 
@@ -74,6 +75,7 @@ extension InjectedFault {
         case .restoreLink(let from, let to): ["mend", from.rawValue, to.rawValue]
         case .set(let setting, let value): ["set", setting.rawValue, "\(value)"]
         case .slowDisk(let id, let number): ["slow", id.rawValue, "\(number)"]
+        case .erraticDisk(let id, let number): ["erratic", id.rawValue, "\(number)"]
         case .narrowLinks(let id, let bytes): ["narrow", id.rawValue, "\(bytes)"]
         case .loseTail(let id): ["zero", id.rawValue]
         case .hangDisk(let id): ["hang", id.rawValue]

@@ -21,6 +21,8 @@ package enum InjectedFault: Hashable, Sendable {
     case set(Setting, Int)
     /// Each write takes this much longer, in microseconds.
     case slowDisk(NodeID, Int)
+    /// Half of the writes take this much longer, in microseconds.
+    case erraticDisk(NodeID, Int)
     /// Writes never complete.
     case hangDisk(NodeID)
     /// The disk is full.
@@ -136,7 +138,7 @@ extension InjectedFault {
         case .set(.duplicatePermille, _): .duplication
         case .set(.delaySpikePermille, _): .delay
         case .set(.diskSpikePermille, _): .slowDisk
-        case .slowDisk: .slowDisk
+        case .slowDisk, .erraticDisk: .slowDisk
         case .hangDisk: .hungDisk
         case .fillDisk: .fullDisk
         case .failDisk: .failedDisk
@@ -164,7 +166,8 @@ extension InjectedFault {
             .slowDisk(let id, _), .hangDisk(let id), .fillDisk(let id), .healDisk(let id), .failDisk(let id, _),
             .crowdDisk(let id, _), .lackFile(let id, _), .jumpClock(let id, _), .rateClock(let id, _), .wipe(let id),
             .flip(let id, _, _), .promote(let id, _), .narrowLinks(let id, _), .loseTail(let id),
-            .backUp(let id), .restore(let id), .move(let id), .copy(let id), .install(let id, _):
+            .backUp(let id), .restore(let id), .move(let id), .copy(let id), .install(let id, _),
+            .erraticDisk(let id, _):
             [id]
         case .cut(let from, let to), .restoreLink(let from, let to), .swap(let from, let to): [from, to]
         case .transfer(let id): id.map { [$0] } ?? []

@@ -81,6 +81,8 @@ final class Machine {
     var hasFailingDisk: Bool = false
     var clockRate = 0
     var diskSlowness = 0
+    /// Whether `diskSlowness` applies only to half of the writes.
+    var isDiskErratic = false
     /// Larger requests from this machine are dropped.
     var requestBytesMax: Int?
     /// Generators for the durations of writes and turns.

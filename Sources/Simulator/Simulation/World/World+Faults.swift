@@ -26,7 +26,8 @@ extension World {
         case .restoreLink(let from, let to): links[machine(from).number][machine(to).number].isCut = false
         case .narrowLinks(let id, let bytes): machine(id).requestBytesMax = bytes == 0 ? nil : bytes
         case .set(let setting, let value): knobs[keyPath: setting.knob] = value
-        case .slowDisk(let id, let microseconds): machine(id).diskSlowness = microseconds
+        case .slowDisk(let id, let microseconds): slowDown(machine(id), by: microseconds, isErratic: false)
+        case .erraticDisk(let id, let microseconds): slowDown(machine(id), by: microseconds, isErratic: true)
         case .hangDisk(let id): machine(id).isDiskHung = true
         case .fillDisk(let id):
             machine(id).isDiskFull = true
@@ -64,8 +65,13 @@ extension World {
             .max { ($0.replica?.node.term ?? .zero) < ($1.replica?.node.term ?? .zero) }
     }
 
+    private func slowDown(_ machine: Machine, by microseconds: Int, isErratic: Bool) {
+        machine.diskSlowness = microseconds
+        machine.isDiskErratic = isErratic
+    }
+
     func healDisk(of machine: Machine) {
-        machine.diskSlowness = 0
+        slowDown(machine, by: 0, isErratic: false)
         machine.isDiskFull = false
         machine.disk.setCapacity(nil)
         machine.isDiskHung = false

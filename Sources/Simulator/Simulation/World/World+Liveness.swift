@@ -343,6 +343,7 @@ extension World {
             line.concludeLosses()
             if knobs.workers > 0 {
                 ConsumerChecker.check(workers.history, in: line, times: timeBounds, scenario: scenario)
+                DeliveryChecker.check(workers.history, in: line, scenario: scenario)
             }
             if knobs.recurring > 0 { RecurringChecker.check(line, times: timeBounds) }
             if knobs.compacts { CarryChecker.check(line, times: timeBounds) }

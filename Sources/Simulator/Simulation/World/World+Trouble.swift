@@ -9,7 +9,7 @@ extension World {
         case .set, .transfer, .membership, .promote: troubled = now
         case .crash, .trap, .start, .pause, .resume, .slowDisk, .hangDisk, .fillDisk, .healDisk, .failDisk,
             .crowdDisk, .lackFile, .jumpClock, .rateClock, .wipe, .flip, .backUp, .restore, .move, .swap, .copy,
-            .install, .narrowLinks, .loseTail:
+            .install, .narrowLinks, .loseTail, .erraticDisk:
             for name in fault.nodes { machine(name).troubled = now }
         }
     }

@@ -1,0 +1,40 @@
+package import Messaging
+
+/// What a reply that waits for its commit will tell a worker about a lease.
+package enum UnsentReply: Sendable {
+    case grant
+    case extend
+}
+
+// The time of a lease runs from its reply, which a slow commit delays.
+extension ConsumerDispatcher {
+    /// - Parameter find: returns the leases whose reply is not sent yet. They don't run out.
+    package func watchUnsentReplies(_ find: @escaping () -> [Lease: UnsentReply]) { timers.findUnsentReplies = find }
+
+    /// How long a lease of this consumer lasts at least, if it was just granted or extended until this time.
+    package func leaseTime(until: Timestamp, of name: ExactText) -> Duration {
+        let time = max(until, context.now).duration(since: context.now)
+        return min(time, context[name]?.settings.timeout ?? time)
+    }
+
+    /// Starts the time of the leases in a late reply again, and returns the result to send instead.
+    package func restartLeases(in result: ConsumerResult, of request: ConsumerRequest) -> ConsumerResult {
+        guard case .consumer(let name, let operation, _) = request else { return result }
+        switch (operation, result) {
+        case (.lease(_, let duration, _, _), .leased(let deliveries)):
+            return .leased(context[name].map { leases.restart(deliveries, of: $0, for: duration) } ?? [])
+        case (.extend(let held, let duration), _):
+            return context[name].map { .extended(until: leases.restartExtension(of: held, $0, by: duration)) } ?? result
+        default: return result
+        }
+    }
+
+    /// Returns the jobs to their queue, without counting an attempt. Returns whether any was still leased.
+    package func release(_ withdrawn: WithdrawnLeases) -> Bool {
+        let running = withdrawn.ids.compactMap {
+            leases.running(Lease(id: $0, stamp: withdrawn.stamp), of: withdrawn.consumer)
+        }
+        leases.release(running, of: withdrawn.consumer)
+        return !running.isEmpty
+    }
+}

@@ -1,0 +1,111 @@
+import DequeModule
+import Messaging
+import TandemConsumers
+import TandemRaft
+
+/// The replies that grant or extend leases, from their proposal until they are sent.
+///
+/// Each one is sent in time, or sent with restarted leases, or withdrawn. A slow commit therefore takes no time from a
+/// worker, and a commit that this node does not see holds no job.
+final class LeaseReplies: ReplicaComponent {
+    struct Reply {
+        let call: ConsumerCall
+        let result: ConsumerResult
+        fileprivate let consumer: ExactText
+        fileprivate let proposedAt: Instant
+        fileprivate let delayMax: Duration
+    }
+
+    let context: ReplicaContext
+    private let dispatcher: ConsumerDispatcher
+    private let outbox: WithdrawalOutbox
+    /// By the id of the request.
+    private var unsent: [UInt64: Reply] = [:]
+    /// The replies that are committed, but whose leases must be restarted first.
+    private var late: Deque<(id: UInt64, copies: Int)> = []
+
+    /// A reply is late once this part of its lease has passed.
+    private static let delayDivisor = 10
+    /// How long a reply may hold its jobs while it waits for its commit or for extra copies.
+    private static let waitMax = Duration.seconds(10)
+
+    init(_ context: ReplicaContext, dispatcher: ConsumerDispatcher, outbox: WithdrawalOutbox) {
+        self.context = context
+        self.dispatcher = dispatcher
+        self.outbox = outbox
+        dispatcher.watchUnsentReplies { [unowned self] in unsentLeases }
+    }
+
+    var hasLateReply: Bool { !late.isEmpty }
+
+    /// Ignores a result without leases.
+    func add(_ result: ConsumerResult, for call: ConsumerCall) {
+        guard let until = result.endOfLeases, case .consumer(let name, _, _) = call.request else { return }
+        let delayMax = dispatcher.leaseTime(until: until, of: name) / Self.delayDivisor
+        unsent[call.id] = Reply(call: call, result: result, consumer: name, proposedAt: now, delayMax: delayMax)
+    }
+
+    /// Handles the outcome of a reply's proposal, unless the reply was withdrawn.
+    func complete(_ id: UInt64, with outcome: ConsumerOutcome) {
+        guard case .success(_, let copies) = outcome else {
+            // The leases may be committed, although their extra copies can't be confirmed.
+            withdraw(id)?.completion(outcome)
+            return
+        }
+        guard let reply = unsent[id] else { return }
+        if now.since(reply.proposedAt) > reply.delayMax { late.append((id, copies)) } else { send(outcome, for: id) }
+    }
+
+    /// The next late reply. It counts as unsent until `send` is called.
+    func takeLateReply() -> (reply: Reply, copies: Int)? {
+        while let (id, copies) = late.popFirst() {
+            if let reply = unsent[id] { return (reply, copies) }
+        }
+        return nil
+    }
+
+    func send(_ outcome: ConsumerOutcome, for id: UInt64) { unsent.removeValue(forKey: id)?.call.completion(outcome) }
+
+    /// Ensures that a reply is never sent, and that its jobs return to their queue. The caller completes the request.
+    func withdraw(_ id: UInt64) -> ConsumerCall? {
+        guard let reply = unsent.removeValue(forKey: id) else { return nil }
+        if case .leased(let deliveries) = reply.result {
+            let ids = deliveries.map(\.lease.id)
+            outbox.add(WithdrawnLeases(consumer: reply.consumer, stamp: deliveries[0].lease.stamp, ids: ids))
+        }
+        return reply.call
+    }
+
+    /// Like `withdraw`, but leaves the reply to an extension alone.
+    func withdrawGrant(_ id: UInt64) -> ConsumerCall? { unsent[id]?.call.lease == nil ? nil : withdraw(id) }
+
+    func withdrawAll() -> [ConsumerCall] { unsent.keys.sorted().compactMap(withdraw) }
+
+    func refuseOverdue() {
+        let overdue = unsent.filter { now.since($0.value.proposedAt) >= Self.waitMax }
+        for id in overdue.keys.sorted() { withdraw(id)?.completion(.notAccepted(.overloaded)) }
+    }
+
+    private var unsentLeases: [Lease: UnsentReply] {
+        var found: [Lease: UnsentReply] = [:]
+        for reply in unsent.values {
+            if case .leased(let deliveries) = reply.result {
+                for delivery in deliveries { found[delivery.lease] = .grant }
+            } else if case .consumer(_, .extend(let leases, _), _) = reply.call.request {
+                for lease in leases where found[lease] == nil { found[lease] = .extend }
+            }
+        }
+        return found
+    }
+}
+
+extension ConsumerResult {
+    /// When the leases end that this result grants or extends; nil if it has none.
+    var endOfLeases: Timestamp? {
+        switch self {
+        case .leased(let deliveries): deliveries.first?.until
+        case .extended(let until): until
+        default: nil
+        }
+    }
+}

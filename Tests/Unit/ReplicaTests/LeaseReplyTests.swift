@@ -1,0 +1,127 @@
+import Messaging
+import TandemConsumers
+import TandemRaft
+import XCTest
+
+@testable import TandemReplica
+
+/// Leases whose reply waits for a slow commit, or is never sent.
+final class LeaseReplyTests: XCTestCase {
+    private func makeQueue(_ configure: (inout ConsumerSettings) -> Void = { _ in }) throws -> ConsumerFixture {
+        let queue = try ConsumerFixture {
+            $0.attempts = 1
+            $0.lease = .seconds(5)
+            configure(&$0)
+        }
+        // A request makes the queue keep its next messages in memory, so that leasing them needs no read.
+        XCTAssertEqual(try queue.lease(), [])
+        try queue.send(1)
+        return queue
+    }
+
+    private func job(in queue: ConsumerFixture) throws -> OpenMessage {
+        try XCTUnwrap(queue.replica.core.consumers.snapshot.open("q", limit: 1).first)
+    }
+
+    /// Lets the replica run while none of its writes completes, and then completes them.
+    private func pauseDisk(of queue: ConsumerFixture, seconds: Int) throws {
+        for _ in 0..<seconds * 10 { queue.replica.turn(after: .milliseconds(100)) }
+        try queue.settle()
+    }
+
+    private func secondsLeft(until end: Timestamp, in queue: ConsumerFixture) -> Double {
+        end.duration(since: queue.replica.core.clock.time) / .seconds(1)
+    }
+
+    func testLeaseStartsWhenItsReplyIsSent() throws {
+        for pause in [1, 7] {
+            let queue = try makeQueue()
+            let workers = (1...2).map { _ in queue.start(.lease(max: 1, wait: .seconds(60))) }
+            try pauseDisk(of: queue, seconds: pause)
+            let delivery = try XCTUnwrap(workers[0].leased?.first)
+            XCTAssertEqual(secondsLeft(until: delivery.until, in: queue), 5, accuracy: 0.1)
+            XCTAssertEqual(try job(in: queue).until, delivery.until)
+            try queue.settle(after: .seconds(4))
+            XCTAssertEqual(workers[1].all.count, 0)
+            XCTAssertEqual(try job(in: queue).state, .leased)
+            // The worker has the job, so its silence counts.
+            try queue.settle(after: .seconds(2))
+            XCTAssertEqual(try job(in: queue).state, .dead)
+        }
+    }
+
+    func testPromptReplyWritesOneRecord() throws {
+        let queue = try makeQueue()
+        let before = queue.replica.core.node.lastIndex
+        XCTAssertEqual(try queue.lease().count, 1)
+        XCTAssertEqual(queue.replica.core.node.lastIndex, before.next)
+    }
+
+    func testTimeoutStartsWhenTheReplyIsSent() throws {
+        let queue = try makeQueue {
+            $0.lease = .seconds(300)
+            $0.timeout = .seconds(2)
+        }
+        let worker = queue.start(.lease(max: 1))
+        try pauseDisk(of: queue, seconds: 7)
+        XCTAssertEqual(worker.leased?.count, 1)
+        XCTAssertEqual(secondsLeft(until: try job(in: queue).until, in: queue), 2, accuracy: 0.1)
+    }
+
+    func testExtensionStartsWhenItsReplyIsSent() throws {
+        let queue = try makeQueue()
+        let extend = queue.start(.extend(try queue.lease()))
+        try pauseDisk(of: queue, seconds: 7)
+        guard case .success(.extended(let until)) = extend.results.first else { return XCTFail("\(extend.all)") }
+        XCTAssertEqual(secondsLeft(until: until, in: queue), 5, accuracy: 0.1)
+        XCTAssertEqual(try job(in: queue).state, .leased)
+        XCTAssertGreaterThanOrEqual(try job(in: queue).until, until)
+    }
+
+    func testLateExtensionDoesNotShortenALaterOne() throws {
+        let queue = try makeQueue()
+        let leases = try queue.lease()
+        for duration in [5, 3600] { _ = queue.start(.extend(leases, duration: .seconds(duration))) }
+        try pauseDisk(of: queue, seconds: 2)
+        XCTAssertGreaterThan(secondsLeft(until: try job(in: queue).until, in: queue), 3500)
+    }
+
+    func testLateExtensionDoesNotOutlastTheTimeout() throws {
+        let queue = try makeQueue { $0.timeout = .seconds(6) }
+        _ = queue.start(.extend(try queue.lease()))
+        try pauseDisk(of: queue, seconds: 7)
+        XCTAssertEqual(try job(in: queue).state, .dead)
+    }
+
+    func testLateReplyLeavesOutAJobThatWasCancelledMeanwhile() throws {
+        let queue = try makeQueue()
+        let ids = try queue.send(1)
+        let worker = queue.start(.lease(max: 2))
+        _ = queue.start(.cancel(ids: [try queue.messages(to: "q")[0].id]))
+        try pauseDisk(of: queue, seconds: 2)
+        XCTAssertEqual(worker.leased?.map(\.lease.id), ids)
+    }
+
+    func testReplyThatWaitsTooLongIsRefusedAndCostsNoAttempt() throws {
+        let queue = try makeQueue { $0.lease = .seconds(300) }
+        let worker = queue.start(.lease(max: 1))
+        try pauseDisk(of: queue, seconds: 12)
+        guard worker.all.count == 1, case .notAccepted = worker.all[0] else { return XCTFail("\(worker.all)") }
+        XCTAssertEqual(try queue.lease().count, 1)
+        XCTAssertEqual(try job(in: queue).attempt, 1)
+    }
+
+    func testWithdrawnLeaseIsConfirmedOnlyOnceItsReleaseIsCommitted() throws {
+        let queue = try makeQueue()
+        let lease = try XCTUnwrap(queue.lease().first)
+        let report = [WithdrawnLeases(consumer: "q", stamp: lease.stamp, ids: [lease.id])]
+        let hasEnded = Told<Bool>()
+        for _ in 1...2 { queue.replica.turn(.consumers(.withdrawn(report, hasEnded.record))) }
+        try queue.settle()
+        XCTAssertEqual(try queue.lease().map(\.id), [lease.id])
+        // A repeated report leaves the job's next lease alone.
+        queue.replica.turn(.consumers(.withdrawn(report, hasEnded.record)))
+        XCTAssertEqual(hasEnded.all, [false, false, true])
+        XCTAssertEqual(try job(in: queue).attempt, 1)
+    }
+}
