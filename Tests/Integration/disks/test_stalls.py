@@ -73,6 +73,10 @@ def test_a_slow_disk_is_named_and_a_pause_of_all_disks_ends_no_request(sandbox):
     for _ in range(10):
         primary.send("slow")
     assert f"disk of node {backup.name} " in wait_until("a report", lambda: backup.problems().get("disk-slow"))
+    wait_until("a warning", lambda: f"the disk of {backup.name} is slow" in primary.status()["summary"])
+    for _ in range(4):
+        primary.send("reported")
+    assert not primary.problems()
 
     for node in nodes:
         node.delay(HANG)

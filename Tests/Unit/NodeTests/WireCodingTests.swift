@@ -215,6 +215,29 @@ final class WireCodingTests: XCTestCase {
         XCTAssertEqual(try WireJSON.decode(ReplyEnvelope<TimeoutNow.Reply>.self, from: body).missedErasure, 7)
     }
 
+    /// The sender of a compact request reads no response headers, so it can't verify a reply in JSON.
+    func testReplyToACompactRequestReportsASlowDiskAndStaysCompact() throws {
+        typealias Reply = ReplyEnvelope<TimeoutNow.Reply>
+        let request = ReplyEncoder.RequestContext(sender: sender, received: nil, hasBootMetadata: true, isCompact: true)
+        for isDiskSlow in [false, true] {
+            let answer = OutboundReply(
+                content: .reply(.timeoutNow(TimeoutNow.Reply(term: 6))),
+                epoch: .initial,
+                hlc: .zero,
+                knowsBoot: false,
+                diskFull: false,
+                roomBytes: 0,
+                isDiskSlow: isDiskSlow
+            )
+            guard case .answer(let body, _) = coding.response(.answer(answer), to: request) else {
+                return XCTFail("no reply")
+            }
+            let (reply, trailer) = try CompactFrame.decode(Reply.self, from: body)
+            XCTAssertEqual(reply.body?.term, 6)
+            XCTAssertEqual(trailer, isDiskSlow ? [1] : [])
+        }
+    }
+
     /// Releases that only count boots don't understand the `duplicateProcess` field.
     func testDuplicateProcessReplyIsSentAsForeignIfThePeerRunsAnEarlierRelease() throws {
         var answer = OutboundReply(

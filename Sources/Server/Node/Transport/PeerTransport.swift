@@ -173,7 +173,7 @@ final class PeerTransport: Sendable {
     ) throws -> RPCCompletion {
         let times = clock.map { (sent: $0.sent, returned: Clocks.wallMicroseconds()) }
         func decode<Body: WireValue>(_ reply: (Body) -> RPCReply?) throws -> RPCCompletion {
-            let answer = try WireJSON.decode(ReplyEnvelope<Body>.self, from: response)
+            let answer = try ReplyEnvelope<Body>.decode(from: response)
             return try completion(of: message, answer, answer.body.flatMap(reply), times)
         }
         return switch message.request {

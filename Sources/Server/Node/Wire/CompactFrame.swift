@@ -1,4 +1,5 @@
 import TandemCoding
+import TandemHTTPTransport
 import TandemRaft
 import TandemStorage
 
@@ -12,12 +13,13 @@ package enum CompactFrame {
 
     package static func matches(_ bytes: [UInt8]) -> Bool { bytes.first == marker }
 
-    static func encode(_ envelope: some WireValue, entries: [Entry] = []) throws -> [UInt8] {
+    static func encode(_ envelope: some WireValue, entries: [Entry] = [], trailer: [UInt8] = []) throws -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(320 + EntryCoding.size(of: entries))
         bytes.append(marker)
         try envelope.write(compactTo: &bytes)
         EntryCoding.append(entries, to: &bytes)
+        bytes += trailer
         bytes.append(littleEndian: bytes[...].checksum)
         return bytes
     }
@@ -34,5 +36,21 @@ package enum CompactFrame {
         var reader = ByteReader(bytes[1..<end])
         return (try Value(compact: &reader), bytes[reader.position..<end])
     }
+}
 
+// A compact reply ends with one more byte if the sender's disk is slow. Every release ignores what follows a reply.
+extension ReplyEnvelope {
+    private static var slowDiskTrailer: UInt8 { 1 }
+
+    func compactFrame() throws -> [UInt8] {
+        try CompactFrame.encode(self, trailer: diskSlow == true ? [Self.slowDiskTrailer] : [])
+    }
+
+    /// Decodes a reply in either encoding.
+    static func decode(from response: HTTPClientResponse) throws -> Self {
+        guard CompactFrame.matches(response.body) else { return try WireJSON.decode(Self.self, from: response) }
+        var (reply, trailer) = try CompactFrame.decode(Self.self, from: response.body)
+        if trailer.popFirst() == slowDiskTrailer { reply.diskSlow = true }
+        return reply
+    }
 }

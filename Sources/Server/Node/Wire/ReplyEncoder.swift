@@ -61,8 +61,8 @@ struct ReplyEncoder: Sendable {
             case .duplicateProcess: coded.duplicateProcess = true
             case .otherEpoch, .outdated: break
             }
-            let isCompact = question.isCompact && coded.missedErasure == nil && coded.diskSlow == nil
-            return try isCompact ? CompactFrame.encode(coded) : WireJSON.encode(coded)
+            let isCompact = question.isCompact && coded.missedErasure == nil
+            return try isCompact ? coded.compactFrame() : WireJSON.encode(coded)
         }
         guard case .reply(let reply) = answer.content else { return try encode(ReplicateReplyBody?.none) }
         return switch reply {

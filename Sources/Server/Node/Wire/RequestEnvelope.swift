@@ -75,7 +75,7 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     package var indexLags: Bool?
     /// The erasure that the sender asks the primary to repeat. Only JSON has this field.
     package var missedErasure: UInt64?
-    /// True if the sender's disk is slow; otherwise absent. Only JSON has this field.
+    /// True if the sender's disk is slow; otherwise absent. A compact reply has it in a trailer.
     package var diskSlow: Bool?
     /// Only if the request had `clock`.
     package var clock: PeerClock.ReplyMetadata?
