@@ -113,7 +113,7 @@ def test_nginx_and_haproxy_hide_a_rolling_restart(sandbox, nodes, report):
             # A write without a key shows whether a proxy repeats it.
             draft = {"sender": "alice", "recipient": name, "content": uuid.uuid4().hex}
             for response in [proxies[name].post("/messages", json=draft), proxies[name].get("/messages?limit=1")]:
-                outcomes[name, "no-quorum" if "/no-quorum" in response.text else response.status_code] += 1
+                outcomes[name, response.status_code] += 1
         return outcomes
 
     with ThreadPoolExecutor(6) as pool:
@@ -128,8 +128,7 @@ def test_nginx_and_haproxy_hide_a_rolling_restart(sandbox, nodes, report):
     outcomes: collections.Counter = sum((user.result() for user in users), collections.Counter())
     report(dict(outcomes))
     for name in PROXIES:
-        # A new primary can refuse a write until the third node has replied to it. No proxy can hide that.
-        expected = {200, 201, "no-quorum"} | ({502, 503} if name == "Caddy" else set())
+        expected = {200, 201} | ({502, 503} if name == "Caddy" else set())
         assert {outcome for proxy, outcome in outcomes if proxy == name} <= expected, outcomes
         stored = nodes[0].contents(name)
         assert len(set(stored)) == len(stored)

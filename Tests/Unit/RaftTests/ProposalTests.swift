@@ -127,6 +127,15 @@ final class ProposalTests: XCTestCase {
         XCTAssertEqual(propose(2, to: node), [.rejected(2, .notLeader(leader: "c"))])
     }
 
+    func testNewLeaderAcceptsProposalsUntilItsOtherPeerHasHadTimeToReply() {
+        let node = Fixture.node()
+        Fixture.elect(node)
+        node.step(.refused("b"), now: .zero)
+        XCTAssertNil(node.rejection(copies: 1, bytes: 1))
+        node.step(.refused("c"), now: .zero)
+        XCTAssertEqual(node.rejection(copies: 1, bytes: 1), .noQuorum)
+    }
+
     func testProposalIsRejectedImmediatelyWithoutQuorum() {
         let node = leader()
         node.step(.refused("b"), now: .zero)

@@ -4,6 +4,7 @@ final class Leadership {
     var peers: [Progress]
     /// This term's no-op. Once it is committed, so is everything before it (Raft §8).
     let termStart: LogIndex
+    let electedAt: Instant
     /// The backup of a pair with a witness; nil in other clusters.
     var backup: BackupSyncState?
     /// Removed members that have not been notified yet.
@@ -37,6 +38,7 @@ final class Leadership {
     ) {
         self.peers = peers
         self.termStart = termStart
+        electedAt = now
         self.backup = backup
         self.removalNotices = removalNotices
         nextHeartbeat = now

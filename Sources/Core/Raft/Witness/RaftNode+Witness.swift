@@ -50,7 +50,7 @@ extension RaftNode {
     /// Whether the members needed to commit can be reached: a quorum, and, while the backup is out, the witness.
     func canCommit(_ leading: Leadership) -> Bool {
         guard leading.backup?.phase == .out else { return true }
-        return leading.peers.contains { $0.kind == .witness && isAvailable($0) }
+        return leading.peers.contains { $0.kind == .witness && mayReply($0, leading) }
     }
 
     /// Whether a peer counts as an available copy for a new proposal.
