@@ -75,7 +75,7 @@ make_archive() {
         awk -v prefix="$archive_prefix/" 'index($3, prefix) == 1 { print $1 }') >"$tree/libraries"
     {
         say "The files in usr/lib/tandem are conda-forge's builds of these libraries, without their debug symbols." \
-            'The recipe in each conda-forge package names its source code. You may replace them with your own builds.' ''
+            'The recipe in each conda-forge package names its source code. You may replace them with other builds.' ''
         sort --unique "$tree/libraries"
     } >"$licenses/README"
     rm "$tree/libraries"

@@ -37,7 +37,7 @@ struct FormatReport {
             return .init(name: .formatHeld, detail: detail)
         }
         let detail =
-            "Node \(node) has --max-format \(limit), so you can still roll back, and the features of later data formats "
+            "Node \(node) has --max-format \(limit), so you can still roll back, and the features of later formats "
             + "are disabled. To finish the upgrade, restart each node without that option."
         return .init(name: .formatHeld, detail: detail)
     }

@@ -25,7 +25,7 @@ final class MaxFormatTests: ChaosTestCase {
         let current = try TandemBinary.locate()
         let limitQueue = [current, "queue", "create", "jobs", "--max-messages", "10", "--url", nodes.url(0)]
         let refusal = try Shell.result(of: limitQueue)
-        XCTAssertTrue(refusal.errors.contains("--max-format"), refusal.errors)
+        XCTAssertTrue(refusal.errors.contains("requires data format 7"), refusal.errors)
 
         // A member that is down holds the cluster too.
         try await nodes.stop("c")
