@@ -1,7 +1,7 @@
 import ArgumentParser
-import TandemCommandSupport
 // TandemAPI provides the parsers for URLs and hosts.
 import TandemAPI
+import TandemCommandSupport
 
 /// An initial member: `a=http://10.0.0.1:12345`.
 struct MemberArgument: Hashable, OptionValue {

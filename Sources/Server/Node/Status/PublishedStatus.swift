@@ -56,7 +56,7 @@ final class PublishedStatus: Sendable {
 
     var leader: Primary? { state.withLock { $0.status.leader } }
 
-    /// The verdict to report to the other members; nil unless this node is the primary of an unhealthy cluster.
+    /// The header with `ReplicaStatus.verdictForPeers`.
     var healthHeader: String? { state.withLock { $0.healthHeader } }
 
     func beginTurn(at now: Instant) { turnStart.store(now.nanoseconds, ordering: .relaxed) }
@@ -71,7 +71,7 @@ final class PublishedStatus: Sendable {
         alter { state in
             var status = status
             status.copiesMin = copiesMin
-            state.healthHeader = status.role == .leader ? status.verdict().fieldValue : nil
+            state.healthHeader = status.verdictForPeers?.fieldValue
             state.primarySince = status.role == .leader ? state.primarySince ?? Clocks.monotonic() : nil
             state.status = status
             state.leaderContact = leaderContact

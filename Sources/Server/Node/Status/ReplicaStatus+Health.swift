@@ -19,6 +19,19 @@ extension ReplicaStatus {
         return addingProblems(to: role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary))
     }
 
+    /// What a primary reports to the other members. It omits `ok` only if they take its silence for that.
+    var verdictForPeers: HealthVerdict? {
+        guard role == .leader else { return nil }
+        let verdict = verdict()
+        return verdict.health == .ok && doAllVersionsReport ? nil : verdict
+    }
+
+    /// Whether the cluster's format proves that every member's version can report a verdict.
+    private var doAllVersionsReport: Bool {
+        guard let format else { return false }
+        return format >= .seventh
+    }
+
     /// Set on the voters of a pair without a witness. A single node's summary says that it has the only copy, and a
     /// voter that has only a witness reports `degraded`.
     var faultToleranceNotice: Problem? {
@@ -63,7 +76,7 @@ extension ReplicaStatus {
 
     /// A primary reports no verdict while it is `ok`, unless its version can't report one at all.
     private func unreportedVerdict(of primary: NodeID) -> HealthVerdict {
-        guard let format, format >= .seventh else {
+        guard doAllVersionsReport else {
             return HealthVerdict(.warning, "\(primary) is the primary; an upgrade of the cluster is not finished")
         }
         return verdict(of: primary, currentCopies: dataMembers.count)

@@ -9,7 +9,7 @@ extension HealthVerdict {
         return name
     }()
 
-    var fieldValue: String? { health == .ok ? nil : "\(health.rawValue) \(summary)" }
+    var fieldValue: String { "\(health.rawValue) \(summary)" }
 
     package init?(fieldValue: String) {
         let parts = fieldValue.split(separator: " ", maxSplits: 1).map(String.init)

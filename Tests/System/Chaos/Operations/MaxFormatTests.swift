@@ -23,6 +23,12 @@ final class MaxFormatTests: ChaosTestCase {
         try await nodes.start("c", at: 2, voters + Self.hold)
         try await waitForNotice(at: 2, of: nodes, saying: "you can still roll back")
         let current = try TandemBinary.locate()
+        try await nodes.eventually("every node of the held cluster is healthy") {
+            let checks = try Self.places.values.map {
+                try Shell.result(of: [current, "status", "--check", "--url", nodes.url($0)])
+            }
+            return checks.allSatisfy { $0.status == 0 } ? true : nil
+        }
         let limitQueue = [current, "queue", "create", "jobs", "--max-messages", "10", "--url", nodes.url(0)]
         let refusal = try Shell.result(of: limitQueue)
         XCTAssertTrue(refusal.errors.contains("requires data format 7"), refusal.errors)
