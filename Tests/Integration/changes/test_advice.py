@@ -25,15 +25,18 @@ def apply_file(node: Node, file: JSON, *options: str, status: int = 0) -> str:
 def polling(node: Node, name: str, wait: str) -> Iterator[None]:
     """A worker that asks for jobs with this `wait`, and pauses between its requests."""
     is_done = threading.Event()
+    has_polled = threading.Event()
 
     def poll() -> None:
         while not is_done.wait(0.3 if wait == "0s" else 0):
             node.request("POST", f"/consumers/{name}/lease?wait={wait}", json={}, headers={"Tandem-Worker": "w-1"})
+            has_polled.set()
 
     worker = threading.Thread(target=poll)
     worker.start()
     try:
-        wait_until("the worker", lambda: node.get(f"/consumers/{name}/activity").json()["workers"]["lastSeen"])
+        # The node records a worker's name when it responds to a request.
+        assert has_polled.wait(TIMEOUT)
         yield
     finally:
         is_done.set()
@@ -62,6 +65,7 @@ def test_a_removal_by_hand_warns_about_workers_and_a_killed_worker_does_not_coun
     )
     assert "still poll the queue a" in node.sandbox.attempt(TANDEM, "queue", "remove", "a", f"--url={node.url}")[1]
     kill(workers[1])
+    wait_until("the disconnection", lambda: not node.get("/consumers/b/activity").json()["workers"]["waiting"])
     apply(node, {}, "--prune")
     assert names(node) == []
 
