@@ -23,12 +23,6 @@ final class MaxFormatTests: ChaosTestCase {
         try await nodes.start("c", at: 2, voters + Self.hold)
         try await waitForNotice(at: 2, of: nodes, saying: "you can still roll back")
         let current = try TandemBinary.locate()
-        try await nodes.eventually("every node of the held cluster is healthy") {
-            let checks = try Self.places.values.map {
-                try Shell.result(of: [current, "status", "--check", "--url", nodes.url($0)])
-            }
-            return checks.allSatisfy { $0.status == 0 } ? true : nil
-        }
         let limitQueue = [current, "queue", "create", "jobs", "--max-messages", "10", "--url", nodes.url(0)]
         let refusal = try Shell.result(of: limitQueue)
         XCTAssertTrue(refusal.errors.contains("requires data format 7"), refusal.errors)
@@ -50,6 +44,18 @@ final class MaxFormatTests: ChaosTestCase {
         let sent = try await nodes.client(0, 1).send(from: "alice", to: "bob", content: "again")
         let copy = try await nodes.client(2).message(id: sent.id)
         XCTAssertEqual(copy?.content, "again")
+    }
+
+    func testAHeldClusterIsHealthyOnEveryNode() async throws {
+        let nodes = try makeNodes()
+        let current = try TandemBinary.locate()
+        for (id, place) in Self.places { try await nodes.start(id, at: place, nodes.voters(Self.places) + Self.hold) }
+        try await nodes.eventually("every node of the held cluster is healthy") {
+            let checks = try Self.places.values.map {
+                try Shell.result(of: [current, "status", "--check", "--url", nodes.url($0)])
+            }
+            return checks.allSatisfy { $0.status == 0 } ? true : nil
+        }
     }
 
     func testARestoreKeepsTheLimitAndRefusesALaterBackup() async throws {
