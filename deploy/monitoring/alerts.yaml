@@ -130,8 +130,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ if lt $value 1e9 }}The last complete backup of {{ $labels.job }} is {{ $value | humanizeDuration }}
-            old{{ else }}{{ $labels.job }} has no complete backup{{ end }}
+            {{ if lt $value 1e9 }}The last complete backup file of {{ $labels.job }} is {{ $value | humanizeDuration }}
+            old{{ else }}{{ $labels.job }} has no complete backup file{{ end }}
           description: Run `tandem backup`, and check the job that should run it.
           runbook_url: docs/operate/alerts.md#tandembackupold
 
@@ -222,7 +222,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The oldest message of {{ $labels.consumer }} has waited for {{ $value | humanizeDuration }}"
-          description: Start or add workers. `tandem consumer list` shows the backlog.
+          description: Start or add workers. `tandem queue list` shows the backlog.
           runbook_url: docs/operate/alerts.md#tandemqueuestalled
 
       - alert: TandemJobHung
@@ -265,7 +265,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Retention in {{ $labels.job }} has removed unhandled messages"
-          description: Find the consumers in `tandem status`. Add workers or disk space, set keep, or raise the limit.
+          description: Find the queues in `tandem status`. Add workers or disk space, set keep, or raise the limit.
           runbook_url: docs/operate/alerts.md#tandemunhandledmessagesremoved
 
       # These three avoid increase(), which would mistake a node that replays its log for a reset of the counter.
@@ -275,7 +275,7 @@ groups:
           - min_over_time(max by (job, consumer) (tandem_consumer_unacknowledged_total{reason="dropped"})[1h:1m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Consumer {{ $labels.consumer }} has lost {{ $value }} unhandled messages"
+          summary: "Queue {{ $labels.consumer }} has lost {{ $value }} unhandled messages"
           description: Add workers or disk space, set keep, or raise the limit. Send the lost messages again.
           runbook_url: docs/operate/alerts.md#tandemqueuedropping
 
@@ -304,8 +304,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Consumer {{ $labels.consumer }} has {{ $value }} dead letters"
-          description: List them with `tandem consumer dead`, fix the cause, and run `tandem consumer redrive`.
+          summary: "Queue {{ $labels.consumer }} has {{ $value }} dead letters"
+          description: List them with `tandem queue dead`, fix the cause, and run `tandem queue redrive`.
           runbook_url: docs/operate/alerts.md#tandemdeadletters
 
       - alert: TandemPushFailing
@@ -316,7 +316,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the pushes from {{ $labels.job }} fail"
-          description: Find the consumer with waiting messages in `tandem consumer list`, and repair its endpoint.
+          description: Find the queue with waiting messages in `tandem queue list`, and repair its endpoint.
           runbook_url: docs/operate/alerts.md#tandempushfailing
 
       - alert: TandemConsumerStateFilling
@@ -325,7 +325,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The consumer state of {{ $labels.job }} uses {{ $value | humanize1024 }}B of 80 MiB"
-          description: Remove unused consumers, discard dead letters, or cancel scheduled messages.
+          description: Remove unused queues, discard dead letters, or cancel scheduled messages.
           runbook_url: docs/operate/alerts.md#tandemconsumerstatefilling
 
       # The remaining rules are for gateways.
