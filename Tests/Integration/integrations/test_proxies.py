@@ -98,12 +98,12 @@ def test_proxies_keep_serving_after_a_failover(sandbox, nodes, name):
     def send_six():
         return [send(proxy, str(number), **{"Idempotency-Key": f"key-{number}"}) for number in range(6)] == [201] * 6
 
-    # A health check may have failed during the election, and Caddy cannot retry a request with a body.
+    # A health check may have failed during the election.
     wait_until("six successful writes in a row", send_six)
     assert sorted(nodes[1].contents("bob")) == list("012345")
 
 
-def test_nginx_and_haproxy_hide_a_rolling_restart(sandbox, nodes, report):
+def test_proxies_hide_a_rolling_restart(sandbox, nodes, report):
     proxies = {name: start_proxy(name, sandbox, nodes, tls=name == "nginx") for name in PROXIES}
     is_over = threading.Event()
 
@@ -128,11 +128,9 @@ def test_nginx_and_haproxy_hide_a_rolling_restart(sandbox, nodes, report):
     outcomes: collections.Counter = sum((user.result() for user in users), collections.Counter())
     report(dict(outcomes))
     for name in PROXIES:
-        expected = {200, 201} | ({502, 503} if name == "Caddy" else set())
-        assert {outcome for proxy, outcome in outcomes if proxy == name} <= expected, outcomes
+        assert {outcome for proxy, outcome in outcomes if proxy == name} == {200, 201}, outcomes
         stored = nodes[0].contents(name)
-        assert len(set(stored)) == len(stored)
-        assert 0 < outcomes[name, 201] <= len(stored) <= outcomes[name, 201] + outcomes[name, 502]
+        assert len(set(stored)) == len(stored) == outcomes[name, 201]
 
 
 def test_only_nginx_keeps_using_a_frozen_node(sandbox, nodes, report):
