@@ -136,8 +136,10 @@ struct BackupSyncState: Hashable, Sendable {
 
     /// Whether the backup may rejoin: commits then pause for as long as entries take to reach it.
     private func mayTakeOver(_ backup: Progress, _ around: Conditions) -> Bool {
+        // A stuck backup may have all that the witness has, but it would be out of sync again at once.
+        if isGone(backup, around) || isStuck(backup, around) { return false }
         // Skip the backoff if the witness is unavailable, because nothing can commit without the backup then.
-        guard !isGone(backup, around), around.now >= nextTransfer || !around.isWitnessAvailable else { return false }
+        guard around.now >= nextTransfer || !around.isWitnessAvailable else { return false }
         let settings = around.settings
         let tolerance = min(settings.electionTimeout, settings.degradeAfter / 8)
         return backup.lag.isCurrent || backup.hasCaughtUp(within: tolerance, settings, now: around.now)
