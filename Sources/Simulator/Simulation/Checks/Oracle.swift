@@ -24,6 +24,8 @@ final class Oracle {
     var records: [MachineRecord]
     /// The leader of each term.
     var leaders: [Term: Int] = [:]
+    /// The last committed index at each machine's first crash, by machine number.
+    var committedAtFirstCrash: [Int: LogIndex] = [:]
     /// Every vote, by term and voter.
     var votes: [Vote: NodeID] = [:]
     /// The chain value of every entry that was ever written.

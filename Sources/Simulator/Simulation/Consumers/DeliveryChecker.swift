@@ -17,14 +17,14 @@ struct DeliveryChecker {
 
     private let history: ConsumerHistory
     private let oracle: Oracle
-    /// Whether every node keeps running, so that the one that granted a lease can withdraw it.
-    private let isEveryNodeAlive: Bool
+    /// Whether the scenario has a lasting fault. Then no node crashes until the faults end.
+    private let hasLastingFault: Bool
     /// The running leases, and the term of the primary that granted each.
     private var running: [Job: (message: OpenMessage, term: Term)] = [:]
 
     static func check(_ history: ConsumerHistory, in oracle: Oracle, scenario: Scenario) {
         guard !scenario.has(.clockJump), !scenario.has(.clockRate) else { return }
-        var checker = DeliveryChecker(history: history, oracle: oracle, isEveryNodeAlive: scenario.knobs.liveFrom > 0)
+        var checker = DeliveryChecker(history: history, oracle: oracle, hasLastingFault: scenario.knobs.liveFrom > 0)
         for entry in oracle.applied {
             for case .open(let queue, let messages) in entry.consumerChanges {
                 for message in messages { checker.check(message, of: queue, in: entry) }
@@ -36,10 +36,10 @@ struct DeliveryChecker {
         }
     }
 
-    private init(history: ConsumerHistory, oracle: Oracle, isEveryNodeAlive: Bool) {
+    private init(history: ConsumerHistory, oracle: Oracle, hasLastingFault: Bool) {
         self.history = history
         self.oracle = oracle
-        self.isEveryNodeAlive = isEveryNodeAlive
+        self.hasLastingFault = hasLastingFault
     }
 
     private mutating func check(_ message: OpenMessage, of queue: ExactText, in entry: Entry) {
@@ -58,8 +58,16 @@ struct DeliveryChecker {
             oracle.violation(.attemptMiscounted, "at entry \(entry.index), the unsent lease \(lease) counts")
         }
         let held = end.duration(since: granted.since)
-        if isEveryNodeAlive, held > Self.holdMax {
+        if hasLastingFault, held > Self.holdMax, !hasPrimaryCrashed(of: term, before: entry.index) {
             oracle.violation(.jobWithheld, "the unsent lease \(lease) held a job of \(queue) for \(held)")
         }
+    }
+
+    /// Only the primary that granted a lease knows whether it was sent, so no node can withdraw it after that crash.
+    private func hasPrimaryCrashed(of term: Term, before index: LogIndex) -> Bool {
+        guard let primary = oracle.leaders[term], let committed = oracle.committedAtFirstCrash[primary] else {
+            return false
+        }
+        return committed < index
     }
 }

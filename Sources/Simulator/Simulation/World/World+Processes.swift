@@ -97,6 +97,10 @@ extension World {
     /// `operations` disk operations.
     func crash(_ machine: Machine, power: PowerLossEffect?, operations: Int) {
         guard machine.process != nil else { return }
+        let oracle = oracle(of: machine)
+        if oracle.committedAtFirstCrash[machine.number] == nil {
+            oracle.committedAtFirstCrash[machine.number] = oracle.committed.last
+        }
         machine.replica?.shell.writer.interrupt(after: operations)
         endProcess(of: machine, power: power)
         if power != nil { machine.isOff = true }
