@@ -14,6 +14,7 @@ struct CommandInterface {
 
     private struct Command: Decodable {
         var commandName: String
+        var aliases: [String]?
         var arguments: [Argument]?
         var subcommands: [Command]?
     }
@@ -36,7 +37,10 @@ struct CommandInterface {
     }
 
     private mutating func add(_ command: Command, after words: String) {
-        let words = words + command.commandName
+        for name in [command.commandName] + (command.aliases ?? []) { add(command, calledAs: words + name) }
+    }
+
+    private mutating func add(_ command: Command, calledAs words: String) {
         offers.insert(words)
         var positionals = 0
         for argument in command.arguments ?? [] {

@@ -21,7 +21,7 @@ export function queueView(context) {
   const { query: { name }, signal } = context
   const title = h("h1", "", h("a", { href: "#consumers" }, "Queues"), h("span", "muted", " / "), name)
   if (name === "." || name === "..") {
-    return h("div", "stack", title, empty("Browsers can't request this name", "Use the command tandem consumer."))
+    return h("div", "stack", title, empty("Browsers can't request this name", "Use the command tandem queue."))
   }
   const [summary, commands, body] = [h("div", "row"), h("div", "row end"), h("div", "stack live")]
   /** @type {import("./history.js").Point[]} */

@@ -7,9 +7,9 @@ import TandemNode
 /// `tandem backup`
 struct Backup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Save a backup of a running cluster.",
+        abstract: "Save a running cluster to a backup file.",
         discussion: """
-            The backup has all messages, consumers and revocations that were acknowledged before the command started. \
+            The file has all messages, queues and revocations that were acknowledged before the command started. \
             It is verified during the download, and only then replaces an earlier backup of that cluster. It is not \
             encrypted, and contains push secrets. Use tandem restore to check or restore it.
             """

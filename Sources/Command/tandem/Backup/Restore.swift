@@ -10,9 +10,9 @@ import TandemStorage
 /// `tandem restore`
 struct Restore: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Create a new cluster's data directory from a backup.",
+        abstract: "Create a new cluster's data directory from a backup file.",
         discussion: """
-            Messages keep their ids and timestamps. Idempotency keys, consumers, schedules and revocations are \
+            Messages keep their ids and timestamps. Idempotency keys, queues, schedules and revocations are \
             restored too. Retention limits are removed, and retention rules and push consumers are paused. Start the \
             restored node with tandem serve, then add other nodes with --join.
             """
@@ -42,7 +42,7 @@ struct Restore: ParsableCommand {
     )
     var maxFormat: FormatLimit?
 
-    @Flag(help: "Only verify the backup and describe its contents.")
+    @Flag(help: "Only verify the file and describe its contents.")
     var check = false
 
     func validate() throws {
@@ -71,7 +71,7 @@ struct Restore: ParsableCommand {
         let summary = try RestoreTarget.fill(data, as: NodeID(id.text)) { try read(source, into: $0) }
         var lines = ["Restored \(Self.describe(summary))."] + summary.retention.instructions
         if summary.pushes > 0 {
-            lines.append("Paused \(Self.count(summary.pushes, "push consumer")). Resume each with tandem consumer set.")
+            lines.append("Paused \(Self.count(summary.pushes, "push consumer")). Resume each with tandem queue set.")
         }
         lines.append("Start the node with --id \(id.text) and this --data, then add other nodes with --join.")
         try StandardOutput.print(lines.joined(separator: "\n"))

@@ -11,7 +11,7 @@ extension ConsumerCommand {
                   tandem queue create jobs
                   tandem queue create mail --attempts 3 --remove-handled 1h
 
-                The defaults are --to NAME and --remove-handled 1d. An existing consumer is never changed, so a \
+                The defaults are --to NAME and --remove-handled 1d. An existing queue is never changed, so a \
                 start-up script can repeat the command. To change one, use tandem queue set.
                 """
         )
@@ -53,7 +53,7 @@ extension ConsumerCommand {
                 // An older release or data format rejects the field.
                 guard isUnsupported || error.problem?.field == "removeHandled" else { throw error }
                 let word = PlainText.shellWord(target.name)
-                let advice = "For a consumer that frees no space, run: tandem consumer set \(word) --to \(word)"
+                let advice = "For a queue that frees no space, run: tandem queue set \(word) --to \(word)"
                 throw CommandFailure(status: .refused, message: "\(error.message)\n\(advice)")
             }
         }

@@ -5,7 +5,7 @@ import TandemCommandSupport
 extension ConsumerCommand {
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create a consumer, or change the given settings of an existing one.",
+            abstract: "Create a queue, or change the given settings of an existing one.",
             discussion: """
                 For a new work queue, use tandem queue create, which also protects its jobs and frees their space.
 
@@ -34,7 +34,7 @@ extension ConsumerCommand {
             options.selection.warnAboutPatterns()
             try await target.withConsumer(check: check) { consumer in
                 if options.needsExistingPush, try await !isPushing(consumer) {
-                    throw ValidationError("The --push-* options require --push, because the consumer has no URL yet.")
+                    throw ValidationError("The --push-* options require --push, because the queue has no URL yet.")
                 }
                 let updated = try await ifConsumerExists { try await update(consumer) }
                 let status = if let updated { updated } else { try await create(consumer) }

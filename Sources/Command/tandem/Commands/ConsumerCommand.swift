@@ -3,33 +3,33 @@ import Messaging
 import TandemClient
 import TandemCommandSupport
 
-/// `tandem consumer`, or `tandem queue`
+/// `tandem queue`, or `tandem consumer`
 struct ConsumerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "consumer",
+        commandName: "queue",
         abstract: "Manage work queues, mailboxes and webhooks.",
         subcommands: [
             List.self, Create.self, Set.self, Show.self, Remove.self, Seek.self, Job.self, Dead.self, Redrive.self,
             Jobs.self, Running.self, Cancel.self,
         ],
         defaultSubcommand: List.self,
-        aliases: ["queue"]
+        aliases: ["consumer"]
     )
 
     /// The cluster and the consumer that a command acts on.
     struct Target: ParsableArguments {
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-        @Argument(help: "The consumer's name.")
+        @Argument(help: "The queue's name.")
         var name: String
 
         func validate() throws {
-            if let rule = Draft.partyViolation(name) { throw ValidationError("The consumer's name \(rule).") }
+            if let rule = Draft.partyViolation(name) { throw ValidationError("The queue's name \(rule).") }
         }
 
         func withConsumer(check: ChangeCheck? = nil, _ body: (TandemConsumer) async throws -> Void) async throws {
             let word = PlainText.shellWord(name)
-            try await cluster.withClient(look: "tandem consumer show \(word)", check: check) { client in
+            try await cluster.withClient(look: "tandem queue show \(word)", check: check) { client in
                 do {
                     try await body(client.consumer(name))
                 } catch let error as TandemError where error.problem?.name == "no-such-consumer" {
@@ -117,7 +117,7 @@ struct ConsumerCommand: AsyncParsableCommand {
 
 extension ConsumerCommand {
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List consumers by name.")
+        static let configuration = CommandConfiguration(abstract: "List queues by name.")
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
@@ -177,7 +177,7 @@ extension ConsumerCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Print a consumer's settings and counts.")
+        static let configuration = CommandConfiguration(abstract: "Print a queue's settings and counts.")
 
         @OptionGroup var target: Target
 
@@ -194,7 +194,7 @@ extension ConsumerCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a consumer, and stop protecting its messages."
+            abstract: "Remove a queue, and stop protecting its messages."
         )
 
         @OptionGroup var target: Target

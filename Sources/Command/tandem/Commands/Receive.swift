@@ -32,7 +32,7 @@ struct Receive: AsyncParsableCommand {
     )
     var participant: [String] = []
 
-    @Option("Print this consumer's unread messages, and acknowledge them.", valueName: "name")
+    @Option("Print the unread messages of this mailbox or queue, and acknowledge them.", valueName: "name")
     var consumer: String?
 
     @Option("Only messages with a greater id. With --follow, latest selects only new messages.", default: "0")

@@ -33,8 +33,8 @@ extension Retention {
                 """
                 Warning: --until-handled of the rule \(PlainText.line(rule.name)) can remove nothing, because no \
                 consumer with keep receives its recipients.
-                Run tandem queue create NAME --to RECIPIENT, or for an existing consumer: \
-                tandem consumer set NAME --keep true
+                Run tandem queue create NAME --to RECIPIENT, or for an existing queue: \
+                tandem queue set NAME --keep true
                 """
             )
         }
@@ -123,7 +123,7 @@ extension Retention.Rule {
         @Option("The same as --prefix.", valueName: "text")
         var toPrefix: String?
 
-        @Flag(help: "Remove a message once all of its consumers have handled it. One of them needs keep.")
+        @Flag(help: "Remove a message once all of its queues have handled it. One of them needs keep.")
         var untilHandled = false
 
         @OptionGroup var limits: Retention.Limits

@@ -105,11 +105,11 @@ extension Retention {
                 The limits cover the recipients without a rule. When any is exceeded, every node permanently deletes \
                 the oldest messages. If you give a limit, the omitted limits are removed. If you give only options, \
                 the limits stay. Omitted options always stay. The command also works when disks are full, so you can \
-                use it to free space. It names the consumers whose unhandled messages the limits can remove.
+                use it to free space. It names the queues whose unhandled messages the limits can remove.
                 """
         )
 
-        /// `--keep` is not read from the environment, because `TANDEM_KEEP` belongs to `tandem consumer set`.
+        /// `--keep` is not read from the environment, because `TANDEM_KEEP` belongs to `tandem queue set`.
         static let commandLineOnly: [String] = ["keep"]
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
@@ -125,7 +125,7 @@ extension Retention {
         @Option("If unhandled messages exceed half of --max-bytes, refuse their senders or drop the oldest.")
         var whenFull: MessageRetention.WhenFull?
 
-        @Option("What a consumer with keep protects from the limits.")
+        @Option("What a queue with keep protects from the limits.")
         var keep: MessageRetention.Keep?
 
         @OptionGroup var check: ChangeCheck

@@ -95,8 +95,8 @@ struct Salvage: ParsableCommand {
                 "The lost entries can also hold older messages that compaction has moved, so lower ids can be lost too."
             )
             lines.append(
-                "Changes to consumers, schedules and deletions may be lost too, so a consumer may skip or repeat "
-                    + "messages. Check tandem consumer list, and use tandem consumer seek to go back."
+                "Changes to queues, schedules and deletions may be lost too, so a queue may skip or repeat "
+                    + "messages. Check tandem queue list, and use tandem queue seek to go back."
             )
         }
         return lines.joined(separator: "\n")

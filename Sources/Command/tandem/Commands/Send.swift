@@ -45,11 +45,11 @@ struct Send: AsyncParsableCommand {
     @Option("Add an attribute; repeatable.", valueName: "name=value")
     var attribute: [String] = []
 
-    @Option("The group, such as a customer, within which an ordered consumer keeps the order.", valueName: "name")
+    @Option("The group, such as a customer, within which an ordered queue keeps the order.", valueName: "name")
     var group: String?
 
     @Option(
-        help: ArgumentHelp("Consumers deliver higher priorities first. (default: 4)", valueName: "0-9"),
+        help: ArgumentHelp("Queues deliver higher priorities first. (default: 4)", valueName: "0-9"),
         transform: MessageFields.priority
     )
     var priority: Int?

@@ -19,7 +19,7 @@ struct Serve: AsyncParsableCommand {
         discussion: """
             Run a single node:
               tandem serve
-            Run a primary and a backup, with the same voter list but their own --id, --listen and --data:
+            Run a primary and a backup node, with the same voter list but their own --id, --listen and --data:
               export TANDEM_VOTER=a=http://127.0.0.1:12345,b=http://127.0.0.1:12346
               tandem serve --id a --listen 127.0.0.1:12345
               tandem serve --id b --listen 127.0.0.1:12346

@@ -7,13 +7,13 @@ import TandemCommandSupport
 /// `tandem work`
 struct Work: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run a command for each message of a consumer.",
+        abstract: "Run a command for each job of a queue.",
         discussion: """
               tandem queue create thumbnails
               tandem work thumbnails --jobs 4 -- ./resize.sh
 
             The command runs without a shell, and reads the content from standard input. Exit status 0 acknowledges \
-            the message; any other status retries it after the consumer's backoff, and stores the end of standard \
+            the message; any other status retries it after the queue's backoff, and stores the end of standard \
             error as the reason. The lease is extended while the command runs. The command is terminated after \
             the queue's --job-timeout, or by tandem queue cancel. \
             It inherits the worker's environment, including any token, and also gets \

@@ -26,8 +26,8 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         name: .customLong("election-timeout"),
         """
-        Time without a heartbeat before a backup starts an election, randomized up to twice this value. Must be at \
-        least twice --heartbeat.
+        Time without a heartbeat before a backup node starts an election, randomized up to twice this value. Must be \
+        at least twice --heartbeat.
         """,
         default: "150ms, or 3 x --heartbeat if longer"
     )
@@ -36,7 +36,7 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         name: .customLong("degrade-after"),
         """
-        With a witness: how long the primary waits for the backup before it continues in degraded mode, with \
+        With a witness: how long the primary waits for the backup node before it continues in degraded mode, with \
         copies=1. Must be at least --election-timeout.
         """,
         default: "1s, or 2 x --election-timeout if longer"
@@ -57,13 +57,13 @@ struct BehaviourOptions: ParsableArguments {
     )
     var givenRequestTimeout: Duration?
 
-    @Option("How a backup handles requests that require the primary.", valueName: "rule")
+    @Option("How a backup node handles requests that require the primary.", valueName: "rule")
     var notPrimary = APIConfiguration.NotPrimaryMode.forward
 
     @Option(
         """
         Minimum number of nodes that must store a message before it is acknowledged. Writes fail with 503 while \
-        fewer are available. With a witness, 2 rejects writes while the backup is down.
+        fewer are available. With a witness, 2 rejects writes while the backup node is down.
         """,
         valueName: "count"
     )

@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemClient
 import TandemCommandSupport
 
-/// The settings of a consumer, for `tandem consumer set` and `tandem queue create`.
+/// The settings of a consumer, for `tandem queue set` and `tandem queue create`.
 struct ConsumerOptions: ParsableArguments {
     /// The value of `--remove-handled`.
     struct Cleanup: OptionValue {
@@ -21,7 +21,7 @@ struct ConsumerOptions: ParsableArguments {
 
     @OptionGroup(title: "Filter") var selection: FilterOptions
 
-    @Option("Where a new consumer starts: an id, or latest.")
+    @Option("Where a new queue starts: an id, or latest.")
     var after: Receive.Place?
 
     @Option("Duration of a lease.")
@@ -69,7 +69,7 @@ struct ConsumerOptions: ParsableArguments {
     @Option("Protect unhandled messages from retention.", valueName: "true|false")
     var keep: Bool?
 
-    @Option("Remove messages once they are this old and no consumer needs them. Implies --keep true.")
+    @Option("Remove messages once they are this old and no queue needs them. Implies --keep true.")
     var removeHandled: Cleanup?
 
     @Option("Refuse senders at this many unhandled jobs; 0 means no limit. Implies --keep true.", valueName: "count")

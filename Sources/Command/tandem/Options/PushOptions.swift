@@ -7,7 +7,7 @@ import TandemHTTPAPI
 struct PushOptions: ParsableArguments {
     @Option(
         """
-        Allow consumers to push to this origin, such as https://hooks.example.com; repeatable. Use the same list \
+        Allow queues to push to this origin, such as https://hooks.example.com; repeatable. Use the same list \
         on all nodes. (default: none)
         """
     )

@@ -107,7 +107,7 @@ extension ConsumerSnapshot {
         let advice =
             switch largest.part {
             case .consumers: "consumers and hooks. Remove unused ones."
-            case .openMessages: "open messages. Discard or redrive dead letters; tandem consumer list counts them."
+            case .openMessages: "open messages. Discard or redrive dead letters; tandem queue list counts them."
             case .schedules: "scheduled and recurring messages. Cancel some, or wait until they are due."
             case .deletions: "the IDs of deleted messages. Set a retention policy that removes those messages."
             }
