@@ -1035,7 +1035,8 @@ paths:
       description: |
         The provider's signature replaces the token. The body is stored byte for byte, whatever its media type, and must
         be UTF-8. A redelivery gets 200 too, and is not stored again. A backup always forwards the request. Query
-        parameters are ignored.
+        parameters are ignored. A node that gets more than 20 invalid signatures a second responds with 429. A witness
+        can't check signatures, so it counts all requests.
 
         ```
         curl -i http://127.0.0.1:12345/hooks/github -d hello \
@@ -1448,6 +1449,8 @@ paths:
         No rate or daily allowance refuses an ack with `leases`, a nack, a release or an extension. What they cost delays
         the subject's next lease instead.
 
+        If a job was deleted or skipped while it ran, its ack succeeds, but does not change its `outcome`.
+
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/ack -d '{"leases":["3-019ab1f3c2580000"]}'
         ```
@@ -1853,7 +1856,8 @@ paths:
         The result is linearizable. A wait needs no primary, so it continues through a failover.
 
         The ID that the sender got also finds a scheduled job, and one that has returned from `deadTo`. The response has
-        the ID of the job's current message.
+        the ID of the job's current message. The cluster remembers the latest 100,000 such IDs. For an older one, it
+        searches the queue's unhandled jobs, and responds with 503 if that takes more than 2 seconds.
 
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/messages/1'
@@ -4296,7 +4300,9 @@ components:
         body:
           type: string
           x-extensible-enum: [message, content]
-          description: The message in JSON (the default), or its bare content.
+          description: |
+            The message in JSON (the default), or its bare content. Bare content has the media type `application/json`
+            if it is a JSON value, and otherwise that of its attribute `content-type`, or `text/plain`.
         rate: { type: integer, minimum: 1, maximum: 10000, description: The maximum number of requests in any second. }
         lastSuccess: { $ref: '#/components/schemas/PushAttempt' }
         lastFailure: { $ref: '#/components/schemas/PushAttempt' }
@@ -4304,7 +4310,7 @@ components:
           type: array
           maxItems: 2
           items: { type: string, pattern: '^whsec_' }
-          description: Signing secrets. Never returned. Omit them to keep those of an existing consumer.
+          description: Signing secrets. Never returned. Omit them to keep the current ones. `[]` removes them.
     Consumer:
       type: object
       required: [name, after, lease, attempts, backoff, maxLeased, ordered, keep, paused, leased, waiting, dead, gap]
@@ -4381,6 +4387,14 @@ components:
         The messages that left the consumer without an ack. Only in responses to `GET`, for a consumer that has `keep`
         or a total above 0. Without `keep` or `push`, only `dropped` is counted before the first lease. Counting starts
         once every node supports it. `moved` and `movedLost` appear after the first move.
+
+        The totals can be too low in these cases:
+
+        - Counting the `skipped` messages takes more than half of `--request-timeout`, or jobs arrive during that count.
+          Conversely, a job that is leased and acknowledged during it still counts as `skipped`.
+        - A consumer without `keep` changes while compaction scans its messages.
+        - `movedLost` covers about the latest 100,000 unhandled copies in the cluster, and fewer if the queues have long
+          names.
       required: [expired, expiredDead, deleted, dropped, discarded, skipped, collapsed]
       properties:
         expired: { type: integer, format: int64, minimum: 0, description: Reached their own expiry. }
@@ -4685,11 +4699,18 @@ components:
           type: string
           description: |
             How a `done` or `moved` job ended. Only `acked` means success. It is `unknown` if the consumer has no
-            evidence, for example because the message is no longer stored.
+            evidence:
+
+            - The message has expired or was removed, or 1,000 later jobs have left the queue without an ack.
+            - The job is from before a change of the filter, other than a cutover.
+            - A seek passed it in a queue with groups or priorities, or a seek back replayed it while a limit hid it.
+            - The consumer is a mailbox without `keep`.
           x-extensible-enum: [acked, expired, deleted, dropped, discarded, skipped, collapsed, moved, unknown]
         waitsFor:
           type: string
-          description: Why an `unread` job has not started.
+          description: |
+            Why an `unread` job has not started. On a queue with a rate limit, a lookup with `wait` omits the values
+            `rate`, `worker` and `turn`.
           x-extensible-enum: [due, pause, delay, group, maxLeased, blocked, rate, worker, turn]
         blockedBy: { type: integer, format: int64, minimum: 1, description: The open job that holds up the group. }
         due: { type: string, format: date-time, description: When a scheduled job enters the queue. }

@@ -139,7 +139,7 @@ def test_installed_python_package_runs_a_task(clone: Clone) -> None:
 def test_tour_survives_its_primary_and_starts_another_cluster(clone: Clone) -> None:
     start, *rest = commands("docs/use/tour.md")
     clone.start_cluster(start)
-    expected = ["copies=2", "resize photo 17", "204", "copies=1", "too-few-copies", "Tandem is running", "node c"]
+    expected = ["copies=2", "still here", "copies=1", "too-few-copies", "Tandem is running", "node c"]
     assert_in_order(clone.run(rest), [*expected, "Stopped 3 node(s)"])
 
 

@@ -9,8 +9,8 @@ import pytest
 from harness import ROOT, TANDEM, TIMEOUT, Node, Sandbox, kill
 
 WRITES_FILE = re.compile(r"""(?:\s>>?\s?|\bcurl .*-o |\btee )(?!/dev/)["$\w./]""")
-# These write a script, scratch data, and into a new private directory.
-DISPOSABLE = re.compile(r">reply\.sh|tee data/job\.json|\$secrets/admin\.token")
+# These write a script, and into a new private directory.
+DISPOSABLE = re.compile(r">reply\.sh|\$secrets/admin\.token")
 # Privileges, absolute paths and URLs could reach beyond the test's directory and node.
 LEAVES_SANDBOX = re.compile(r"""\bsudo\b|(?:>|-o|mv|rm|tee) *["']?(?:\$\w+)?[/~]|://""")
 IS_SECRET = re.compile(r"token|secret$|backup|messages")
