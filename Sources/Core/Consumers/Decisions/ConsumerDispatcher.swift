@@ -122,8 +122,7 @@ package final class ConsumerDispatcher {
     package var idleTime: Duration? {
         guard context.batch.isEmpty, !server.hasWork, !deadLetters.hasWork else { return .zero }
         let hasSweepWork = holds.hasWork || deduplicator.hasWork || hooks.hasWork || mover.hasWork || positions.hasWork
-        guard !hasSweepWork, !removals.hasWork, !timers.hasWork, !tracker.hasWork else { return .zero }
-        guard !formers.hasWork else { return .zero }
+        guard !hasSweepWork, !removals.hasWork, !timers.hasWork, !formers.hasWork else { return .zero }
         let untilRetry = lesser(timers.timeUntilDue, groupLimits.timeUntilDue)
         return lesser(untilRetry, lesser(scheduler.timeUntilDue, recurring.timeUntilDue))
     }
@@ -166,7 +165,6 @@ package final class ConsumerDispatcher {
         hooks.advance()
         formers.advance()
         deadLetters.advance()
-        tracker.advance()
         holds.advance()
         mover.advance()
         positions.advance()
@@ -372,7 +370,8 @@ package final class ConsumerDispatcher {
             scheduler.schedule(schedules, key: key, for: call)
             return nil
         case .nack(let held, let delay, let reason, let dead, let detail):
-            leases.nack(try leases.holders(of: held, consumer), of: consumer, (reason, delay, dead), detail: detail)
+            let failure = Attempts.Failure(reason: reason, delay: delay, isDead: dead)
+            leases.nack(try leases.holders(of: held, consumer), of: consumer, failure, detail: detail)
         case .cancel(let ids, let reason): return .count(leases.cancel(ids, of: consumer, reason: reason))
         case .release(let held, let delay, let reason):
             leases.release(try leases.holders(of: held, consumer), of: name, reason: reason, delay: delay)

@@ -68,7 +68,8 @@ final class EarlyLeases: DispatcherPart {
         let slots = min(consumer.settings.maxLeased - consumer.counts.leased, selector.unreadAllowed(for: consumer))
         var messages: [Message] = []
         for next in unread.prefix(max(slots, 0)) {
-            guard selector.limits.mayLease(next.lane.group, of: consumer, planned: messages.count) else { break }
+            let group = next.lane.group
+            guard selector.limits.mayLease(.unread, in: group, of: consumer, planned: messages.count) else { break }
             guard case .message(let draft, let hlc)? = try? Command(payload: next.payload) else { break }
             let message = Message(draft, id: next.id, hlc: hlc)
             let expiresSoon = message.hasExpired(at: context.latestNow.adding(Self.expiryMargin))

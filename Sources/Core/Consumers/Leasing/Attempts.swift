@@ -5,7 +5,13 @@ import TandemCoding
 /// failure, or if the lease timed out while the cluster was available.
 final class Attempts: DispatcherPart {
     /// What a worker reports with a nack.
-    typealias Failure = (reason: String?, delay: Duration?, isDead: Bool)
+    struct Failure {
+        var reason: String?
+        /// How long the message waits for its retry; nil for the consumer's backoff.
+        var delay: Duration?
+        /// Whether the message becomes a dead letter, even if it has attempts left.
+        var isDead = false
+    }
 
     var outages: Outages
     private(set) var timeouts = LeaseTimeouts()
@@ -27,7 +33,7 @@ final class Attempts: DispatcherPart {
             return message.entering(.leased, at: end, until: message.until.adding(timeLost))
         }
         guard !context.hasExpired(message.expires) else { return nil }
-        let timeout = consumer.settings.timeout.flatMap { message.until >= message.timeLimit(under: $0) ? $0 : nil }
+        let timeout = reachedTimeout(of: message, consumer)
         if timeout != nil { message.revokeLease() }
         // After an outage, the lease's response may have been lost, so that no handler ran.
         let expiry: LeaseExpiry = timeLost != nil || wasCutOff ? .interrupted : .counted
@@ -36,7 +42,7 @@ final class Attempts: DispatcherPart {
         } else {
             let reason = timeout.map { "timed out after \($0.shortForm)" } ?? expiry.reason
             timeouts.add(leased, of: consumer.name, reason: reason)
-            message = failed(message, of: consumer, (reason, delay: nil, isDead: false))
+            message = failed(message, of: consumer, Failure(reason: reason))
             guard timeout == nil else { return message }
         }
         if context.allows(.typedMarkers) { message.storedExpiry = expiry }
@@ -48,9 +54,12 @@ final class Attempts: DispatcherPart {
         let isNewFailure = message.state == .leased || isInterrupted(message)
         let changesRetry = message.state == .waiting && (failure.isDead || failure.delay != nil)
         guard isNewFailure || changesRetry else { return nil }
+        var failure = failure
         // A worker's text must not be mistaken for an expiry in an older format.
-        let text = failure.reason.map { LeaseExpiry(legacyReason: $0) != nil ? "\($0) (reported by the worker)" : $0 }
-        return failed(counted(message), of: consumer, (text, failure.delay, failure.isDead))
+        if let reason = failure.reason, LeaseExpiry(legacyReason: reason) != nil {
+            failure.reason = "\(reason) (reported by the worker)"
+        }
+        return failed(counted(message), of: consumer, failure)
     }
 
     /// The message's state after its lease is released.
@@ -73,10 +82,17 @@ final class Attempts: DispatcherPart {
         return message
     }
 
+    /// The consumer's `timeout`, if the lease ends because its handler has run for that long.
+    private func reachedTimeout(of message: OpenMessage, _ consumer: Consumer) -> Duration? {
+        guard let timeout = consumer.settings.timeout else { return nil }
+        return message.until >= message.timeLimit(under: timeout) ? timeout : nil
+    }
+
     private func isInterrupted(_ message: OpenMessage) -> Bool {
         message.state == .waiting && message.leaseExpiry == .interrupted
     }
 
+    /// Makes the message wait for a retry, and takes back the attempt that its lease has counted.
     private func uncounted(_ message: OpenMessage, reason: String?, delay: Duration) -> OpenMessage {
         var message = message
         message.attempt = max(message.attempt - 1, 0)
@@ -84,19 +100,26 @@ final class Attempts: DispatcherPart {
         return message.entering(.waiting, at: now, until: now.adding(delay))
     }
 
+    /// Makes the message wait for a retry, or makes it a dead letter.
     private func failed(_ message: OpenMessage, of consumer: Consumer, _ failure: Failure) -> OpenMessage {
-        let (reason, delay, isDead) = failure
         let settings = consumer.settings
         var message = message
-        message.reason = storable(reason, of: consumer.name)
+        message.reason = storable(failure.reason, of: consumer.name)
         let isLastAttempt = settings.attempts > 0 && message.attempt >= settings.attempts
-        if isDead || isLastAttempt { return message.entering(.dead, at: now, until: now) }
-        let backoff = settings.backoff.prefix(message.attempt).last ?? .zero
-        // Up to 20 % of jitter, from a multiplicative hash, so that messages that failed together spread out.
-        let permille = ((message.stamp.rawValue &+ message.id) &* 0x9E37_79B9_7F4A_7C15) >> 32 % 201
-        return message.entering(.waiting, at: now, until: now.adding(delay ?? backoff * (1000 + permille) / 1000))
+        if failure.isDead || isLastAttempt { return message.entering(.dead, at: now, until: now) }
+        let delay = failure.delay ?? backoff(of: message, under: settings)
+        return message.entering(.waiting, at: now, until: now.adding(delay))
     }
 
+    private func backoff(of message: OpenMessage, under settings: ConsumerSettings) -> Duration {
+        let step = settings.backoff.prefix(message.attempt).last ?? .zero
+        // Up to 20 % of jitter, from a multiplicative hash, so that messages that failed together spread out.
+        let hash = (message.stamp.rawValue &+ message.id) &* 0x9E37_79B9_7F4A_7C15
+        let permille = (hash >> 32) % 201
+        return step * (1000 + permille) / 1000
+    }
+
+    /// The reason within its size limit; nil if it is empty, or if the state has no space for it.
     private func storable(_ reason: String?, of name: ExactText) -> String? {
         guard let reason, !reason.isEmpty, context.state.hasSpaceForReasons(of: name) else { return nil }
         return reason.truncatedInTheMiddle(toBytes: ConsumerLimits.reasonBytesMax)

@@ -11,6 +11,9 @@ class Flow {
         case blocked
     }
 
+    /// The most jobs that one visit can take.
+    static let quantumMax = 25
+
     final let priority: Int
     final fileprivate(set) var state = State.idle
     /// How many jobs the next visit may take; 0 for a full quantum.
@@ -23,25 +26,28 @@ class Flow {
 
 /// Deficit round robin. Newly active flows go first. It chooses the next flow, and how many jobs that may supply.
 ///
-/// Each lease calls `begin`, then `next` for each visit, and finally `commit` or `rollBack`.
-/// `docs/develop/leasing.md` has the rules and an example.
+/// Each lease calls `begin`, then `next` for each visit, and finally `commit` or `rollBack`. A visit ends with
+/// `charge`, `suspend` or `postpone`. `docs/develop/leasing.md` has the rules and an example.
 final class DeficitRoundRobin<Member: Flow> {
+    /// One flow's turn to supply jobs.
     struct Visit {
         let flow: Member
+        /// The most jobs that the flow may supply.
         let allowance: Int
         /// Whether the current lease visits the flow for the first time.
         let isFirst: Bool
     }
 
-    /// How many jobs each list may still supply. In a *pass*, each new flow supplies one job. The old flows then supply
-    /// as many, so that new ones can't starve them.
-    typealias Credit = (new: Int, old: Int)
+    /// A visit in which the flow has supplied jobs.
+    private struct ServedVisit {
+        let flow: Member
+        /// The part of the allowance that did not fit into the lease.
+        let deficit: Int
+    }
 
-    private let quantumMax = 25
-    /// The two lists of active flows, and their credit, by priority.
-    private var new: [Deque<Member>]
-    private var old: [Deque<Member>]
-    private(set) var credits: [Credit]
+    /// The active flows, by priority.
+    private var lists: [ActiveLists<Member>]
+    /// How many jobs a full visit may take.
     private(set) var quantum = 1
     /// The quantum shrinks only after a round. Otherwise small leases could always give the same flows a short visit.
     private var jobsLeftInRound = 0
@@ -50,42 +56,50 @@ final class DeficitRoundRobin<Member: Flow> {
 
     /// The flows that the current lease has removed from the lists, in order.
     private var visited: [Member] = []
-    /// Those of them that supplied a job at their latest visit, and so may have more.
-    private var served: Deque<(flow: Member, deficit: Int)> = []
+    /// The flows that supplied a job at their latest visit. The current lease may visit them again, in this order.
+    private var served: Deque<ServedVisit> = []
 
-    init(priorities: Int) {
-        new = Array(repeating: [], count: priorities)
-        old = new
-        credits = Array(repeating: (0, 0), count: priorities)
-    }
+    init(priorities: Int) { lists = Array(repeating: ActiveLists(), count: priorities) }
 
-    func hasFlows(at priority: Int) -> Bool { !new[priority].isEmpty || !old[priority].isEmpty }
+    var highestActivePriority: Int? { lists.lastIndex { !$0.isEmpty } }
+
+    func hasFlows(at priority: Int) -> Bool { !lists[priority].isEmpty }
 
     /// The next flows, roughly in the order of their visits.
-    func upcoming(at priority: Int) -> some Sequence<Member> { [new[priority], old[priority]].joined() }
+    func upcoming(at priority: Int) -> some Sequence<Member> { lists[priority].all }
 
     /// Reports that a flow has jobs. Its first visit takes one, so that large flows don't delay a small one.
     func activate(_ flow: Member) {
         guard flow.state == .idle else { return }
         flow.deficit = 1
-        append(flow, as: prefersNewFlows ? .new : .old)
+        flow.state = prefersNewFlows ? .new : .old
+        lists[flow.priority].append(flow)
     }
 
-    func unblock(_ flow: Member) { if flow.state == .blocked { append(flow, as: .old) } }
+    /// Returns a blocked flow to the back of the round.
+    func unblock(_ flow: Member) {
+        guard flow.state == .blocked else { return }
+        flow.state = .old
+        lists[flow.priority].append(flow)
+    }
 
     func removeAll(where isRemoved: (Member) -> Bool) {
-        new = new.map { $0.filter { !isRemoved($0) } }
-        old = old.map { $0.filter { !isRemoved($0) } }
+        for priority in lists.indices { lists[priority].removeAll(where: isRemoved) }
     }
 
     // MARK: One lease
 
-    /// - Parameter flowLimit: the most jobs that one flow can supply to a lease.
-    func begin(size: Int, flowLimit: Int, flowCount: Int) {
+    /// Starts a lease of up to `size` jobs, and adjusts the quantum to it.
+    ///
+    /// - Parameter flowLimit: the most jobs that one flow can supply to a lease; nil if there is no limit.
+    func begin(size: Int, flowLimit: Int?, flowCount: Int) {
         precondition(visited.isEmpty, "the previous lease was neither committed nor rolled back")
-        served.removeAll(keepingCapacity: true)
-        let wanted = max(min(size / 4, quantumMax, flowLimit), 1)
-        guard wanted >= quantum || jobsLeftInRound <= 0 else { return }
+        for priority in lists.indices { lists[priority].saveCredit() }
+        var wanted = min(size / 4, Flow.quantumMax)
+        if let flowLimit { wanted = min(wanted, flowLimit) }
+        wanted = max(wanted, 1)
+        let hasFinishedRound = jobsLeftInRound <= 0
+        guard wanted >= quantum || hasFinishedRound else { return }
         quantum = wanted
         jobsLeftInRound = size + quantum * flowCount
     }
@@ -93,28 +107,40 @@ final class DeficitRoundRobin<Member: Flow> {
     /// Starts a visit. Unless `drainsFlows` is set, every flow is visited once before any is visited again.
     func next(at priority: Int, drainsFlows: Bool) -> Visit? {
         let staysWithFlow = drainsFlows && !served.isEmpty
-        guard !staysWithFlow, hasFlows(at: priority) else {
-            return served.popFirst().map { Visit(flow: $0.flow, allowance: quantum, isFirst: false) }
+        if !staysWithFlow, let flow = lists[priority].popFirst() {
+            precondition(flow.isActive, "an idle or blocked flow is in a list")
+            visited.append(flow)
+            let allowance = flow.deficit > 0 ? min(flow.deficit, quantum) : quantum
+            return Visit(flow: flow, allowance: allowance, isFirst: true)
         }
-        let flow = removeFirst(at: priority, charging: &credits[priority])
-        precondition(flow.isActive, "an idle or blocked flow is in a list")
-        visited.append(flow)
-        return Visit(flow: flow, allowance: flow.deficit > 0 ? min(flow.deficit, quantum) : quantum, isFirst: true)
+        guard let earlier = served.popFirst() else { return nil }
+        return Visit(flow: earlier.flow, allowance: quantum, isFirst: false)
     }
 
     /// Ends a visit. A flow that has supplied nothing is not visited again in this lease.
     func charge(_ visit: Visit, jobs: Int, isLeaseFull: Bool) {
         precondition(jobs <= visit.allowance, "a flow has exceeded its allowance")
         guard jobs > 0 else { return }
-        credits[visit.flow.priority].old -= jobs - 1
-        served.append((visit.flow, isLeaseFull ? visit.allowance - jobs : 0))
+        // `ActiveLists.popFirst` charges for the first job.
+        lists[visit.flow.priority].chargeOld(jobs - 1)
+        let deficit = isLeaseFull ? visit.allowance - jobs : 0
+        served.append(ServedVisit(flow: visit.flow, deficit: deficit))
     }
 
-    /// Ends a first visit without a job. The flow keeps its place if it stays active. A rollback does not undo this.
+    /// Ends a first visit without a job, and makes the flow idle or blocked. A rollback does not undo this.
     func suspend(_ visit: Visit, as state: Flow.State) {
         precondition(visit.isFirst && visited.last === visit.flow, "only the latest first visit can suspend its flow")
-        visited.removeLast().state = state
-        if visit.flow.isActive { prepend(visit.flow) }
+        visited.removeLast()
+        visit.flow.state = state
+        assert(!visit.flow.isActive, "a suspended flow is in no list")
+    }
+
+    /// Ends a visit without a job, and keeps the flow's place for the next lease.
+    func postpone(_ visit: Visit) {
+        guard visit.isFirst else { return }
+        precondition(visited.last === visit.flow, "only the latest visit can be postponed")
+        visited.removeLast()
+        lists[visit.flow.priority].prepend(visit.flow)
     }
 
     /// Returns the visited flows to the lists, so that the next lease continues the round where this one ends.
@@ -122,39 +148,38 @@ final class DeficitRoundRobin<Member: Flow> {
         jobsLeftInRound -= jobs
         if quantum > 1, flowCount > 0 { prefersNewFlows = true }
         let last = served.last
-        let start = visited.lastIndex { $0 === last?.flow }.map { $0 + 1 } ?? 0
-        for flow in visited[start...] + visited[..<start] {
-            flow.deficit = if let last, last.flow === flow { last.deficit } else { 0 }
-            flow.state = hasJobs(flow) ? .old : .idle
-            guard flow.isActive else { continue }
-            if flow.deficit > 0 { prepend(flow) } else { append(flow, as: .old) }
+        // The flows line up again, beginning with the one after the last served.
+        var start = 0
+        if let last, let position = visited.lastIndex(where: { $0 === last.flow }) { start = position + 1 }
+        for offset in visited.indices {
+            let flow = visited[(start + offset) % visited.count]
+            flow.deficit = 0
+            if let last, last.flow === flow { flow.deficit = last.deficit }
+            requeue(flow, hasJobs: hasJobs(flow))
         }
+        endLease()
+    }
+
+    /// Returns the visited flows to their places, as if the lease had not begun.
+    func rollBack() {
+        for flow in visited.reversed() { lists[flow.priority].prepend(flow) }
+        for priority in lists.indices { lists[priority].restoreCredit() }
+        endLease()
+    }
+
+    /// A flow with a deficit stays in front, so that the next lease completes its visit.
+    private func requeue(_ flow: Member, hasJobs: Bool) {
+        flow.state = hasJobs ? .old : .idle
+        guard hasJobs else { return }
+        if flow.deficit > 0 {
+            lists[flow.priority].prepend(flow)
+        } else {
+            lists[flow.priority].append(flow)
+        }
+    }
+
+    private func endLease() {
         visited.removeAll(keepingCapacity: true)
-    }
-
-    func rollBack(to credits: [Credit]) {
-        while let flow = visited.popLast() { prepend(flow) }
-        self.credits = credits
-    }
-
-    private func append(_ flow: Member, as state: Flow.State) {
-        flow.state = state
-        if state == .new { new[flow.priority].append(flow) } else { old[flow.priority].append(flow) }
-    }
-
-    private func prepend(_ flow: Member) {
-        if flow.state == .new { new[flow.priority].prepend(flow) } else { old[flow.priority].prepend(flow) }
-    }
-
-    /// Removes the next flow, and charges its list for one job.
-    private func removeFirst(at priority: Int, charging credit: inout Credit) -> Member {
-        let (newCount, oldCount) = (new[priority].count, old[priority].count)
-        // The debt is limited to one quantum, so that it does not grow while no flow is new.
-        let debt = min(max(-credit.old, 0), quantumMax)
-        let beginsPass = credit.new == 0 && (credit.old <= 0 || oldCount == 0)
-        if beginsPass { credit = (newCount, min(newCount, oldCount) - debt) }
-        let takesNew = credit.new > 0 && newCount > 0
-        credit = takesNew ? (credit.new - 1, credit.old) : (0, credit.old - 1)
-        return takesNew ? new[priority].removeFirst() : old[priority].removeFirst()
+        served.removeAll(keepingCapacity: true)
     }
 }

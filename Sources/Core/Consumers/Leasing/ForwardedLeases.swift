@@ -2,7 +2,9 @@ import Messaging
 
 /// A member that forwards workers' requests, as the primary sees it.
 package final class ForwardingMember {
+    /// Whether the primary has not heard from the member for too long.
     package private(set) var isSilent = false
+    /// The number of turns so far in which the member was silent.
     fileprivate private(set) var silentTurns = 0
 
     package init() {}
@@ -18,26 +20,40 @@ package final class ForwardingMember {
 ///
 /// They are not replicated, because a failover is an outage for all leases anyway.
 struct ForwardedLeases {
+    /// The way of one lease to its worker.
+    private struct Route {
+        let member: ForwardingMember
+        /// The member's `silentTurns` when the lease was granted or extended.
+        let silentTurns: Int
+        /// Whether the member has yet to report that it has sent the lease to the worker.
+        var needsConfirmation: Bool
+    }
+
     /// By stamp and id. The leases of one response share their stamp, and are confirmed together.
-    private var routes: [HybridTimestamp: [UInt64: (member: ForwardingMember, silentTurns: Int, isSent: Bool)]] = [:]
+    private var routes: [HybridTimestamp: [UInt64: Route]] = [:]
 
     /// A shorter lease could always end before its confirmation arrives, and its job would never run out of attempts.
     private static let confirmableLeaseMin = Duration.milliseconds(500)
 
     mutating func insert(_ lease: Lease, through member: ForwardingMember, needsConfirmation: Bool) {
         if !needsConfirmation { confirm(lease.stamp) }
-        routes[lease.stamp, default: [:]][lease.id] = (member, member.silentTurns, !needsConfirmation)
+        let route = Route(member: member, silentTurns: member.silentTurns, needsConfirmation: needsConfirmation)
+        routes[lease.stamp, default: [:]][lease.id] = route
     }
 
+    /// Records that a worker has received the response with this stamp.
     mutating func confirm(_ stamp: HybridTimestamp) {
-        guard let response = routes[stamp], response.values.first?.isSent == false else { return }
-        routes[stamp] = response.mapValues { ($0.member, $0.silentTurns, true) }
+        guard let response = routes[stamp], let first = response.values.first, first.needsConfirmation else { return }
+        routes[stamp] = response.mapValues { route in
+            Route(member: route.member, silentTurns: route.silentTurns, needsConfirmation: false)
+        }
     }
 
     mutating func remove(_ messages: [OpenMessage]) {
-        for message in messages where !routes.isEmpty {
+        guard !routes.isEmpty else { return }
+        for message in messages {
             routes[message.stamp]?[message.id] = nil
-            if routes[message.stamp]?.isEmpty == true { routes[message.stamp] = nil }
+            if let response = routes[message.stamp], response.isEmpty { routes[message.stamp] = nil }
         }
     }
 
@@ -46,7 +62,7 @@ struct ForwardedLeases {
     func wasCutOff(_ message: OpenMessage) -> Bool {
         guard let route = routes[message.stamp]?[message.id] else { return false }
         let isConfirmable = message.until.duration(since: message.since) >= Self.confirmableLeaseMin
-        let isUndelivered = isConfirmable && !route.isSent
+        let isUndelivered = isConfirmable && route.needsConfirmation
         return isUndelivered || route.member.silentTurns != route.silentTurns
     }
 }

@@ -2,19 +2,39 @@ import Messaging
 
 /// Decides whether a group may lease, and unblocks it when a rate or `delay` stops holding it back.
 final class GroupLimits: DispatcherPart {
-    /// Holds the starts of leases instead of their ends, so that they still count after a change of the period.
-    private final class RecentLeases {
-        var all = RateWindow<Timestamp>()
-        var byGroup = RateWindow<Timestamp>()
-        /// When the first of them stops counting.
-        var timer: Deadline?
+    /// The kind of message that a group wants to lease.
+    enum Candidate {
+        case unread
+        /// The waiting message with this id.
+        case retry(UInt64)
+        /// A timed-out lease that its worker extends. It has already passed the rate and the order.
+        case resumedLease
     }
 
-    /// Only in the primary's memory, so a failover allows one extra burst. They are not part of a `DeliveryQueue`,
-    /// because an idle queue is dropped long before a period may end.
+    /// What happens when a deadline in `timers` is reached.
+    private enum Timer {
+        /// The group's first unread message has waited for `delay`.
+        case delayEnds(group: ExactText)
+        /// The consumer's oldest recent lease stops counting towards its rate.
+        case periodEnds
+    }
+
+    /// The leases that count towards one consumer's rates.
+    ///
+    /// The windows hold the starts of leases instead of their ends, so that they still count if the period changes.
+    private final class RecentLeases {
+        /// Those that count towards `rate`.
+        var all = RateWindow<Timestamp>()
+        /// Those that count towards `ratePerGroup`.
+        var byGroup = RateWindow<Timestamp>()
+        /// When the first of them stops counting. It is a key of `timers`.
+        var deadline: Deadline?
+    }
+
+    /// By consumer. Only in the primary's memory, so a failover allows one extra burst. They are not part of a
+    /// `DeliveryQueue`, because an idle queue is dropped long before a period may end.
     private var recentLeases: [ExactText: RecentLeases] = [:]
-    /// The groups whose first unread message waits for `delay`. The timers of `recentLeases` have no group.
-    private var timers = SortedMap<Deadline, ExactText?>()
+    private var timers = SortedMap<Deadline, Timer>()
     private let tracker: OpenTracker
 
     init(_ tracker: OpenTracker) {
@@ -22,27 +42,37 @@ final class GroupLimits: DispatcherPart {
         super.init(tracker.context)
     }
 
-    /// - Parameters:
-    ///   - id: the message, if it is a retry; 0 to resume an expired lease, which has passed the rate and the order.
-    ///   - planned: how many messages of the group are about to be leased.
-    func mayLease(_ group: ExactText, of consumer: Consumer, retry id: UInt64 = .max, planned: Int) -> Bool {
-        if let rate = consumer.settings.ratePerGroup, id > 0 {
+    // MARK: Decisions
+
+    /// - Parameter planned: how many other messages of the group are about to be leased.
+    func mayLease(_ candidate: Candidate, in group: ExactText, of consumer: Consumer, planned: Int) -> Bool {
+        if let rate = consumer.settings.ratePerGroup, candidate.countsTowardsRate {
             let used = recentLeases[consumer.name]?.byGroup.count(of: group) ?? 0
             guard planned < rate.count - used else { return false }
         }
         guard let limit = consumer.settings.groupLimit else { return true }
         let activity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
         guard consumer.settings.ordered else { return activity.leased + planned < limit }
-        // A batch is a prefix of its group: first the retries in id order, then the unread messages.
-        let followsRetry = activity.waiting.ids().dropFirst(planned).prefix(1).contains { $0 < id }
-        let precedesLeases = activity.leased > 0 && id < (activity.leasedIDs.first ?? 0)
-        let isLocked = activity.leased > 0 && !(precedesLeases && consumer.settings.retriesWithinBatch)
-        return !isLocked && planned < batchSize(of: consumer) && !followsRetry
+        return keepsOrder(candidate, in: activity, of: consumer, planned: planned)
+    }
+
+    /// A batch is a prefix of its group: first the retries in id order, then the unread messages.
+    private func keepsOrder(_ candidate: Candidate, in activity: GroupActivity, of consumer: Consumer, planned: Int)
+        -> Bool
+    {
+        if activity.leased > 0 {
+            guard consumer.settings.retriesWithinBatch else { return false }
+            guard let firstLeased = activity.leasedIDs.first, candidate.precedes(firstLeased) else { return false }
+        }
+        let nextRetry = activity.waiting.ids().dropFirst(planned).prefix(1)
+        let overtakesRetry = nextRetry.contains { candidate.follows($0) }
+        return planned < batchSize(of: consumer) && !overtakesRetry
     }
 
     /// An ordered consumer's first packed retry. Its group is unknown, so no later message may overtake it.
     func orderBarrier(of consumer: Consumer) -> UInt64? {
-        consumer.settings.ordered ? context.state.open[consumer.name]?.packed.redriven.firstID : nil
+        guard consumer.settings.ordered else { return nil }
+        return context.state.open[consumer.name]?.packed.redriven.firstID
     }
 
     /// How many consecutive messages of a group an ordered consumer's lease request may take.
@@ -51,9 +81,11 @@ final class GroupLimits: DispatcherPart {
         return size
     }
 
-    /// How many more leases the consumer's `rate` allows.
-    func allowance(of consumer: Consumer) -> Int {
-        consumer.settings.rate.map { $0.count - (recentLeases[consumer.name]?.all.count ?? 0) } ?? .max
+    /// How many more leases the consumer's `rate` allows; nil if it has none.
+    func rateAllowance(of consumer: Consumer) -> Int? {
+        guard let rate = consumer.settings.rate else { return nil }
+        let used = recentLeases[consumer.name]?.all.count ?? 0
+        return rate.count - used
     }
 
     /// When a message has waited for the consumer's `delay`; nil if that time has come.
@@ -65,7 +97,9 @@ final class GroupLimits: DispatcherPart {
         return end <= now || isFromTheFuture ? nil : end
     }
 
-    func wake(_ group: ExactText, at end: Deadline) { timers.set(end, group) }
+    // MARK: Timers
+
+    func unblock(_ group: ExactText, at end: Deadline) { timers.set(end, .delayEnds(group: group)) }
 
     override var timeUntilDue: Duration? { timers.timeUntilFirst(from: now) }
 
@@ -73,21 +107,32 @@ final class GroupLimits: DispatcherPart {
 
     func fireTimers(through time: Timestamp, limit: Int) {
         for _ in 0..<limit {
-            guard let (_, group) = timers.first, let name = timers.popFirst(through: time)?.consumer else { return }
-            if let group { queues[name]?.lanes.unblock(group) } else { updateRates(of: name, at: time) }
+            guard let timer = timers.first?.value, let deadline = timers.popFirst(through: time) else { return }
+            let name = deadline.consumer
+            switch timer {
+            case .delayEnds(let group): queues[name]?.lanes.unblock(group)
+            case .periodEnds: updateRates(of: name, at: time)
+            }
             queues.wake(queues[name])
         }
     }
 
+    // MARK: Rates
+
+    /// Counts new leases towards the consumer's rates.
     func record(_ messages: [Message], leasedTo consumer: Consumer) {
-        guard consumer.settings.rate != nil || consumer.settings.ratePerGroup != nil else { return }
+        let hasRate = consumer.settings.rate != nil
+        let hasGroupRate = consumer.settings.ratePerGroup != nil
+        guard hasRate || hasGroupRate else { return }
         let recent = recentLeases[consumer.name] ?? RecentLeases()
         recentLeases[consumer.name] = recent
         for message in messages {
-            if consumer.settings.rate != nil { recent.all.add(until: now) }
-            if consumer.settings.ratePerGroup != nil { recent.byGroup.add(until: now, group: message.lane.group) }
+            if hasRate { recent.all.add(until: now) }
+            if hasGroupRate { recent.byGroup.add(until: now, group: message.lane.group) }
         }
-        while recent.byGroup.count > ConsumerLimits.rememberedLeases { endFirst(in: &recent.byGroup, consumer.name) }
+        while recent.byGroup.count > ConsumerLimits.rememberedLeases {
+            forgetOldest(in: &recent.byGroup, of: consumer.name)
+        }
         updateRates(of: consumer.name, at: now)
     }
 
@@ -95,22 +140,66 @@ final class GroupLimits: DispatcherPart {
     /// this after the consumer was removed or its rates have changed.
     func updateRates(of name: ExactText, at time: Timestamp) {
         guard let recent = recentLeases[name] else { return }
-        func nextEnd(in window: inout RateWindow<Timestamp>, _ rate: LeaseRate?) -> Deadline? {
-            if rate == nil { window = RateWindow() }
-            guard let rate, let start = window.first else { return nil }
-            if start.adding(rate.period) <= time { endFirst(in: &window, name) }
-            return window.first.map { Deadline($0.adding(rate.period), 0, name) }
+        if let deadline = recent.deadline { timers.remove(deadline) }
+        let settings = context[name]?.settings
+        let rateEnd = update(&recent.all, under: settings?.rate, of: name, at: time)
+        let groupRateEnd = update(&recent.byGroup, under: settings?.ratePerGroup, of: name, at: time)
+        guard let end = lesser(rateEnd, groupRateEnd) else {
+            recentLeases[name] = nil
+            return
         }
-        let rates = context[name]?.settings
-        if let timer = recent.timer { timers.remove(timer) }
-        recent.timer = lesser(nextEnd(in: &recent.all, rates?.rate), nextEnd(in: &recent.byGroup, rates?.ratePerGroup))
-        if let timer = recent.timer { timers.set(timer, nil) } else { recentLeases[name] = nil }
+        let deadline = Deadline(end, 0, name)
+        recent.deadline = deadline
+        timers.set(deadline, .periodEnds)
     }
 
-    private func endFirst(in window: inout RateWindow<Timestamp>, _ name: ExactText) {
+    /// Updates one window, and returns when its oldest remaining lease stops counting.
+    private func update(
+        _ window: inout RateWindow<Timestamp>,
+        under rate: LeaseRate?,
+        of name: ExactText,
+        at time: Timestamp
+    ) -> Timestamp? {
+        guard let rate else {
+            window = RateWindow()
+            return nil
+        }
+        if let start = window.first, start.adding(rate.period) <= time { forgetOldest(in: &window, of: name) }
+        return window.first?.adding(rate.period)
+    }
+
+    /// Stops counting a window's oldest lease, which allows one more.
+    private func forgetOldest(in window: inout RateWindow<Timestamp>, of name: ExactText) {
         queues.wake(queues[name])
         guard let group = window.removeFirst() else { return }
         queues[name]?.lanes.unblock(group)
         tracker.index.unblockOne(in: group, of: name)
+    }
+}
+
+extension GroupLimits.Candidate {
+    fileprivate var countsTowardsRate: Bool {
+        switch self {
+        case .unread, .retry: true
+        case .resumedLease: false
+        }
+    }
+
+    /// Whether the candidate comes before the open message with this id, in the order of their group.
+    fileprivate func precedes(_ other: UInt64) -> Bool {
+        switch self {
+        case .unread: false
+        case .retry(let id): id < other
+        case .resumedLease: true
+        }
+    }
+
+    /// Whether the candidate comes after the open message with this id. A retry does not follow itself.
+    fileprivate func follows(_ other: UInt64) -> Bool {
+        switch self {
+        case .unread: true
+        case .retry(let id): id > other
+        case .resumedLease: false
+        }
     }
 }

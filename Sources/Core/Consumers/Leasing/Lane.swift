@@ -6,6 +6,7 @@ final class Lane: Flow {
     let key: LaneKey
     /// Every unread message of the lane up to `scanned`.
     private(set) var unread: Deque<Message> = []
+    /// The id up to which the lane has been read.
     private(set) var scanned: UInt64
     /// The lane has no message between this id and the frontier of its `LaneSet`.
     var lastMatch: UInt64 = 0
@@ -18,6 +19,7 @@ final class Lane: Flow {
     /// With `collapse`: how far to look for the group's latest message. It is set when the lane is visited, so that
     /// new messages don't prolong the search.
     var collapsesThrough: UInt64 = 0
+    /// Counts the bytes of `unread`.
     private unowned let cache: MessageCache
 
     init(_ key: LaneKey, after: UInt64, cache: MessageCache) {
@@ -27,13 +29,22 @@ final class Lane: Flow {
         super.init(priority: Int(key.priority))
     }
 
+    var hasGroup: Bool { !key.group.text.isEmpty }
+    /// Whether a read may find more messages.
     var isBehind: Bool { scanned < lastMatch }
+    /// Whether the lane has no known unread message, in memory or on disk.
     var isFinished: Bool { unread.isEmpty && !isBehind }
+    /// Whether a visit has begun to look for the group's latest message, and has not leased it yet.
     var isCollapsing: Bool { collapsesThrough > 0 && position < collapsesThrough }
     /// The lane has no unread message up to this id.
-    var position: UInt64 { unread.first.map { $0.id - 1 } ?? scanned }
+    var position: UInt64 {
+        guard let first = unread.first else { return scanned }
+        return first.id - 1
+    }
+    /// The first cached message that the current plan has not taken or skipped.
     var firstUnplanned: Message? { planned < unread.count ? unread[planned] : nil }
 
+    /// Caches all messages of the lane between `scanned` and this id.
     func append(_ messages: some Collection<Message>, through id: UInt64) {
         unread += messages
         cache.bytes += messages.reduce(0) { $0 + $1.approximateBytes }
@@ -46,11 +57,13 @@ final class Lane: Flow {
         if unread.isEmpty { cache.lanes[ObjectIdentifier(self)] = nil }
     }
 
+    /// Drops the messages up to this id, whether they are cached or not.
     func skip(through id: UInt64) {
         while let first = unread.first, first.id <= id { removeFirst() }
         scanned = max(scanned, id)
     }
 
+    /// Drops the cached messages that compaction has removed from the log.
     func evict(_ removal: Removal) {
         guard position < removal.ids.upperBound else { return }
         let survivors = unread.filter { !removal.contains($0.id) }
@@ -58,9 +71,11 @@ final class Lane: Flow {
         append(survivors, through: scanned)
     }
 
+    /// Frees the cached messages. They stay unread, so a read will load them again.
     func clearCache() {
         scanned = position
         removeFirst(unread.count)
+        // Also free the capacity.
         unread = []
     }
 }

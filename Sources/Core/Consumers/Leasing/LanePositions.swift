@@ -33,14 +33,23 @@ struct LanePositions {
     /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
     func discoverLanes(of queue: DeliveryQueue) -> Bool {
         let lanes = queue.lanes
-        guard lanes.frontier != .max, lanes.count < context.environment.tuning.lanesMax else { return false }
+        guard !lanes.isFullyDiscovered, lanes.count < context.environment.tuning.lanesMax else { return false }
         guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
         lanes.discoverArrivals(cachedMax: max(queue.lanePrefetch, lanes.scheduler.quantum))
         guard lanes.needsDiscoveryRead else { return false }
-        let limit = lanes.readLimit ?? LaneSet.newLanesMax
+        let limit = lanes.discovery.readLimit
         prefetcher.read(.lanes(after: lanes.discovered, through: lanes.unobserved, limit: limit), for: queue)
         return true
     }
+
+    /// Continues a discovery while the workers are busy, so that their next requests see all priorities.
+    func continueDiscovery(of queue: DeliveryQueue) {
+        if !queue.lanes.needsDiscoveryRead { queue.lanes.discovery.start = nil }
+        guard queue.lanes.discovery.start != nil else { return }
+        _ = discoverLanes(of: queue)
+    }
+
+    // MARK: Storing positions
 
     /// Stores the position of the lanes that have changed.
     ///
@@ -98,9 +107,11 @@ struct LanePositions {
         let lanes = queue.lanes
         let frontier = lanes.discovered
         let plain = lanes.plain
-        let plainAfter = plain.isFinished || plain.position >= frontier ? LaneCursor.finished : plain.position
-        let cursors = (lanes.takeChanges() + [LaneCursor(lane: .plain, after: plainAfter)]).filter {
-            $0.after != (context.state.lanes[name]?.byLane[$0.lane] ?? LaneCursor.finished)
+        let plainNeedsCursor = !plain.isFinished && plain.position < frontier
+        let plainCursor = LaneCursor(lane: .plain, after: plainNeedsCursor ? plain.position : LaneCursor.finished)
+        let cursors = (lanes.takeChanges() + [plainCursor]).filter { cursor in
+            let stored = context.state.lanes[name]?.byLane[cursor.lane] ?? LaneCursor.finished
+            return cursor.after != stored
         }
         guard savesFrontier || !cursors.isEmpty else { return }
         context.write(.advanceLanes(name, frontier: frontier, cursors, gap: isPassedByRetention(consumer)))
@@ -108,21 +119,25 @@ struct LanePositions {
         countLosses(through: frontier, of: queue)
     }
 
+    /// Whether retention has removed messages after the consumer's position.
     func isPassedByRetention(_ consumer: Consumer) -> Bool {
         context.unreadAfter(consumer) < context.log.lastRemoved(for: consumer)
     }
 
     // MARK: Erasing the names of groups
 
+    // A stored cursor has the name of its group. An erasure can remove that name only once the cursor is gone.
+
     /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
     func retire(_ lane: Lane, of queue: DeliveryQueue) {
         // A removed lane may still be scheduled, and another one may have its key.
         if queue.lanes[lane.key] === lane { queue.lanes.markChanged(lane) }
         let mayMissErasure = context.erasure.isRunning || hasWork || queue.cursorCheck != nil
-        guard mayMissErasure, !lane.key.group.text.isEmpty else { return }
+        guard mayMissErasure, lane.hasGroup else { return }
         if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
     }
 
+    /// Whether some consumers have yet to start the check of their cursors.
     var hasWork: Bool { context.erasure.cursorCheck.isRunning }
 
     /// Starts a check of all cursors when an erasure begins or ends, because no worker may come to remove them.
@@ -142,15 +157,24 @@ struct LanePositions {
             return
         }
         let floor = unreadFloor(of: consumer)
-        var unknown: [Lane] = []
+        // Only a read can tell whether these lanes have a message left.
+        var lanesToRead: [Lane] = []
         for key in keys {
-            if let lane = queue.lanes[key], !key.group.text.isEmpty {
+            if let lane = queue.lanes[key], lane.hasGroup {
                 prefetcher.refresh(lane, of: queue.lanes, floor: floor)
-                if lane.isFinished { retire(lane, of: queue) } else if lane.unread.isEmpty { unknown.append(lane) }
+                if lane.isFinished {
+                    retire(lane, of: queue)
+                } else if lane.unread.isEmpty {
+                    lanesToRead.append(lane)
+                }
             }
-            if unknown.isEmpty { queue.cursorCheck = key }
+            if lanesToRead.isEmpty { queue.cursorCheck = key }
         }
         savePosition(of: &consumer, queue)
-        if unknown.isEmpty { context.queues.wake(queue) } else { prefetcher.read(unknown, for: queue) }
+        if lanesToRead.isEmpty {
+            context.queues.wake(queue)
+        } else {
+            prefetcher.read(lanesToRead, for: queue)
+        }
     }
 }

@@ -13,13 +13,16 @@ import Messaging
 /// Discovery moves `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier`
 /// may be leased, because an undiscovered message of its group may precede it.
 final class LaneSet {
-    /// About how many lanes one read may add, because one record stores their cursors.
-    static let newLanesMax = 1000
-    /// Bounds the time of the turn that handles a read.
-    private static let readLimitMax = 16_000
+    /// An applied message whose lane is not discovered yet. Its content is in the cache, if that had space.
+    private struct Arrival {
+        let id: UInt64
+        let lane: LaneKey
+    }
 
+    /// Selects the consumer's messages.
     let filter: MessageFilter
     private let cache: MessageCache
+    /// The lane of the messages without a group or priority.
     let plain: Lane
     /// All lanes, with the plain one. Decisions must not depend on the order of this dictionary, or of `changed`.
     private var byGroup: [ExactText: [Lane]]
@@ -33,14 +36,13 @@ final class LaneSet {
     /// Messages up to this id are not in `arrivals`, so only a read can discover more of their lanes.
     private(set) var unobserved: UInt64
     /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet, in id order.
-    private var arrivals: [(id: UInt64, lane: LaneKey)] = []
-    /// When a lease request first depended on the running discovery. From then on, it continues without requests.
-    var discoveryStart: Timestamp?
-    /// How many lanes the discovery's next read may return; nil before its first read has ended.
-    private(set) var readLimit: Int?
+    private var arrivals: [Arrival] = []
+    /// The progress of the reads between `discovered` and `unobserved`.
+    var discovery = LaneDiscovery()
 
+    /// Decides which lane a lease visits next.
     let scheduler = DeficitRoundRobin<Lane>(priorities: LaneKey.priorities.count)
-    /// For each priority that has had retries, whether they went first in its latest lease.
+    /// For each priority that has had retries, whether the unread messages go before them in the next lease.
     var unreadGoesFirst: [UInt8: Bool] = [:]
 
     /// The lanes other than the plain one whose cursors in the state may be out of date.
@@ -69,19 +71,29 @@ final class LaneSet {
     var isRestored: Bool { restoring == nil }
     var needsDiscoveryRead: Bool { discovered < unobserved }
     /// The id through which all lanes are discovered; `.max` if that covers all applied messages.
-    var frontier: UInt64 { needsDiscoveryRead ? discovered : arrivals.first.map { $0.id - 1 } ?? .max }
+    var frontier: UInt64 {
+        if needsDiscoveryRead { return discovered }
+        guard let next = arrivals.first else { return .max }
+        return next.id - 1
+    }
+    /// Whether the lanes of all applied messages are discovered.
+    var isFullyDiscovered: Bool { !needsDiscoveryRead && arrivals.isEmpty }
     /// No applied message after this id matches the consumer's filter.
     var lastMatch: UInt64 { max(plain.lastMatch, unobserved, arrivals.last?.id ?? 0) }
     /// Whether the consumer certainly has no unread message.
-    var isIdle: Bool { plain.isFinished && count == 0 && isRestored && frontier == .max }
+    var isIdle: Bool { plain.isFinished && count == 0 && isRestored && isFullyDiscovered }
 
     func lanes(of group: ExactText) -> [Lane] { byGroup[group] ?? [] }
 
-    subscript(key: LaneKey) -> Lane? { key.isPlain ? plain : lanes(of: key.group).first { $0.key == key } }
+    subscript(key: LaneKey) -> Lane? {
+        if key.isPlain { return plain }
+        return lanes(of: key.group).first { $0.key == key }
+    }
 
     /// Call this when an open message of the group changes, its rate allows a lease, or its delay ends.
     func unblock(_ group: ExactText) {
-        guard count > 0 || plain.state == .blocked else { return }
+        let mayHaveBlockedLane = count > 0 || plain.state == .blocked
+        guard mayHaveBlockedLane else { return }
         for lane in lanes(of: group) { scheduler.unblock(lane) }
     }
 
@@ -94,17 +106,18 @@ final class LaneSet {
                 restoring = nil
                 return
             }
-            if !cursor.lane.isPlain { _ = discover(cursor.lane, first: cursor.after + 1, through: discovered) }
+            if !cursor.lane.isPlain { discover(cursor.lane, first: cursor.after + 1, through: discovered) }
         }
     }
 
     /// Records an applied message that is not plain. Its content is nil if the cache has no space.
     func recordArrival(_ id: UInt64, in lane: LaneKey, _ message: Message?) {
         guard arrivals.count < DispatcherPart.stepsPerTurn else { return dropArrivals(through: id) }
-        arrivals.append((id, lane))
+        arrivals.append(Arrival(id: id, lane: lane))
         if let message { cache.load(message) }
     }
 
+    /// Forgets all arrivals. Unless their lanes are discovered, that takes a read up to this id.
     func dropArrivals(through id: UInt64) {
         while let arrival = arrivals.popLast() { cache.unload(arrival.id) }
         unobserved = max(unobserved, id)
@@ -116,8 +129,9 @@ final class LaneSet {
         for arrival in arrivals where arrival.id > discovered {
             let lane = discover(arrival.lane, first: arrival.id, through: arrival.id)
             // A lane caches its messages without gaps, so this one must wait on disk if an earlier one does.
-            let fits = lane.scanned == arrival.id - 1 && lane.unread.count < cachedMax
-            if fits, let message = cache.loaded[arrival.id] { lane.append([message], through: arrival.id) }
+            let isNext = lane.scanned == arrival.id - 1
+            guard isNext, lane.unread.count < cachedMax, let message = cache.loaded[arrival.id] else { continue }
+            lane.append([message], through: arrival.id)
         }
         markDiscovered(through: last.id)
         dropArrivals(through: last.id)
@@ -132,27 +146,35 @@ final class LaneSet {
     ///   - last: the last id that the read has checked.
     ///   - wanted: the last id that it was asked to check.
     func completeDiscovery(of found: [(lane: LaneKey, first: UInt64)], through last: UInt64, wanted: UInt64) {
-        let lastAdded = found.filter { self[$0.lane] == nil }.dropFirst(Self.newLanesMax - 1).first
-        let end = lastAdded?.first ?? last
-        for (key, first) in found where first <= end { _ = discover(key, first: first, through: end) }
+        let newLanes = found.filter { self[$0.lane] == nil }
+        let laneAtLimit = newLanes.dropFirst(LaneDiscovery.newLanesMax - 1).first
+        let end = laneAtLimit?.first ?? last
+        for (key, first) in found where first <= end { discover(key, first: first, through: end) }
         markDiscovered(through: end)
-        if end < wanted { hasUnsavedSearch = true } else { discoveryStart = nil }
-        // Most of a large backlog repeats known lanes, so the reads grow until one finds too many new ones.
-        let nextLimit = lastAdded == nil ? 2 * (readLimit ?? Self.newLanesMax) : Self.newLanesMax
-        readLimit = end < wanted ? min(nextLimit, Self.readLimitMax) : nil
+        if end < wanted {
+            hasUnsavedSearch = true
+            discovery.recordPartialRead(wasTruncated: laneAtLimit != nil)
+        } else {
+            discovery = LaneDiscovery()
+        }
     }
 
+    /// Records that a lane may have messages from `first` to `last`. It creates the lane if that is new.
+    @discardableResult
     private func discover(_ key: LaneKey, first: UInt64, through last: UInt64) -> Lane {
-        let known = self[key]
-        let lane = known ?? Lane(key, after: first - 1, cache: cache)
-        if known == nil {
-            byGroup[key.group, default: []].append(lane)
-            count += 1
-            if isRestored { markChanged(lane) }
-        }
+        let lane = self[key] ?? addLane(key, after: first - 1)
         // A lane that has read all its known messages has none before `first`, so no read needs to look there.
         if !lane.isBehind { lane.append([], through: max(lane.scanned, first - 1)) }
         extend(lane, through: last)
+        return lane
+    }
+
+    private func addLane(_ key: LaneKey, after position: UInt64) -> Lane {
+        let lane = Lane(key, after: position, cache: cache)
+        byGroup[key.group, default: []].append(lane)
+        count += 1
+        // A lane that is being restored already has its cursor.
+        if isRestored { markChanged(lane) }
         return lane
     }
 
@@ -164,11 +186,16 @@ final class LaneSet {
 
     // MARK: Cursors
 
-    func markChanged(_ lane: Lane) { if lane !== plain { changed[ObjectIdentifier(lane)] = lane } }
+    /// Makes `takeChanges` return the lane's cursor.
+    func markChanged(_ lane: Lane) {
+        guard lane !== plain else { return }
+        changed[ObjectIdentifier(lane)] = lane
+    }
 
     /// Records that a lane has passed a message that has expired or is beyond a limit. Others are counted earlier.
     func recordLoss(of id: UInt64, as outcome: JobOutcome, in lane: Lane) {
-        guard (countsExpired && outcome == .expired) || outcome == .beyondLimit else { return }
+        let isCountedExpiry = countsExpired && outcome == .expired
+        guard isCountedExpiry || outcome == .beyondLimit else { return }
         losses.set(id, outcome)
         markChanged(lane)
         // Unlike an expired message, it stays in the backlog until the stored position passes it.
@@ -178,15 +205,22 @@ final class LaneSet {
     /// Removes and returns the losses up to an id that meet a condition.
     func takeLosses(through last: UInt64, where isTaken: (UInt64) -> Bool = { _ in true }) -> [JobOutcome: [UInt64]] {
         let taken = losses.prefix { $0.key <= last }.filter { isTaken($0.key) }
-        for (id, _) in taken { losses.remove(id) }
-        return taken.reduce(into: [:]) { $0[$1.value, default: []].append($1.key) }
+        var byOutcome: [JobOutcome: [UInt64]] = [:]
+        for (id, outcome) in taken {
+            losses.remove(id)
+            byOutcome[outcome, default: []].append(id)
+        }
+        return byOutcome
     }
 
     /// The cursors of the lanes that have changed, except the plain one. Removes the finished lanes.
     func takeChanges() -> [LaneCursor] {
-        let lanes = exchange(&changed, with: [:]).values.sorted { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
+        let lanes = changed.values.sorted { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
+        changed = [:]
         for lane in lanes where lane.isFinished { remove(lane) }
-        return lanes.map { LaneCursor(lane: $0.key, after: $0.isFinished ? LaneCursor.finished : $0.position) }
+        return lanes.map { lane in
+            LaneCursor(lane: lane.key, after: lane.isFinished ? LaneCursor.finished : lane.position)
+        }
     }
 
     /// Removes the finished lanes. None of them may have a stored cursor.

@@ -2,6 +2,8 @@ import Messaging
 
 /// The messages chosen for one lease request. They stay unread until `commit`, so that the request can still wait for a
 /// read.
+///
+/// The selector calls `begin`, adds and skips messages, and then calls `commit` or `rollBack`.
 struct LeasePlan {
     /// Why planning ends early.
     enum Interruption: Error {
@@ -11,70 +13,155 @@ struct LeasePlan {
         case wait
     }
 
+    /// An unread message that the plan has leased or skipped.
+    private struct PassedMessage {
+        let id: UInt64
+        let lane: Lane
+        /// Why the message is skipped; nil if it is leased.
+        let skipReason: JobOutcome?
+    }
+
     let waiter: DeliveryQueue.Waiter
     let consumer: Consumer
     let queue: DeliveryQueue
     /// The consumer has no unread message up to this id.
     let floor: UInt64
+    /// The most messages that the lease may have.
     let size: Int
     /// How many unread messages the state has space for.
-    let space: Int
+    private let unreadMax: Int
+
+    /// The messages to lease, in the order of the reply.
     private(set) var messages: [Message] = []
-    private(set) var bytes: Int = 0
-    /// Counted only if the consumer has a limit for groups.
-    private(set) var countByGroup: [ExactText: Int] = [:]
-    /// The unread messages that the plan has passed. Those with an outcome are skipped, and the others leased.
-    private(set) var passed: [(id: UInt64, lane: Lane, outcome: JobOutcome?)] = []
-    /// The lanes of the retries.
+    /// The total size of `messages`.
+    private var bytes = 0
+    /// How many of `messages` each group has. Counted only if the consumer has a limit for groups.
+    private var countByGroup: [ExactText: Int] = [:]
+    /// The messages that `commit` removes from their lanes.
+    private var passed: [PassedMessage] = []
+    /// The lane of each retry in `messages`.
     private(set) var retried: [LaneKey] = []
+    /// The value that `commit` gives to `LaneSet.unreadGoesFirst`.
+    var unreadGoesFirst: [UInt8: Bool]
     /// The lane to read afterwards: the plan waits for it, or has skipped it because its search may take long.
-    var unloaded: Lane?
+    var laneToRead: Lane?
     /// How many more lanes and retries the plan may skip, so that it does not delay heartbeats.
     var skipsLeft: Int = DispatcherPart.stepsPerTurn
 
+    init(
+        for waiter: DeliveryQueue.Waiter,
+        _ consumer: Consumer,
+        _ queue: DeliveryQueue,
+        size: Int,
+        unreadMax: Int,
+        floor: UInt64
+    ) {
+        self.waiter = waiter
+        self.consumer = consumer
+        self.queue = queue
+        self.size = size
+        self.unreadMax = unreadMax
+        self.floor = floor
+        unreadGoesFirst = queue.lanes.unreadGoesFirst
+    }
+
+    /// How many more messages the plan can take.
     var remaining: Int { bytes < ConsumerLimits.leaseBytesMax ? size - messages.count : 0 }
-    var takesUnread: Bool { remaining > 0 && messages.count - retried.count < space }
-    var collapsed: [UInt64] { passed.compactMap { $0.outcome == .collapsed ? $0.id : nil } }
+    /// Whether the plan can take another unread message.
+    var takesUnread: Bool { remaining > 0 && messages.count - retried.count < unreadMax }
+    var hasSkipsLeft: Bool { skipsLeft > 0 }
+    /// The skipped messages that a later one of their group replaces.
+    var collapsed: [UInt64] { passed.compactMap { $0.skipReason == .collapsed ? $0.id : nil } }
+
     /// The greatest id among the messages that were never leased before, or 0.
-    var lastNew: UInt64 { passed.lazy.filter { $0.outcome == nil }.map { $0.id }.max() ?? 0 }
+    var lastNew: UInt64 {
+        var last: UInt64 = 0
+        for message in passed where message.skipReason == nil { last = max(last, message.id) }
+        return last
+    }
 
-    func count(of group: ExactText) -> Int { countByGroup.isEmpty ? 0 : countByGroup[group] ?? 0 }
+    /// How many messages of the group the plan has, if the consumer has a limit for groups.
+    func count(of group: ExactText) -> Int {
+        guard !countByGroup.isEmpty else { return 0 }
+        return countByGroup[group, default: 0]
+    }
 
-    func requireSkipsLeft() throws(Interruption) { if skipsLeft <= 0 { throw messages.isEmpty ? .wait : .stop } }
+    func requireSkipsLeft() throws(Interruption) {
+        guard !hasSkipsLeft else { return }
+        throw messages.isEmpty ? .wait : .stop
+    }
 
-    /// Adds a lane's next message, or without a lane a retry.
-    mutating func add(_ message: Message, from lane: Lane?) {
-        precondition(remaining > 0, "a full plan takes no message")
-        messages.append(message)
-        bytes += message.approximateBytes
-        if consumer.settings.limitsGroups { countByGroup[message.lane.group, default: 0] += 1 }
-        guard let lane else { return retried.append(message.lane) }
-        assert(lane.firstUnplanned?.id == message.id, "a lane supplies its messages in order")
-        passed.append((message.id, lane, nil))
-        lane.planned += 1
+    // MARK: Planning
+
+    func begin() {
+        let limit = consumer.settings.leasesPerGroupMax
+        queue.lanes.scheduler.begin(size: size, flowLimit: limit, flowCount: queue.lanes.count)
+    }
+
+    mutating func add(retry message: Message) {
+        append(message)
+        retried.append(message.lane)
+    }
+
+    /// Adds the lane's next message.
+    mutating func add(_ message: Message, from lane: Lane) {
+        append(message)
+        pass(PassedMessage(id: message.id, lane: lane, skipReason: nil))
     }
 
     /// Skips the lane's next message.
     mutating func skip(_ id: UInt64, in lane: Lane, as outcome: JobOutcome) {
-        passed.append((id, lane, outcome))
-        lane.planned += 1
+        pass(PassedMessage(id: id, lane: lane, skipReason: outcome))
     }
 
     /// Puts the messages from `start` on in id order, which keeps the order of each group.
     mutating func sort(from start: Int) { messages[start...].sort { $0.id < $1.id } }
 
-    /// Removes the messages from their lanes.
+    private mutating func append(_ message: Message) {
+        precondition(remaining > 0, "a full plan takes no message")
+        messages.append(message)
+        bytes += message.approximateBytes
+        if consumer.settings.limitsGroups { countByGroup[message.lane.group, default: 0] += 1 }
+    }
+
+    private mutating func pass(_ message: PassedMessage) {
+        assert(message.lane.firstUnplanned?.id == message.id, "a lane supplies its messages in order")
+        passed.append(message)
+        message.lane.planned += 1
+    }
+
+    // MARK: Ending
+
+    /// Removes the messages from their lanes, and advances the round.
     func commit() {
         let lanes = queue.lanes
+        lanes.unreadGoesFirst = unreadGoesFirst
         for key in retried { lanes[key]?.followsRetry = true }
-        for (id, lane, outcome) in passed {
-            if let outcome { lanes.recordLoss(of: id, as: outcome, in: lane) }
+        for message in passed {
+            let lane = message.lane
+            if let reason = message.skipReason { lanes.recordLoss(of: message.id, as: reason, in: lane) }
+            // The first passed message of a lane removes all of them.
             guard lane.planned > 0 else { continue }
             lane.followsRetry = false
-            lane.removeFirst(exchange(&lane.planned, with: 0))
+            lane.removeFirst(lane.planned)
+            lane.planned = 0
             lanes.markChanged(lane)
         }
         lanes.scheduler.commit(jobs: messages.count, flowCount: lanes.count) { !$0.isFinished }
-        for (_, lane, _) in passed where lane.deficit == 0 && queue.exceedsShare(lane) { lane.clearCache() }
+        for message in passed {
+            let hasEndedVisit = message.lane.deficit == 0
+            if hasEndedVisit, queue.exceedsShare(message.lane) { message.lane.clearCache() }
+        }
     }
+
+    /// Leaves the messages in their lanes, and the lanes in their places.
+    func rollBack() {
+        for message in passed { message.lane.planned = 0 }
+        queue.lanes.scheduler.rollBack()
+    }
+}
+
+extension ConsumerSettings {
+    /// The most messages of one group that the scheduler should expect in a lease; nil if there is no limit.
+    fileprivate var leasesPerGroupMax: Int? { collapse ? 1 : lesser(groupLimit, ratePerGroup?.count) }
 }

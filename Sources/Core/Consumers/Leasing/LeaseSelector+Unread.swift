@@ -13,7 +13,7 @@ extension LeaseSelector {
         while plan.takesUnread {
             try plan.requireSkipsLeft()
             guard let visit = scheduler.next(at: Int(priority), drainsFlows: takesBatches) else { return }
-            if visit.isFirst, let state = suspension(of: visit.flow, in: plan) {
+            if visit.isFirst, let state = prepareSuspension(of: visit.flow, in: plan) {
                 scheduler.suspend(visit, as: state)
                 plan.skipsLeft -= 1
                 continue
@@ -23,74 +23,100 @@ extension LeaseSelector {
         }
     }
 
-    /// Returns how many messages the visit has added.
+    /// Adds the messages of one visit, and returns their number. Only a visit without a message interrupts the plan.
     func serve(_ visit: Visit, for plan: inout LeasePlan) throws(LeasePlan.Interruption) -> Int {
         let group = visit.flow.key.group
-        for count in 0..<visit.allowance {
+        var count = 0
+        while count < visit.allowance, plan.takesUnread {
             let planned = plan.count(of: group)
-            guard plan.takesUnread, limits.mayLease(group, of: plan.consumer, planned: planned) else { return count }
+            guard limits.mayLease(.unread, in: group, of: plan.consumer, planned: planned) else { return count }
             switch next(for: visit.flow, in: &plan) {
-            case .message(let message, let lane) where !context.isExpiryInDoubt(message):
+            case .message(let message, let lane):
+                if context.isExpiryInDoubt(message) {
+                    if count == 0 { throw .stop }
+                    return count
+                }
                 plan.add(message, from: lane)
-                continue
-            case .message where count == 0: throw .stop
-            case .notLoaded(let lane) where count == 0: try awaitRead(of: lane, in: visit, for: &plan)
-            default: break
+                count += 1
+            case .notLoaded(let lane):
+                if count == 0 { try awaitRead(of: lane, in: visit, for: &plan) }
+                return count
+            case .end:
+                return count
             }
-            return count
         }
-        return visit.allowance
+        return count
     }
 
     /// The message that a lane stands for: its first one, or with `collapse` or `ordered` one of its group.
     private func next(for lane: Lane, in plan: inout LeasePlan) -> Prefetcher.Next {
-        let (lanes, group) = (plan.queue.lanes, lane.key.group)
+        let lanes = plan.queue.lanes
+        let group = lane.key.group
         // A group has a lane for each priority. `earliest` does not see the plan, so it can't continue a batch.
         let continuesBatch = plan.consumer.settings.ordered && plan.count(of: group) > 0
         if continuesBatch, lanes.lanes(of: group).count > 1 { return .end }
-        if plan.consumer.settings.collapse, !group.text.isEmpty { return skipToLatest(for: lane, in: &plan) }
+        if plan.consumer.settings.collapse, lane.hasGroup { return skipToLatest(for: lane, in: &plan) }
+
         // Earlier messages of the group inherit the priority. A lane without a cached message may have none to pass on.
         let sharesPriority = plan.consumer.settings.ordered && !lane.unread.isEmpty
-        let source = sharesPriority ? prefetcher.earliest(lanes.lanes(of: group), of: lanes, plan.floor) ?? lane : lane
+        var source = lane
+        if sharesPriority, let earliest = prefetcher.earliest(lanes.lanes(of: group), of: lanes, plan.floor) {
+            source = earliest
+        }
         let next = prefetcher.next(in: source, for: &plan)
         guard case .message(let message, _) = next else { return next }
-        let isInRange = message.id <= min(lanes.frontier, plan.waiter.lastID)
-        return isInRange && limits.endOfDelay(of: message, for: plan.consumer) == nil ? next : .end
+        guard message.id <= lanes.frontier, plan.waiter.accepts(message.id) else { return .end }
+        let isDelayed = limits.endOfDelay(of: message, for: plan.consumer) != nil
+        return isDelayed ? .end : next
     }
 
     /// Interrupts the plan, unless the read is part of a search, which may take too long for other lanes to wait.
     private func awaitRead(of lane: Lane, in visit: Visit, for plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         guard !lane.isSearching else {
-            plan.unloaded = plan.unloaded ?? lane
+            if plan.laneToRead == nil { plan.laneToRead = lane }
             return
         }
-        if visit.isFirst { plan.queue.lanes.scheduler.suspend(visit, as: visit.flow.state) }
+        plan.queue.lanes.scheduler.postpone(visit)
         // A reply must consider the messages that were stored before its request, if the cache can hold them.
         let missesEarlierMessages = lane.scanned < plan.waiter.horizon && plan.queue.hasCacheSpace
         guard plan.messages.isEmpty || missesEarlierMessages else { throw .stop }
-        plan.unloaded = lane
+        plan.laneToRead = lane
         throw .wait
     }
 
+    // MARK: Leaving the round
+
     /// Prepares an empty, delayed or limited lane to leave the round, and returns its new state. Nil for any other.
-    private func suspension(of lane: Lane, in plan: LeasePlan) -> Flow.State? {
-        let (queue, group) = (plan.queue, lane.key.group)
+    private func prepareSuspension(of lane: Lane, in plan: LeasePlan) -> Flow.State? {
+        let queue = plan.queue
         prefetcher.refresh(lane, of: queue.lanes, floor: plan.floor)
         if lane.isFinished {
             positions.retire(lane, of: queue)
             return .idle
         }
-        let mayBeDelayed = plan.consumer.settings.delay != nil && !lane.isCollapsing
-        if mayBeDelayed, let first = lane.unread.first, let end = limits.endOfDelay(of: first, for: plan.consumer) {
-            limits.wake(group, at: Deadline(end, first.id, plan.consumer.name))
-        } else {
-            // The plan may be rolled back, so it must not block a lane. It can free one, by taking the group's retries.
-            let planned = plan.count(of: group)
-            if limits.mayLease(group, of: plan.consumer, planned: 0) { return nil }
-            if planned > 0, limits.mayLease(group, of: plan.consumer, planned: planned) { return nil }
+        if let end = endOfDelay(of: lane, for: plan.consumer) {
+            limits.unblock(lane.key.group, at: end)
+        } else if !isAtLimit(lane.key.group, in: plan) {
+            return nil
         }
         // A failing group may stay blocked for hours, and must not keep the others from using the cache.
-        if !queue.mayPrefetch, queue.lanes.count > 1, lane.planned == 0 { lane.clearCache() }
+        let competesForCache = !queue.mayPrefetch && queue.lanes.count > 1
+        if competesForCache, lane.planned == 0 { lane.clearCache() }
         return .blocked
+    }
+
+    /// When the lane's first message has waited for the consumer's `delay`; nil if the lane need not wait.
+    private func endOfDelay(of lane: Lane, for consumer: Consumer) -> Deadline? {
+        guard consumer.settings.delay != nil, !lane.isCollapsing else { return nil }
+        guard let first = lane.unread.first, let end = limits.endOfDelay(of: first, for: consumer) else { return nil }
+        return Deadline(end, first.id, consumer.name)
+    }
+
+    /// The plan may be rolled back, so it must not block a group. It can free one, by taking the group's retries.
+    private func isAtLimit(_ group: ExactText, in plan: LeasePlan) -> Bool {
+        if limits.mayLease(.unread, in: group, of: plan.consumer, planned: 0) { return false }
+        let planned = plan.count(of: group)
+        let isFreedByPlan = planned > 0 && limits.mayLease(.unread, in: group, of: plan.consumer, planned: planned)
+        return !isFreedByPlan
     }
 }

@@ -28,6 +28,7 @@ package struct LeaseTimeouts: Hashable, Sendable {
 
     /// The timeouts that followed `last`, oldest first; all of them if the list no longer has it.
     package func after(_ last: Timeout?) -> ArraySlice<Timeout> {
-        latest.dropFirst(latest.lastIndex { $0 == last }.map { $0 + 1 } ?? 0)
+        guard let last, let position = latest.lastIndex(of: last) else { return latest[...] }
+        return latest.dropFirst(position + 1)
     }
 }

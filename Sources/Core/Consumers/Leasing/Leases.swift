@@ -10,6 +10,7 @@ struct Leases {
     private var context: DispatchContext { limits.context }
     private var now: Timestamp { context.now }
 
+    /// Opens the messages under one new stamp, and returns what their worker gets.
     func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?, worker: String? = nil)
         -> [LeasedMessage]
     {
@@ -18,14 +19,20 @@ struct Leases {
         let stamp = context.environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
         let worker = context.allows(.runningJobs) ? worker : nil
-        let limit = consumer.settings.timeout.map(now.adding)
+        let timeLimit = consumer.settings.timeout.map(now.adding)
+        let storesStart = worker != nil || timeLimit != nil
+        // The response ignores the timeout, as that to an extension does.
+        let storedUntil = min(until, timeLimit ?? until)
         var deliveries: [LeasedMessage] = []
         let opened = messages.map { message in
-            let previous = message.id > frontier ? nil : context.state.open[name]?[message.id]
+            let mayBeRetry = message.id <= frontier
+            let previous = mayBeRetry ? context.state.open[name]?[message.id] : nil
             let lease = Lease(id: message.id, stamp: stamp)
             let attempt = (previous?.attempt ?? 0) + 1
-            deliveries.append(LeasedMessage(lease: lease, attempt: attempt, until: until, message: message))
-            if previous?.stamp == .zero { deliveries[deliveries.count - 1].restarts = true }
+            var delivery = LeasedMessage(lease: lease, attempt: attempt, until: until, message: message)
+            // Revoking a lease removes its stamp, and its handler must not adopt the new one.
+            delivery.restarts = previous?.stamp == .zero
+            deliveries.append(delivery)
             return OpenMessage(
                 id: message.id,
                 state: .leased,
@@ -33,11 +40,11 @@ struct Leases {
                 attempt: attempt,
                 stamp: stamp,
                 since: now,
-                until: min(until, limit ?? .latest),
+                until: storedUntil,
                 expires: message.expires,
                 reason: previous?.reason,
                 lane: message.lane,
-                storedStart: worker == nil && limit == nil ? nil : now,
+                storedStart: storesStart ? now : nil,
                 worker: worker
             )
         }
@@ -53,6 +60,7 @@ struct Leases {
         tracker.close(messages.map(\.id), of: consumer.name, isAck: true)
     }
 
+    /// - Parameter detail: a long text about the failure. It is dropped if there is no space for it.
     func nack(_ held: [OpenMessage], of consumer: Consumer, _ failure: Attempts.Failure, detail: String?) {
         let messages = held.compactMap { attempts.rejected($0, of: consumer, failure) }
         tracker.update(messages, of: consumer.name)
@@ -64,11 +72,12 @@ struct Leases {
 
     /// Returns how many of the messages were leased or waiting.
     func cancel(_ ids: [UInt64], of consumer: Consumer, reason: String?) -> Int {
-        let text = ["cancelled", reason ?? ""].filter { !$0.isEmpty }.joined(separator: ": ")
+        var failure = Attempts.Failure(reason: "cancelled", isDead: true)
+        if let reason, !reason.isEmpty { failure.reason = "cancelled: \(reason)" }
         let cancelled = Set(ids).sorted().compactMap { id -> OpenMessage? in
             guard var message = context.state.open[consumer.name]?[id] else { return nil }
             message.revokeLease()
-            return attempts.rejected(message, of: consumer, (text, delay: nil, isDead: true))
+            return attempts.rejected(message, of: consumer, failure)
         }
         tracker.update(cancelled, of: consumer.name)
         return cancelled.count
@@ -80,6 +89,7 @@ struct Leases {
         tracker.update(leased.map { attempts.released($0, of: name, reason: reason, delay: delay) }, of: name)
     }
 
+    /// Returns the new end of the leases.
     func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError) -> Timestamp {
         let until = now.adding(duration ?? consumer.settings.lease)
         // A worker can renew a timed-out lease only while the consumer and the group are below their limits.
@@ -92,12 +102,14 @@ struct Leases {
                 return message.state == .leased
             }
             let group = message.lane.group
-            defer { resumed[group, default: 0] += 1 }
+            let planned = resumed[group, default: 0]
+            resumed[group] = planned + 1
             slots -= 1
-            return slots >= 0 && limits.mayLease(group, of: consumer, retry: 0, planned: resumed[group] ?? 0)
+            return slots >= 0 && limits.mayLease(.resumedLease, in: group, of: consumer, planned: planned)
         }
-        let extended = messages.map {
-            attempts.counted($0).entering(.leased, at: now, until: min($0.timeLimit(under: timeout), until))
+        let extended = messages.map { message in
+            let end = min(message.timeLimit(under: timeout), until)
+            return attempts.counted(message).entering(.leased, at: now, until: end)
         }
         tracker.update(extended, of: consumer.name)
         // The response ignores the timeout. Otherwise a worker would extend ever more often as the end approaches.
@@ -154,28 +166,45 @@ struct Leases {
         var messages: [OpenMessage] = []
         var lost: [Lease] = []
         var seen: Set<Lease> = []
-        for lease in leases where leases.count == 1 || seen.insert(lease).inserted {
-            if let message = open?[lease.id] {
-                let isValid = message.stamp == lease.stamp && isUsable(message)
-                if isValid { messages.append(message) } else { lost.append(lease) }
+        for lease in leases {
+            let isDuplicate = leases.count > 1 && !seen.insert(lease).inserted
+            if isDuplicate { continue }
+            guard let message = open?[lease.id] else {
+                if !maySkip(closed: lease.id, of: consumer, through: closedThrough) { lost.append(lease) }
                 continue
             }
-            let isSkipped = closedThrough.map { lease.id <= $0 } ?? wasRemovedByRetention(lease.id, from: consumer)
-            let wasMoved = context.state.moved[consumer.name]?.contains(lease.id) == true
-            let wasDiscarded = context.state.history.exits.lists[consumer.name]?[lease.id] == .discarded
-            if !isSkipped || wasMoved || wasDiscarded { lost.append(lease) }
+            let isValid = message.stamp == lease.stamp && isUsable(message)
+            if isValid {
+                messages.append(message)
+            } else {
+                lost.append(lease)
+            }
         }
         guard lost.isEmpty else { throw .leaseLost(lost) }
         return messages
     }
 
+    /// Whether a request succeeds although the message of one of its leases is closed.
+    private func maySkip(closed id: UInt64, of consumer: Consumer, through closedThrough: UInt64?) -> Bool {
+        guard !leftAsDeadLetter(id, from: consumer.name) else { return false }
+        guard let closedThrough else { return wasRemovedByRetention(id, from: consumer) }
+        return id <= closedThrough
+    }
+
+    private func leftAsDeadLetter(_ id: UInt64, from name: ExactText) -> Bool {
+        if let moved = context.state.moved[name], moved.contains(id) { return true }
+        return context.state.history.exits.lists[name]?[id] == .discarded
+    }
+
     private func wasRemovedByRetention(_ id: UInt64, from consumer: Consumer) -> Bool {
         let exits = context.state.history.exits.lists[consumer.name]
         // A carry closes its messages when it is proposed, but the log reports them as removed only once it is applied.
-        if [.dropped, .beyondLimit].contains(exits?[id]) { return true }
+        let outcome = exits?[id]
+        if outcome == .dropped || outcome == .beyondLimit { return true }
         let lastRemoved = context.log.contents.lastRemoved(matching: consumer.filter)
-        let isRemoved = id <= min(context.frontier(of: consumer), max(context.log.emptyThrough, lastRemoved))
+        let removedThrough = max(context.log.emptyThrough, lastRemoved)
+        guard id <= removedThrough, id <= context.frontier(of: consumer) else { return false }
         // The message may have been closed in another way before its removal, and that lease stays ended.
-        return isRemoved && (exits == nil || exits?[id] == .expired)
+        return exits == nil || outcome == .expired
     }
 }

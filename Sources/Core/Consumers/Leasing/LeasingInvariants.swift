@@ -23,12 +23,15 @@ struct LeasingInvariants {
 
     private func check(_ queue: DeliveryQueue) -> String? {
         guard let consumer = context[queue.name] else { return "the queue has outlived its consumer" }
-        let (lanes, cache) = (queue.lanes.all.sorted { $0.key < $1.key }, queue.cache)
+        let lanes = queue.lanes.all.sorted { $0.key < $1.key }
+        let cache = queue.cache
         guard lanes.count == queue.lanes.count + 1 else { return "the lanes are miscounted" }
-        let bytes = (lanes.flatMap(\.unread) + cache.loaded.values).reduce(0) { $0 + $1.approximateBytes }
+        let cached = lanes.flatMap(\.unread) + cache.loaded.values
+        let bytes = cached.reduce(0) { $0 + $1.approximateBytes }
         guard bytes == cache.bytes else { return "\(bytes) bytes are cached, but \(cache.bytes) are counted" }
         for lane in lanes {
-            if !lane.unread.isEmpty, cache.lanes[ObjectIdentifier(lane)] == nil { return "eviction would miss a lane" }
+            let isListed = cache.lanes[ObjectIdentifier(lane)] != nil
+            if !lane.unread.isEmpty, !isListed { return "eviction would miss a lane" }
             let broken = checkState(of: lane, in: queue.lanes, consumer) ?? checkMessages(of: lane, consumer)
             if let broken { return "\(lane.key) \(broken)" }
         }
@@ -44,7 +47,7 @@ struct LeasingInvariants {
         case .new, .old: return nil
         case .idle: return lane.isFinished ? nil : "is idle with unread messages"
         case .blocked:
-            let isLimited = !limits.mayLease(lane.key.group, of: consumer, planned: 0)
+            let isLimited = !limits.mayLease(.unread, in: lane.key.group, of: consumer, planned: 0)
             return isLimited || consumer.settings.delay != nil ? nil : "is blocked without a reason"
         }
     }
@@ -65,13 +68,15 @@ struct LeasingInvariants {
 
     /// What must hold for a plan that is about to be committed.
     func check(_ plan: LeasePlan) {
-        let (consumer, lanes) = (plan.consumer, plan.queue.lanes)
+        let consumer = plan.consumer
+        let lanes = plan.queue.lanes
         let ids = plan.messages.map(\.id)
         precondition(plan.remaining >= 0 && Set(ids).count == ids.count, "a plan takes too much: \(ids)")
         var lastByLane: [LaneKey: UInt64] = [:]
         for message in plan.messages {
-            precondition(message.id <= plan.waiter.lastID, "a plan takes \(message.id), which is too recent")
-            if context.state.open[consumer.name]?[message.id]?.state == .waiting { continue }
+            precondition(plan.waiter.accepts(message.id), "a plan takes \(message.id), which is too recent")
+            let isRetry = context.state.open[consumer.name]?[message.id]?.state == .waiting
+            if isRetry { continue }
             precondition(isUnread(message, by: consumer), "a plan takes \(message.id) again")
             precondition(message.id <= lanes.frontier, "a plan takes \(message.id) beyond the known lanes")
             let previous = lastByLane.updateValue(message.id, forKey: message.lane) ?? 0

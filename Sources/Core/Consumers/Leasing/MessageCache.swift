@@ -4,7 +4,10 @@ import Messaging
 final class MessageCache {
     /// Counts the bytes of all queues.
     private let total: MessageCache?
-    var bytes: Int = 0 { didSet { total?.bytes += bytes - oldValue } }
+    /// The size of the messages in `lanes` and `loaded`.
+    var bytes: Int = 0 {
+        didSet { total?.bytes += bytes - oldValue }
+    }
     /// The lanes that have cached messages, so that eviction need not visit all lanes.
     var lanes: [ObjectIdentifier: Lane] = [:]
     /// The messages that are in no lane: arrivals, and open ones that are about to be leased again or moved.
@@ -13,11 +16,16 @@ final class MessageCache {
     init(partOf total: MessageCache? = nil) { self.total = total }
 
     func load(_ message: Message) {
-        bytes += message.approximateBytes - (loaded.updateValue(message, forKey: message.id)?.approximateBytes ?? 0)
+        let replaced = loaded.updateValue(message, forKey: message.id)
+        bytes += message.approximateBytes - (replaced?.approximateBytes ?? 0)
     }
 
-    func unload(_ id: UInt64) { if !loaded.isEmpty { bytes -= loaded.removeValue(forKey: id)?.approximateBytes ?? 0 } }
+    func unload(_ id: UInt64) {
+        guard !loaded.isEmpty, let message = loaded.removeValue(forKey: id) else { return }
+        bytes -= message.approximateBytes
+    }
 
+    /// Drops the messages that compaction has removed from the log.
     func evict(_ removal: Removal) {
         for id in loaded.keys where removal.contains(id) { unload(id) }
         for lane in lanes.values { lane.evict(removal) }

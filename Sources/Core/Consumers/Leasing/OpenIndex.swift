@@ -1,22 +1,4 @@
-package import Messaging
-
-/// The time at which an open message or a schedule is next due.
-struct Deadline: Comparable {
-    let time: UInt64
-    let id: UInt64
-    let consumer: ExactText
-
-    init(_ time: Timestamp, _ id: UInt64, _ consumer: ExactText = "") {
-        self.time = time.millisecondsSinceEpoch
-        self.id = id
-        self.consumer = consumer
-    }
-
-    static func < (left: Self, right: Self) -> Bool {
-        if left.time != right.time { return left.time < right.time }
-        return left.id != right.id ? left.id < right.id : left.consumer < right.consumer
-    }
-}
+import Messaging
 
 /// The primary's index of open messages by what happens to them next. It is derived from the state.
 struct OpenIndex {
@@ -24,46 +6,63 @@ struct OpenIndex {
     var deadlines = SortedMap<Deadline, Void>()
     /// The expiry times of waiting and dead messages. Unlike `deadlines`, they are compared with the trusted time.
     var expiries = SortedMap<Deadline, Void>()
-    /// The waiting messages whose delay is over, by consumer. Each value is the message's place while it is ready.
+    /// The waiting messages whose delay is over, by consumer. It maps each message's current place to its place while
+    /// it is ready. The two differ while the message is blocked.
     private var retries: [ExactText: SortedMap<Place, Place>] = [:]
+    /// The dead letters that are not packed, by consumer.
     private(set) var dead: [ExactText: IDSet] = [:]
 
     private enum List: Comparable {
+        /// A lease may take the message.
         case ready(priority: UInt8)
-        /// Set aside, because the group is blocked.
+        /// The message is set aside, because its group may not lease.
         case blocked(group: ExactText)
     }
 
+    /// The position of a retry in one of the lists.
     private struct Place: Comparable {
         let list: List
+        /// When the retry became due, in milliseconds since the epoch; 0 in a list that is sorted by id.
         let due: UInt64
         let id: UInt64
+
+        /// Precedes all messages of the list.
+        static func start(of list: List) -> Place { Place(list: list, due: 0, id: 0) }
+
+        static func ready(_ message: OpenMessage) -> Place {
+            let list = List.ready(priority: message.lane.priority)
+            return Place(list: list, due: message.until.millisecondsSinceEpoch, id: message.id)
+        }
+
+        /// The blocked retries of an ordered consumer return in id order, and others in the order of their due times.
+        static func blocked(_ message: OpenMessage, isOrdered: Bool) -> Place {
+            let due = isOrdered ? 0 : message.until.millisecondsSinceEpoch
+            return Place(list: .blocked(group: message.lane.group), due: due, id: message.id)
+        }
 
         static func < (left: Self, right: Self) -> Bool {
             (left.list, left.due, left.id) < (right.list, right.due, right.id)
         }
     }
 
-    private func place(of message: OpenMessage, isBlocked: Bool = false, isOrdered: Bool = false) -> Place {
-        let list: List = isBlocked ? .blocked(group: message.lane.group) : .ready(priority: message.lane.priority)
-        return Place(list: list, due: isOrdered ? 0 : message.until.millisecondsSinceEpoch, id: message.id)
-    }
-
     /// The ready messages of one priority, in the order in which they became due. One that keeps failing therefore
     /// can't starve the others.
     func ready(_ priority: UInt8, of name: ExactText) -> some Sequence<UInt64> {
-        let start = Place(list: .ready(priority: priority), due: 0, id: 0)
+        let start = Place.start(of: .ready(priority: priority))
         let following = (retries[name] ?? SortedMap()).elements(after: start)
         return following.lazy.prefix { $0.key.list == start.list }.map { $0.key.id }
     }
 
     mutating func insert(_ messages: [OpenMessage], of name: ExactText, now: Timestamp) {
         for message in messages {
-            let ready = place(of: message)
             switch message.state {
-            case .waiting where message.until <= now: retries[name, default: SortedMap()].set(ready, ready)
-            case .waiting, .leased: deadlines.set(Deadline(message.until, message.id, name), ())
-            case .dead: dead[name, default: IDSet()].insert(message.id)
+            case .waiting where message.until <= now:
+                let place = Place.ready(message)
+                retries[name, default: SortedMap()].set(place, place)
+            case .waiting, .leased:
+                deadlines.set(Deadline(message.until, message.id, name), ())
+            case .dead:
+                dead[name, default: IDSet()].insert(message.id)
             }
             // Don't track the expiry of a leased message, because its worker may still acknowledge it.
             guard message.state != .leased, let time = message.expires else { continue }
@@ -78,56 +77,46 @@ struct OpenIndex {
             if message.state != .leased {
                 if let time = message.expires { expiries.remove(Deadline(time, message.id, name)) }
                 dead[name]?.remove(message.id)
-                let blocked = [false, true].map { place(of: message, isBlocked: true, isOrdered: $0) }
-                for place in blocked + [place(of: message)] { retries[name]?.remove(place) }
+                retries[name]?.remove(.ready(message))
+                // The consumer may have been ordered or not when the message was blocked.
+                retries[name]?.remove(.blocked(message, isOrdered: false))
+                retries[name]?.remove(.blocked(message, isOrdered: true))
             }
             if !retries.isEmpty { unblockOne(in: message.lane.group, of: name) }
         }
-        if retries[name]?.isEmpty == true { retries[name] = nil }
-        if dead[name]?.isEmpty == true { dead[name] = nil }
+        if let remaining = retries[name], remaining.isEmpty { retries[name] = nil }
+        if let remaining = dead[name], remaining.isEmpty { dead[name] = nil }
     }
 
+    // MARK: Blocked groups
+
+    /// Sets ready messages aside, so that later leases need not skip them again.
     mutating func block(_ messages: [OpenMessage], of name: ExactText, isOrdered: Bool) {
-        for each in messages { move(place(of: each), to: place(of: each, isBlocked: true, isOrdered: isOrdered), name) }
+        for message in messages {
+            guard let ready = retries[name]?.remove(.ready(message)) else { continue }
+            retries[name]?.set(.blocked(message, isOrdered: isOrdered), ready)
+        }
     }
 
     mutating func unblockAll(of name: ExactText) {
-        for (place, ready) in retries[name] ?? SortedMap() where place != ready { move(place, to: nil, name) }
+        guard let places = retries[name] else { return }
+        for (current, ready) in places where current != ready { unblock(current, of: name) }
     }
 
+    /// Makes the group's first blocked message ready again.
     mutating func unblockOne(in group: ExactText, of name: ExactText) {
-        let start = Place(list: .blocked(group: group), due: 0, id: 0)
-        let next = retries[name]?.elements(after: start).first { _ in true }
-        if let place = next?.key, place.list == start.list { move(place, to: nil, name) }
+        guard let first = firstPlace(in: .blocked(group: group), of: name) else { return }
+        unblock(first, of: name)
     }
 
-    /// Moves a retry to a blocked place, or else makes it ready.
-    private mutating func move(_ place: Place, to blocked: Place?, _ name: ExactText) {
-        if let ready = retries[name]?.remove(place) { retries[name]?.set(blocked ?? ready, ready) }
-    }
-}
-
-extension SortedMap where Key == Deadline {
-    /// How long until the first deadline; nil if there is none, or if the time is unknown.
-    func timeUntilFirst(from now: Timestamp?) -> Duration? {
-        guard let now, let next = first?.key.time else { return nil }
-        return .milliseconds(next - Swift.min(next, now.millisecondsSinceEpoch))
+    private func firstPlace(in list: List, of name: ExactText) -> Place? {
+        var following = retries[name]?.elements(after: .start(of: list))
+        guard let place = following?.next()?.key, place.list == list else { return nil }
+        return place
     }
 
-    mutating func popFirst(through now: Timestamp?) -> Deadline? {
-        guard timeUntilFirst(from: now) == .zero, let deadline = first?.key else { return nil }
-        remove(deadline)
-        return deadline
-    }
-}
-
-extension Timestamp {
-    func adding(_ duration: Duration) -> Timestamp {
-        min(Timestamp(millisecondsSinceEpoch: millisecondsSinceEpoch + duration.wholeMilliseconds), .latest)
-    }
-
-    /// Zero if `earlier` is later.
-    package func duration(since earlier: Timestamp) -> Duration {
-        .milliseconds(millisecondsSinceEpoch - min(self, earlier).millisecondsSinceEpoch)
+    private mutating func unblock(_ place: Place, of name: ExactText) {
+        guard let ready = retries[name]?.remove(place) else { return }
+        retries[name]?.set(ready, ready)
     }
 }

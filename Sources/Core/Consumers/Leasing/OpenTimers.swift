@@ -4,11 +4,13 @@ import Messaging
 ///
 /// Safety depends on lease stamps and on the trusted time, not on this node's clock.
 struct OpenTimers {
+    /// How far a new primary has indexed the state that it has inherited.
     struct IndexingCursor {
         /// The last fully indexed consumer.
         var consumer: ExactText?
         /// The last indexed message of a partly indexed consumer.
         var partial: (consumer: ExactText, id: UInt64)?
+        /// The number of the last indexed schedule.
         var schedule: UInt64?
     }
 
@@ -18,6 +20,7 @@ struct OpenTimers {
     let tracker: OpenTracker
     let attempts: Attempts
     let scheduler: Scheduler
+    /// Returns the leases whose worker still waits for a reply. They don't run out.
     var findUnsentReplies: () -> [Lease: UnsentReply] = { [:] }
 
     /// Keeps a short lease from writing many records while its reply waits.
@@ -53,7 +56,11 @@ struct OpenTimers {
                 continue
             }
             let next = attempts.timedOut(message, of: consumer, wasCutOff: tracker.forwarded.wasCutOff(message))
-            if let next { tracker.update([next], of: name) } else { tracker.expire([message.id], of: name) }
+            if let next {
+                tracker.update([next], of: name)
+            } else {
+                tracker.expire([message.id], of: name)
+            }
         }
     }
 
@@ -104,7 +111,9 @@ struct OpenTimers {
             let beganInFuture = message.since > now.adding(DispatchContext.clockTolerance)
             guard message.state != .dead, beganInFuture else { return nil }
             let until = now.adding(message.until.duration(since: message.since))
-            return message.entering(message.state, at: isLeased ? attempts.outages.end ?? now : now, until: until)
+            // A lease restarts at the end of the outage, so that its timeout does not count as an attempt.
+            let start = isLeased ? attempts.outages.end ?? now : now
+            return message.entering(message.state, at: start, until: until)
         }
         tracker.update(changed, of: name)
     }

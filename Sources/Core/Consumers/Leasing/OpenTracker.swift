@@ -8,7 +8,9 @@ final class OpenTracker: DispatcherPart {
     /// Stands for all packed messages of a consumer in `OpenIndex.expiries`. No message has this id.
     private static let packedID: UInt64 = 0
 
+    /// The open messages, by what happens to them next.
     var index = OpenIndex()
+    /// The leases whose workers are connected to another member.
     var forwarded = ForwardedLeases()
 
     /// Opens the messages, or replaces those that are open.
@@ -65,11 +67,11 @@ final class OpenTracker: DispatcherPart {
     func addToIndex(_ messages: [OpenMessage], of name: ExactText) {
         index.insert(messages, of: name, now: now)
         queues.wake(queues[name])
-        if messages.contains(where: { $0.state == .dead }), let consumer = context.state[name] {
-            noticeDeadLetters(of: consumer)
-        }
+        let addsDeadLetter = messages.contains { $0.state == .dead }
+        if addsDeadLetter, let consumer = context.state[name] { noticeDeadLetters(of: consumer) }
     }
 
+    /// Forgets the current state of open messages, before they change or close. That may unblock their groups.
     func unindex(_ ids: [UInt64], of name: ExactText) {
         let queue = queues[name]
         let open = context.state.open[name]?.detailed
@@ -97,7 +99,9 @@ final class OpenTracker: DispatcherPart {
     // MARK: Dead letters
 
     func hasDeadLetters(_ name: ExactText) -> Bool {
-        index.dead[name] != nil || context.state.open[name]?.packed.dead.isEmpty == false
+        if index.dead[name] != nil { return true }
+        guard let packed = context.state.open[name]?.packed else { return false }
+        return !packed.dead.isEmpty
     }
 
     /// Arranges to move or pack the consumer's dead letters.
@@ -108,7 +112,8 @@ final class OpenTracker: DispatcherPart {
 
     /// Whether too many dead letters are unpacked. It allows 10% over the limit, to avoid a sort for each new one.
     private func hasExcessDetails(_ name: ExactText) -> Bool {
-        (index.dead[name]?.count ?? 0) > context.environment.detailedDeadLetters * 11 / 10
+        let unpacked = index.dead[name]?.count ?? 0
+        return unpacked > context.environment.detailedDeadLetters * 11 / 10
     }
 
     func packOldestDeadLetters(of consumer: Consumer) {
@@ -129,6 +134,7 @@ final class OpenTracker: DispatcherPart {
         context.write(.pack(name, ids))
     }
 
+    /// Indexes the earliest expiry of the packed messages.
     func indexPacked(of name: ExactText) {
         if let consumer = context.state[name] { noticeDeadLetters(of: consumer) }
         guard let expiry = context.state.open[name]?.packed.firstExpiry else { return }

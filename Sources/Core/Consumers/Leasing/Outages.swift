@@ -3,14 +3,21 @@ import Messaging
 /// The recent periods in which workers could not reach a working primary. Leases are extended by this time.
 struct Outages {
     /// Oldest first, without overlaps.
-    private(set) var periods: [(start: Timestamp, end: Timestamp)] = []
-    private(set) var lastAvailable: Timestamp
-    /// Starts in an outage, because a dispatcher is created after a failover or a rejected proposal.
-    private(set) var isUnavailable = true
+    private var periods: [(start: Timestamp, end: Timestamp)] = []
+    /// The time of the latest turn in which the cluster could serve workers.
+    private var lastAvailable: Timestamp
+    /// Whether an outage has begun that `periods` does not have yet.
+    private var isUnavailable = true
     /// A longer gap between two turns means that the process was stalled, or that its clock jumped forwards.
-    let gapMax: Duration
+    private let gapMax: Duration
 
     private static let periodsMax = 32
+
+    /// Starts in an outage, because a dispatcher is created after a failover or a rejected proposal.
+    init(lastAvailable: Timestamp, gapMax: Duration) {
+        self.lastAvailable = lastAvailable
+        self.gapMax = gapMax
+    }
 
     /// The end of the latest outage.
     var end: Timestamp? { periods.last?.end }
@@ -21,7 +28,8 @@ struct Outages {
             isUnavailable = true
             return
         }
-        if isUnavailable || now > lastAvailable.adding(gapMax) {
+        let wasStalled = now > lastAvailable.adding(gapMax)
+        if isUnavailable || wasStalled {
             // End the outage just before now, so that a lease granted in this turn is not part of it.
             let end = Timestamp(millisecondsSinceEpoch: max(now.millisecondsSinceEpoch, 1) - 1)
             periods.append((min(lastAvailable, end), end))
@@ -32,11 +40,16 @@ struct Outages {
     }
 
     /// Handles a backward clock jump: replaces the recorded periods with one outage that ends in this turn.
-    mutating func clockWasSetBack() { self = Outages(lastAvailable: lastAvailable, gapMax: gapMax) }
+    mutating func clockWasSetBack() {
+        periods = []
+        isUnavailable = true
+    }
 
     /// The total outage time since `moment`; nil if no outage has ended since then.
     func timeLost(since moment: Timestamp) -> Duration? {
         guard let end, moment <= end else { return nil }
-        return periods.reduce(.zero) { $0 + $1.end.duration(since: max($1.start, moment)) }
+        var total = Duration.zero
+        for period in periods { total += period.end.duration(since: max(period.start, moment)) }
+        return total
     }
 }

@@ -3,9 +3,13 @@ import Messaging
 
 /// Supplies the messages of lanes: from newly applied messages while a consumer keeps up, and from the log otherwise.
 struct Prefetcher {
+    /// What a lane can supply next.
     enum Next {
+        /// A message, and the lane that caches it.
         case message(Message, Lane)
+        /// This lane must be read first.
         case notLoaded(Lane)
+        /// The lane has no message for this plan.
         case end
     }
 
@@ -56,6 +60,7 @@ struct Prefetcher {
 
     // MARK: Filling the cache
 
+    /// Offers a newly applied message to the queues that receive it. It is decoded only if one of them caches it.
     func observe(_ payload: [UInt8], id: UInt64) {
         // Skip a payload that can't be decoded. A later `CandidateRead` reports the error.
         guard let envelope = try? Command.envelope(of: payload) else { return context.queues.missed(through: id) }
@@ -79,8 +84,11 @@ struct Prefetcher {
 
     /// Starts a read, unless the queue has one of the same kind.
     func read(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
-        guard !queue.reads.contains(where: { $0.selection.isDiscovery == selection.isDiscovery }) else { return }
-        let time = (queue.lanes.countsExpired ? nil : context.trustedNow) ?? Timestamp(millisecondsSinceEpoch: 0)
+        let isBusy = queue.reads.contains { $0.selection.isDiscovery == selection.isDiscovery }
+        guard !isBusy else { return }
+        // A read omits the messages that have expired by this time. A queue that counts them must see them all.
+        var time = Timestamp(millisecondsSinceEpoch: 0)
+        if !queue.lanes.countsExpired, let now = context.trustedNow { time = now }
         let read = CandidateRead(consumer: queue.name, filter: queue.lanes.filter, selection: selection, time: time)
         queue.reads.append(read)
         context.reads.append(read)
@@ -89,37 +97,42 @@ struct Prefetcher {
     /// Reads the next messages of a lane. The lanes that follow it share the read, if they run low.
     func readUnread(of lane: Lane, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
+        guard queue.hasCacheSpace else { return read([lane], for: queue) }
         // A read has one limit, so its lanes have the same share.
         let share = queue.share(of: lane)
-        let others = queue.lanes.scheduler.upcoming(at: lane.priority).prefix(queue.hasCacheSpace ? Self.spansMax : 0)
-        read([lane] + others.filter { $0 !== lane && queue.runsLow($0) && queue.share(of: $0) == share }, for: queue)
+        let upcoming = queue.lanes.scheduler.upcoming(at: lane.priority).prefix(Self.spansMax)
+        let others: [Lane] = upcoming.filter { $0 !== lane && queue.runsLow($0) && queue.share(of: $0) == share }
+        read([lane] + others, for: queue)
     }
 
     /// Starts a read if at least half of the next lanes run low.
     func prefetchUnread(for queue: DeliveryQueue) {
         guard !queue.isReading, queue.mayPrefetch else { return }
-        guard let priority = LaneKey.priorities.last(where: queue.lanes.scheduler.hasFlows) else { return }
+        guard let priority = queue.lanes.scheduler.highestActivePriority else { return }
         let watched = Array(queue.lanes.scheduler.upcoming(at: priority).prefix(Self.watchedLanesMax))
         let low = watched.filter(queue.runsLow)
-        if 2 * low.count >= watched.count { readUnread(of: low[0], for: queue) }
+        guard 2 * low.count >= watched.count, let first = low.first else { return }
+        readUnread(of: first, for: queue)
     }
 
+    /// Starts one read of the next messages of these lanes.
     func read(_ lanes: [Lane], for queue: DeliveryQueue) {
-        let spans: [CandidateRead.Span] = lanes.map { .init(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
+        let spans = lanes.map { CandidateRead.Span(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
+        var limit = lanes.first.map(queue.share) ?? 1
         let passesMany = lanes.contains(where: \.isSearching) && (queue.lanes.countsExpired || collapses(queue))
-        let share = lanes.first.map(queue.share) ?? 1
-        let passed = context.limits == nil ? Self.passedPerRead : Self.passedPerReadWithLimits
-        read(.unread(spans, limit: max(share, passesMany ? passed : 0)), for: queue)
+        if passesMany {
+            let passed = context.limits == nil ? Self.passedPerRead : Self.passedPerReadWithLimits
+            limit = max(limit, passed)
+        }
+        read(.unread(spans, limit: limit), for: queue)
     }
 
-    private func collapses(_ queue: DeliveryQueue) -> Bool { context[queue.name]?.settings.collapse == true }
-
-    /// Returns the read's queue, unless that no longer wants the result.
-    private func end(_ read: CandidateRead) -> DeliveryQueue? {
-        guard let queue = context.queues[read.consumer], queue.reads.contains(read) else { return nil }
-        queue.reads.removeAll { $0 == read }
-        return queue
+    private func collapses(_ queue: DeliveryQueue) -> Bool {
+        guard let consumer = context[queue.name] else { return false }
+        return consumer.settings.collapse
     }
+
+    // MARK: The results of reads
 
     func complete(_ read: CandidateRead, with found: Candidates) {
         guard let queue = end(read) else { return }
@@ -128,39 +141,75 @@ struct Prefetcher {
         case .unread(let spans, let limit):
             let isCollapsing = collapses(queue)
             for (span, result) in zip(spans, found.spans) {
-                // Discard the result if a seek or an ack moved the lane's position during the read.
-                guard let lane = queue.lanes[span.lane], lane.scanned == span.after, span.through <= lane.lastMatch
-                else { continue }
-                lane.append(removals.survivors(of: result.messages), through: min(result.through, span.through))
-                let wasSearching = lane.isSearching
-                let lastLoss = result.messages.last.flatMap(loss)
-                let hasFoundEnough = result.isFull(limit: limit) && (lastLoss == nil || lastLoss == .deleted)
-                let needsLatest = isCollapsing && !span.lane.group.text.isEmpty
-                lane.isSearching = result.through < span.through && (needsLatest || !hasFoundEnough)
-                guard wasSearching || lane.isSearching else { continue }
-                queue.lanes.markChanged(lane)
-                queue.lanes.hasUnsavedSearch = true
+                cache(result, of: span, limit: limit, in: queue.lanes, isCollapsing: isCollapsing)
             }
         case .lanes(let after, let through, _):
             let isCurrent = after == queue.lanes.discovered && queue.lanes.isRestored
-            guard isCurrent else { break }
-            queue.lanes.completeDiscovery(of: found.lanes, through: found.through, wanted: through)
-        case .schedules: break
+            if isCurrent { queue.lanes.completeDiscovery(of: found.lanes, through: found.through, wanted: through) }
         case .ids(let ids):
-            func isWanted(_ id: UInt64) -> Bool { (context.state.open[queue.name]?[id]?.state ?? .leased) != .leased }
-            removals.survivors(of: found.messages).filter { isWanted($0.id) }.forEach(queue.cache.load)
-            let gone = ids.filter { $0 <= found.through && queue.cache.loaded[$0] == nil && isWanted($0) }
-            tracker.close(gone, of: queue.name)
+            cache(found, ofOpen: ids, in: queue)
+        case .schedules:
+            break
         }
     }
 
+    /// Returns the lease requests that were waiting for the read.
     func fail(_ read: CandidateRead) -> [UInt64] {
         guard let queue = end(read) else { return [] }
         queue.wasUsed = true
         return queue.takeWaiters()
     }
+
+    /// Returns the read's queue, unless that no longer wants the result.
+    private func end(_ read: CandidateRead) -> DeliveryQueue? {
+        guard let queue = context.queues[read.consumer], queue.reads.contains(read) else { return nil }
+        queue.reads.removeAll { $0 == read }
+        return queue
+    }
+
+    /// Adds the unread messages of one span to their lane, and decides whether the lane is searching.
+    private func cache(
+        _ result: Candidates,
+        of span: CandidateRead.Span,
+        limit: Int,
+        in lanes: LaneSet,
+        isCollapsing: Bool
+    ) {
+        guard let lane = lanes[span.lane] else { return }
+        // Discard the result if a seek or an ack moved the lane's position during the read.
+        guard lane.scanned == span.after, span.through <= lane.lastMatch else { return }
+        lane.append(removals.survivors(of: result.messages), through: min(result.through, span.through))
+
+        let lastLoss = result.messages.last.flatMap(loss)
+        let mayEndInManyLosses = lastLoss != nil && lastLoss != .deleted
+        let hasFoundEnough = result.isFull(limit: limit) && !mayEndInManyLosses
+        let needsLatest = isCollapsing && lane.hasGroup
+        let hasMoreToRead = result.through < span.through
+        let wasSearching = lane.isSearching
+        lane.isSearching = hasMoreToRead && (needsLatest || !hasFoundEnough)
+        guard wasSearching || lane.isSearching else { return }
+        lanes.markChanged(lane)
+        lanes.hasUnsavedSearch = true
+    }
+
+    /// Caches the contents of retries and dead letters, and closes those that are no longer in the log.
+    private func cache(_ found: Candidates, ofOpen ids: [UInt64], in queue: DeliveryQueue) {
+        func isWaitingOrDead(_ id: UInt64) -> Bool {
+            guard let message = context.state.open[queue.name]?[id] else { return false }
+            return message.state != .leased
+        }
+        for message in removals.survivors(of: found.messages) where isWaitingOrDead(message.id) {
+            queue.cache.load(message)
+        }
+        let missing = ids.filter { $0 <= found.through && queue.cache.loaded[$0] == nil }
+        tracker.close(missing.filter(isWaitingOrDead), of: queue.name)
+    }
 }
 
 extension CandidateRead.Selection {
-    var isDiscovery: Bool { if case .lanes = self { true } else { false } }
+    /// Whether the read looks for lanes instead of messages.
+    var isDiscovery: Bool {
+        guard case .lanes = self else { return false }
+        return true
+    }
 }

@@ -12,6 +12,7 @@ struct QueueServer {
     let mover: MoveTaskRunner
     /// The lease requests that ended without a message, until the dispatcher takes them.
     var emptyLeases: [UInt64] = []
+    /// The progress of `sweep`.
     private(set) var sweeping = Traversal<ExactText>()
 
     private var queues: DeliveryQueues { context.queues }
@@ -26,11 +27,15 @@ struct QueueServer {
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
-        let collapses = consumer.settings.collapse
-        queue.groupBatch = collapses ? LeaseSelector.collapseCache : min(max, consumer.settings.maxBatchPerGroup ?? 1)
+        if consumer.settings.collapse {
+            queue.groupBatch = LeaseSelector.collapsePrefetch
+        } else {
+            queue.groupBatch = min(max, consumer.settings.maxBatchPerGroup ?? 1)
+        }
         if !mayWait { queue.overdue.append(call) }
     }
 
+    /// Lets a waiting request end without messages, once its queue has been served.
     func endWait(of call: UInt64, on name: ExactText) {
         guard let queue = queues[name], queue.waiters[call] != nil else { return }
         queue.overdue.append(call)
@@ -52,30 +57,15 @@ struct QueueServer {
         leases.tracker.packOldestDeadLetters(of: consumer)
         guard positions.restoreLanes(of: consumer, queue) else { return }
         positions.saveSearch(of: &consumer, queue)
-        // A discovery continues while the workers are busy, so that their next requests see all priorities.
-        if !queue.lanes.needsDiscoveryRead { queue.lanes.discoveryStart = nil }
-        if queue.lanes.discoveryStart != nil { _ = positions.discoverLanes(of: queue) }
+        positions.continueDiscovery(of: queue)
         if queue.checksHold { holds.releaseHold(of: &consumer, queue) }
         if let task = context.state.moveTasks.running(for: queue.name) { mover.step(task, of: &consumer, queue) }
         let hadWaiters = !queue.waiters.isEmpty
-        while let (call, waiter) = queue.waiters.first {
-            guard !context.batch.isFull else { return queues.wake(queue) }
-            let plan = selector.select(for: waiter, context.withCounts(consumer), queue)
-            guard let plan, !plan.messages.isEmpty else {
-                let laneCount = queue.lanes.count
-                positions.savePosition(of: &consumer, queue)
-                if queue.lanes.hasUnsavedSearch { positions.saveSearch(of: &consumer, queue) }
-                guard plan != nil else { return }
-                // Finished lanes have made space to discover more.
-                if queue.lanes.count < laneCount, queue.lanes.frontier != .max { continue }
-                break
-            }
-            queue.waiters.remove(call)
-            let leased = leases.lease(plan.messages, to: consumer, for: waiter.duration, worker: waiter.worker)
-            positions.savePosition(of: &consumer, queue, leased: plan.lastNew)
-            context.batch.replies.append((call, .success(.leased(leased))))
+        guard serveWaiters(of: &consumer, queue) else { return }
+        for call in queue.overdue {
+            let wasWaiting = queue.waiters.remove(call) != nil
+            if wasWaiting { emptyLeases.append(call) }
         }
-        emptyLeases += queue.overdue.filter { queue.waiters.remove($0) != nil }
         queue.overdue = []
         if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
         if queues.isCacheFull, queue.cache.bytes > 0, !queue.isReading {
@@ -83,6 +73,41 @@ struct QueueServer {
         } else if hadWaiters {
             positions.prefetcher.prefetchUnread(for: queue)
         }
+    }
+
+    /// Leases messages to the waiting requests, oldest first, until the requests or the messages run out.
+    ///
+    /// Returns false if a later turn must continue. No request may then end empty, because a message may exist.
+    private func serveWaiters(of consumer: inout Consumer, _ queue: DeliveryQueue) -> Bool {
+        while let (call, waiter) = queue.waiters.first {
+            guard !context.batch.isFull else {
+                queues.wake(queue)
+                return false
+            }
+            guard let plan = selector.select(for: waiter, context.withCounts(consumer), queue) else {
+                saveProgress(of: &consumer, queue)
+                return false
+            }
+            if plan.messages.isEmpty {
+                let laneCount = queue.lanes.count
+                saveProgress(of: &consumer, queue)
+                // Finished lanes have made space to discover more.
+                let canDiscoverMore = queue.lanes.count < laneCount && !queue.lanes.isFullyDiscovered
+                if canDiscoverMore { continue }
+                return true
+            }
+            queue.waiters.remove(call)
+            let leased = leases.lease(plan.messages, to: consumer, for: waiter.duration, worker: waiter.worker)
+            positions.savePosition(of: &consumer, queue, leased: plan.lastNew)
+            context.batch.replies.append((call, .success(.leased(leased))))
+        }
+        return true
+    }
+
+    /// Stores what a plan without a lease has passed.
+    private func saveProgress(of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        positions.savePosition(of: &consumer, queue)
+        if queue.lanes.hasUnsavedSearch { positions.saveSearch(of: &consumer, queue) }
     }
 
     /// Drops idle queues, and retries blocked work.

@@ -6,30 +6,42 @@ import TandemCoding
 package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
     /// In the order of their ends.
     private var uses: Deque<(end: Instant, group: ExactText?)> = []
+    /// How many of `uses` each group has.
     private var countByGroup: [ExactText: Int] = [:]
 
     package init() {}
 
     /// Includes the uses that have ended, but are not removed yet.
     var count: Int { uses.count }
+    /// The end of the oldest use.
     var first: Instant? { uses.first?.end }
 
     /// Includes the uses that have ended, but are not removed yet.
     func count(of group: ExactText) -> Int { countByGroup[group] ?? 0 }
 
-    package func count(at now: Instant) -> Int { uses.count - partitionPoint(uses.count) { uses[$0].end > now } }
+    /// The number of uses that have not ended.
+    package func count(at now: Instant) -> Int {
+        let ended = partitionPoint(uses.count) { uses[$0].end > now }
+        return uses.count - ended
+    }
 
     package mutating func add(until end: Instant, group: ExactText? = nil) {
-        uses.append((max(end, uses.last?.end ?? end), group))
+        // Keep the order even if the clock was set back.
+        let latestEnd = uses.last?.end ?? end
+        uses.append((max(end, latestEnd), group))
         if let group { countByGroup[group, default: 0] += 1 }
     }
 
-    package mutating func remove(through now: Instant) { while let first, first <= now { _ = removeFirst() } }
+    /// Removes the uses that have ended.
+    package mutating func remove(through now: Instant) {
+        while let first, first <= now { _ = removeFirst() }
+    }
 
     /// Removes the oldest use, and returns its group.
     mutating func removeFirst() -> ExactText? {
         guard let group = uses.removeFirst().group else { return nil }
-        countByGroup[group] = count(of: group) > 1 ? count(of: group) - 1 : nil
+        let remaining = count(of: group) - 1
+        countByGroup[group] = remaining > 0 ? remaining : nil
         return group
     }
 }

@@ -64,7 +64,9 @@ final class MoveTaskRunner: DispatcherPart {
         let waiter = DeliveryQueue.Waiter(max: count, horizon: running.lastID, lastID: running.lastID)
         // A task moves every message, at its own rate.
         var source = context.withCounts(consumer)
-        (source.settings.collapse, source.settings.rate, source.settings.ratePerGroup) = (false, nil, nil)
+        source.settings.collapse = false
+        source.settings.rate = nil
+        source.settings.ratePerGroup = nil
         guard let plan = selector.select(for: waiter, source, queue) else { return }
         var task = running
         let laneCount = queue.lanes.count

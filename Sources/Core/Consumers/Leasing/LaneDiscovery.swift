@@ -1,0 +1,28 @@
+import Messaging
+
+/// The progress of a series of reads that discover a consumer's lanes.
+struct LaneDiscovery {
+    /// When a lease request first depended on it. From then on, the discovery continues without requests.
+    var start: Timestamp?
+    /// How many lanes the next read may return.
+    private(set) var readLimit = Self.newLanesMax
+    /// Whether a read has ended without completing the discovery.
+    private var takesSeveralReads = false
+
+    /// About how many lanes one read may add, because one record stores their cursors.
+    static let newLanesMax = 1000
+    /// Bounds the time of the turn that handles a read.
+    private static let readLimitMax = 16_000
+
+    /// Whether the discovery has taken so long that lease requests should use the lanes that are known.
+    func isOverdue(after wait: Duration, at now: Timestamp) -> Bool {
+        guard takesSeveralReads, let start else { return false }
+        return now >= start.adding(wait)
+    }
+
+    /// Most of a large backlog repeats known lanes, so the reads grow until one finds too many new ones.
+    mutating func recordPartialRead(wasTruncated: Bool) {
+        takesSeveralReads = true
+        readLimit = wasTruncated ? Self.newLanesMax : min(2 * readLimit, Self.readLimitMax)
+    }
+}
