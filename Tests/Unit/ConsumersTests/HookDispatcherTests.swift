@@ -101,7 +101,7 @@ final class HookDispatcherTests: XCTestCase {
         settings.push?.rate = 7
         XCTAssertEqual(
             try decide(.consumer("jobs", .put(settings)), inFourthFormat: false),
-            .invalid(field: "push.headers", rule: "requires data format 4; upgrade every node")
+            SettingFormat.fourth.refusal(of: "push.headers")
         )
         XCTAssertNil(try decide(.consumer("jobs", .put(settings))))
         XCTAssertEqual(try ConsumerState(decoding: state.encoded[...])["jobs"]?.settings, settings)

@@ -1,3 +1,4 @@
+import Messaging
 import XCTest
 
 @testable import TandemConsumers
@@ -9,6 +10,58 @@ final class SettingsTableTests: XCTestCase {
         }
         let properties: [String] = labels.filter { !["filter", "since", "participants", "periods"].contains($0) }
         XCTAssertEqual(ConsumerSettings.table.map(\.name).sorted(), properties.sorted())
+    }
+
+    func testEachSettingIsRefusedUntilItsFirstFormat() {
+        typealias Change = (inout ConsumerSettings) -> Void
+        var push = ConsumerSettings.Push(url: "http://a", secrets: ["s"])
+        let plainPush = push
+        push.rate = 1
+        let settings: [(field: String, format: SettingFormat, change: Change)] = [
+            ("push", .third, { $0.push = plainPush }),
+            ("ordered", .third, { $0.ordered = true }),
+            ("recipients", .fourth, { $0.filter.recipients = ["a", "b"] }),
+            ("recipientPrefix", .fourth, { $0.filter.recipientPrefix = "a" }),
+            ("match", .fourth, { $0.filter.match = ["kind": ["paid"]] }),
+            ("maxLeasedPerGroup", .fourth, { $0.maxLeasedPerGroup = 1 }),
+            ("maxBatchPerGroup", .fourth, { $0.maxBatchPerGroup = 2 }),
+            ("delay", .fourth, { $0.delay = .zero }),
+            ("push.rate", .fourth, { $0.push = push }),
+            ("removeHandled", .fifth, { $0.removeHandled = .zero }),
+            ("collapse", .fifth, { $0.collapse = true }),
+            ("rate", .fifth, { $0.rate = LeaseRate("1/s") }),
+            ("ratePerGroup", .fifth, { $0.ratePerGroup = LeaseRate("1/s") }),
+            ("timeout", .sixth, { $0.timeout = .seconds(1) }),
+            ("maxMessages", .seventh, { $0.maxMessages = 1 }),
+            ("maxBytes", .seventh, { $0.maxBytes = 1024 }),
+        ]
+        var features: ConsumerFeatures = []
+        for format in [SettingFormat.third, .fourth, .fifth, .sixth, .seventh] {
+            features.formUnion(format.features)
+            for setting in settings {
+                var changed = ConsumerSettings()
+                setting.change(&changed)
+                let isTooEarly = format.rawValue < setting.format.rawValue
+                let expected = isTooEarly ? setting.format.refusal(of: setting.field) : nil
+                XCTAssertEqual(refusal(of: changed, with: features), expected, "\(setting.field) in \(format)")
+            }
+        }
+    }
+
+    func testRefusalNamesTheFormatAndTheHold() {
+        let rule =
+            "requires data format 6, and so a newer version on every node, without --max-format. "
+            + "See mixed-versions or format-held in /status"
+        XCTAssertEqual(SettingFormat.sixth.refusal(of: "timeout"), .invalid(field: "timeout", rule: rule))
+    }
+
+    private func refusal(of settings: ConsumerSettings, with features: ConsumerFeatures) -> ConsumerError? {
+        do {
+            for setting in ConsumerSettings.table { try setting.requireFormat(in: settings, features: features) }
+            return nil
+        } catch {
+            return error
+        }
     }
 
     func testTagsAreUniqueAndNotReserved() {

@@ -111,7 +111,7 @@ final class CollapseTests: LaneTestCase {
         for (field, change) in changes {
             var settings = ConsumerSettings(recipient: "q")
             change(&settings)
-            let refusal = ConsumerError.invalid(field: field, rule: "requires data format 5; upgrade every node")
+            let refusal = SettingFormat.fifth.refusal(of: field)
             XCTAssertEqual(try queue.run(.put(settings)), .failure(refusal))
         }
     }

@@ -145,7 +145,7 @@ final class DepartureTests: XCTestCase {
         var settings = try XCTUnwrap(fixture.consumer?.settings)
         XCTAssertEqual(try fixture.run(change(to: MessageFilter(recipient: "r"))), .failure(.consumerDiffers(settings)))
         settings.removeHandled = .zero
-        let refusal = ConsumerError.invalid(field: "removeHandled", rule: "requires data format 5; upgrade every node")
+        let refusal = SettingFormat.fifth.refusal(of: "removeHandled")
         XCTAssertEqual(try fixture.run(.put(settings)), .failure(refusal))
         try fixture.request(.deleteMessage(fixture.send(1)[0], Envelope(sender: "s", recipient: "q")))
         XCTAssertTrue(totals(fixture).isEmpty)

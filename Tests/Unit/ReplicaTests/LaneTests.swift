@@ -271,7 +271,7 @@ final class LaneTests: LaneTestCase {
         let queue = try ConsumerFixture(format: .third)
         var settings = ConsumerSettings()
         settings.filter.recipients = ["a", "b"]
-        let refusal = ConsumerError.invalid(field: "recipients", rule: "requires data format 4; upgrade every node")
+        let refusal = SettingFormat.fourth.refusal(of: "recipients")
         XCTAssertEqual(try queue.request(.consumer("new", .put(settings))), .failure(refusal))
     }
 }

@@ -82,18 +82,7 @@ final class ConsumerAdmin: DispatcherPart {
         try settings.validate()
         let changesFilter = previous.map { $0.filter != settings.filter } ?? false
         if !context.allows(.safeQueues), let previous, changesFilter { throw .consumerDiffers(previous) }
-        if !context.allows(.safeQueues), let setting = settings.settingOfFifthFormat {
-            throw .invalid(field: setting, rule: "requires data format 5; upgrade every node")
-        }
-        if !context.allows(.runningJobs), settings.timeout != nil {
-            throw .invalid(field: "timeout", rule: "requires data format 6; upgrade every node")
-        }
-        if !context.allows(.queueLimits), let setting = settings.sizeSetting {
-            throw .invalid(field: setting, rule: "requires data format 7; upgrade every node")
-        }
-        if !context.allows(.extendedConsumers), let setting = settings.settingOfFourthFormat {
-            throw .invalid(field: setting, rule: "requires data format 4; upgrade every node")
-        }
+        for setting in ConsumerSettings.table { try setting.requireFormat(in: settings, features: context.features) }
         if settings.keep, previous?.keep != true {
             let limit =
                 context.allows(.extendedConsumers) ? ConsumerLimits.keepingMax : ConsumerLimits.keepingMaxOfThirdFormat

@@ -23,18 +23,51 @@ package struct ConsumerSetting: Sendable {
         case durations(Property<[Duration]>, ClosedRange<Duration>, count: ClosedRange<Int>)
         case rate(Property<LeaseRate?>)
         case labels
-        case push
+        /// A webhook. Its options came in a later format than its URL and secrets.
+        case push(optionsSince: SettingFormat)
     }
 
     /// The name in the HTTP API.
     package let name: String
+    /// Identifies the setting in the stored encoding.
     let tag: UInt8
+    /// The first format that can store the setting.
+    let since: SettingFormat
     package let kind: Kind
 
-    init(_ name: String, tag: UInt8, _ kind: Kind) {
+    init(_ name: String, tag: UInt8, since: SettingFormat, _ kind: Kind) {
         self.name = name
         self.tag = tag
+        self.since = since
         self.kind = kind
+    }
+
+    /// Throws if the setting is in use, although the cluster's format can't store it.
+    func requireFormat(in settings: ConsumerSettings, features: ConsumerFeatures) throws(ConsumerError) {
+        if !features.contains(since.features), isSet(in: settings) { throw since.refusal(of: name) }
+        guard case .push(let optionsSince) = kind, let option = settings.push?.firstOption else { return }
+        if !features.contains(optionsSince.features) { throw optionsSince.refusal(of: option) }
+    }
+
+    /// Whether the stored encoding of these settings has this one.
+    private func isSet(in settings: ConsumerSettings) -> Bool {
+        func differs<Value: Equatable>(_ property: KeyPath<ConsumerSettings, Value>) -> Bool {
+            settings[keyPath: property] != ConsumerSettings.omitted[keyPath: property]
+        }
+        switch kind {
+        case .name(let property): return differs(property)
+        case .names(let property): return differs(property)
+        case .match: return differs(\.filter.match)
+        case .flag(let property, _): return differs(property)
+        case .number(let property, _): return differs(property)
+        case .optionalNumber(let property, _), .size(let property, _): return differs(property)
+        case .duration(let property, _): return differs(property)
+        case .optionalDuration(let property, _): return differs(property)
+        case .durations(let property, _, _): return differs(property)
+        case .rate(let property): return differs(property)
+        case .labels: return differs(\.labels)
+        case .push: return differs(\.push)
+        }
     }
 
     func validate(in settings: ConsumerSettings) throws(ConsumerError) {

@@ -22,7 +22,7 @@ package struct ConsumerSettings: Hashable, Sendable {
 
         var headerBytes: Int { headers.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count } }
 
-        /// The first option in use. Options require the fourth format.
+        /// The name of the first option in use. Everything but the URL and the secrets is an option.
         var firstOption: String? {
             if !headers.isEmpty { return "push.headers" }
             if sendsContent { return "push.body" }
@@ -128,24 +128,6 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// Whether a group may have to wait while others are served.
     var limitsGroups: Bool { groupLimit != nil || ratePerGroup != nil }
 
-    /// The first setting in use that requires the fifth format.
-    var settingOfFifthFormat: String? {
-        if removeHandled != nil { return "removeHandled" }
-        if collapse { return "collapse" }
-        if rate != nil { return "rate" }
-        return ratePerGroup == nil ? nil : "ratePerGroup"
-    }
-
-    /// The first setting in use that requires the fourth format.
-    var settingOfFourthFormat: String? {
-        if filter.recipientPrefix != nil { return "recipientPrefix" }
-        if !filter.recipients.isEmpty { return "recipients" }
-        if !filter.match.isEmpty { return "match" }
-        if maxBatchPerGroup != nil { return "maxBatchPerGroup" }
-        if delay != nil { return "delay" }
-        return maxLeasedPerGroup == nil ? push?.firstOption : "maxLeasedPerGroup"
-    }
-
     /// Checks the limits. The gateway checks the syntax of the push URL and secrets.
     package func validate() throws(ConsumerError) {
         for setting in Self.table { try setting.validate(in: self) }
@@ -175,38 +157,56 @@ package struct ConsumerSettings: Hashable, Sendable {
 }
 
 extension ConsumerSettings {
-    /// Every setting, in the order of the API's responses. Validation, the stored encoding and JSON all follow this
-    /// table. The tags are stored on disk: never change or reuse one. Tags 0, 1, 20 and 21 are reserved.
+    /// Every setting, in the order of the API's responses. Validation, the check of the cluster's format, the stored
+    /// encoding and JSON all follow this table.
+    ///
+    /// The tags are stored on disk: never change or reuse one. Tags 0, 1, 20 and 21 are reserved.
     package static let table: [ConsumerSetting] = [
-        .init("recipient", tag: 2, .name(\.recipient)),
-        .init("recipients", tag: 14, .names(\.filter.recipients)),
-        .init("recipientPrefix", tag: 15, .name(\.filter.recipientPrefix)),
-        .init("sender", tag: 3, .name(\.sender)),
-        .init("match", tag: 16, .match),
-        .init("lease", tag: 4, .duration(\.lease, .zero...ConsumerLimits.leaseMax)),
-        .init("timeout", tag: 36, .optionalDuration(\.timeout, .seconds(1)...ConsumerLimits.delayMax)),
-        .init("attempts", tag: 5, .number(\.attempts, 0...ConsumerLimits.attemptsMax)),
+        .init("recipient", tag: 2, since: .third, .name(\.recipient)),
+        .init("recipients", tag: 14, since: .fourth, .names(\.filter.recipients)),
+        .init("recipientPrefix", tag: 15, since: .fourth, .name(\.filter.recipientPrefix)),
+        .init("sender", tag: 3, since: .third, .name(\.sender)),
+        .init("match", tag: 16, since: .fourth, .match),
+        .init("lease", tag: 4, since: .third, .duration(\.lease, .zero...ConsumerLimits.leaseMax)),
+        .init("timeout", tag: 36, since: .sixth, .optionalDuration(\.timeout, .seconds(1)...ConsumerLimits.delayMax)),
+        .init("attempts", tag: 5, since: .third, .number(\.attempts, 0...ConsumerLimits.attemptsMax)),
         .init(
             "backoff",
             tag: 6,
+            since: .third,
             .durations(\.backoff, .zero...ConsumerLimits.delayMax, count: 0...ConsumerLimits.backoffStepsMax)
         ),
-        .init("maxLeased", tag: 7, .number(\.maxLeased, 1...ConsumerLimits.openMax)),
-        .init("maxLeasedPerGroup", tag: 17, .optionalNumber(\.maxLeasedPerGroup, 1...ConsumerLimits.openMax)),
-        .init("ordered", tag: 8, .flag(\.ordered)),
-        .init("maxBatchPerGroup", tag: 30, .optionalNumber(\.maxBatchPerGroup, 2...ConsumerLimits.batchMax)),
-        .init("delay", tag: 31, .optionalDuration(\.delay, .zero...ConsumerLimits.leaseMax)),
-        .init("collapse", tag: 33, .flag(\.collapse, showsFalse: false)),
-        .init("rate", tag: 34, .rate(\.rate)),
-        .init("ratePerGroup", tag: 35, .rate(\.ratePerGroup)),
-        .init("keep", tag: 9, .flag(\.keep)),
-        .init("removeHandled", tag: 32, .optionalDuration(\.removeHandled, .zero...ConsumerLimits.removeHandledMax)),
-        .init("maxMessages", tag: 37, .optionalNumber(\.maxMessages, 1...Int(Int32.max))),
-        .init("maxBytes", tag: 38, .size(\.maxBytes, 1024...Int.max)),
-        .init("paused", tag: 10, .flag(\.paused)),
-        .init("deadTo", tag: 12, .name(\.deadTo)),
-        .init("labels", tag: 13, .labels),
-        .init("push", tag: 11, .push),
+        .init("maxLeased", tag: 7, since: .third, .number(\.maxLeased, 1...ConsumerLimits.openMax)),
+        .init(
+            "maxLeasedPerGroup",
+            tag: 17,
+            since: .fourth,
+            .optionalNumber(\.maxLeasedPerGroup, 1...ConsumerLimits.openMax)
+        ),
+        .init("ordered", tag: 8, since: .third, .flag(\.ordered)),
+        .init(
+            "maxBatchPerGroup",
+            tag: 30,
+            since: .fourth,
+            .optionalNumber(\.maxBatchPerGroup, 2...ConsumerLimits.batchMax)
+        ),
+        .init("delay", tag: 31, since: .fourth, .optionalDuration(\.delay, .zero...ConsumerLimits.leaseMax)),
+        .init("collapse", tag: 33, since: .fifth, .flag(\.collapse, showsFalse: false)),
+        .init("rate", tag: 34, since: .fifth, .rate(\.rate)),
+        .init("ratePerGroup", tag: 35, since: .fifth, .rate(\.ratePerGroup)),
+        .init("keep", tag: 9, since: .third, .flag(\.keep)),
+        .init(
+            "removeHandled",
+            tag: 32,
+            since: .fifth,
+            .optionalDuration(\.removeHandled, .zero...ConsumerLimits.removeHandledMax)
+        ),
+        .init("maxMessages", tag: 37, since: .seventh, .optionalNumber(\.maxMessages, 1...Int(Int32.max))),
+        .init("maxBytes", tag: 38, since: .seventh, .size(\.maxBytes, 1024...Int.max)),
+        .init("paused", tag: 10, since: .third, .flag(\.paused)),
+        .init("deadTo", tag: 12, since: .third, .name(\.deadTo)),
+        .init("labels", tag: 13, since: .third, .labels),
+        .init("push", tag: 11, since: .third, .push(optionsSince: .fourth)),
     ]
 
     /// The values that the stored encoding omits. They are part of the format, and stay even if the defaults change.

@@ -182,9 +182,7 @@ final class DeadLetters: DispatcherPart {
         -> Int
     {
         guard !copies.contains(where: { removals.wasCarried($0.id, after: readAt) }) else { throw .outdatedRead }
-        guard context.allows(.extendedConsumers) else {
-            throw .invalid(field: "moved", rule: "requires data format 4; upgrade every node")
-        }
+        guard context.allows(.extendedConsumers) else { throw SettingFormat.fourth.refusal(of: "moved") }
         // A returned copy has a new id, so it would count as its group's latest message.
         guard discard || !consumer.settings.collapse else {
             let cause = "can't be used with collapse, because an old job would replace a newer one"

@@ -1,5 +1,6 @@
 import HTTPTypes
 import TandemAPI
+import TandemConsumers
 import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNode
@@ -29,11 +30,7 @@ extension Problem {
     }
 
     init(requiringUpgrade subject: String) {
-        self.init(
-            .notSupportedYet,
-            "\(subject) requires a newer version on every node, without --max-format. See mixed-versions or "
-                + "format-held in /status."
-        )
+        self.init(.notSupportedYet, "\(subject) requires \(SettingFormat.upgradeRemedy).")
     }
 
     /// The problem for a request that the cluster did not accept.
