@@ -83,14 +83,14 @@ final class NodeContext: Sendable {
     }
 
     /// Performs an operation on the consumer that the path names, and responds with its result.
-    func perform(
-        _ operation: ConsumerOperation,
+    func perform<Value>(
+        _ operation: TypedOperation<Value>,
         for call: RoutedRequest,
         isRepeatable: Bool = false,
-        render: @escaping @Sendable (ConsumerResult) -> Response
+        render: @escaping @Sendable (Value) -> Response
     ) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
-        let request = ConsumerRequest.consumer(try call.consumerName(), operation, visible: call.caller.visibleFilters)
+        let request = operation.on(try call.consumerName(), visible: call.caller.visibleFilters)
         try begin(call, isRepeatable: isRepeatable) { $0.respond(to: request, render: render) }
     }
 

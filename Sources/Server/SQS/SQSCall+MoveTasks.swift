@@ -41,10 +41,9 @@ extension SQSCall {
 
     func cancelMoveTask() async throws -> Response {
         let (source, id) = try fields("TaskHandle").taskHandle()
-        let (result, _) = try await call.commit(request(.cancelMove(id), on: source)) { _ in
+        let (task, _) = try await call.commit(request(TypedOperation.cancelMove(id), on: source)) { _ in
             throw SQSError(.resourceNotFoundException, "No task with this handle is running.")
         }
-        let task = result.task
         return .sqs { $0.add("ApproximateNumberOfMessagesMoved", task.moved) }
     }
 

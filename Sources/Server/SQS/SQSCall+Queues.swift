@@ -34,7 +34,7 @@ extension SQSCall {
         _ = try create(snapshot[name]?.settings)
         guard snapshot[name] == nil else { return response(withURLOf: name) }
         let creation = call.access.updateRequest(for: name, start: .latest, create)
-        let isNew = try await call.commit(creation).result.consumer.isNew
+        let isNew = try await call.commit(creation).value.isNew
         if isNew, let obstacle {
             adapter.logger.warning(
                 "created an SQS queue without removeHandled; add it with tandem queue set --remove-handled",
@@ -260,7 +260,7 @@ extension SQSCall {
             try change(&queue)
             return queue.settings
         }
-        try await call.commit(request)
+        try await call.commit(request.untyped)
         return .sqs()
     }
 }

@@ -33,7 +33,16 @@ struct SQSCall: Sendable {
     /// Builds the request for an operation. The caller needs the scope to receive from the queue.
     func request(_ operation: ConsumerOperation, on name: ExactText) throws -> ConsumerRequest {
         try call.caller.require(.receive(name))
-        return .consumer(name, operation, visible: { $0.recipient == name })
+        return .consumer(name, operation, visible: Self.isQueue(named: name))
+    }
+
+    func request<Value>(_ operation: TypedOperation<Value>, on name: ExactText) throws -> TypedRequest<Value> {
+        try call.caller.require(.receive(name))
+        return operation.on(name, visible: Self.isQueue(named: name))
+    }
+
+    private static func isQueue(named name: ExactText) -> @Sendable (MessageFilter) -> Bool {
+        { $0.recipient == name }
     }
 }
 

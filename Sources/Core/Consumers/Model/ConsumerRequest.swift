@@ -135,7 +135,7 @@ package enum ConsumerOperation: Sendable {
     }
 }
 
-/// The result of a successful request.
+/// The result of a successful request. Handlers read it through `TypedRequest`, which knows the case of each request.
 package enum ConsumerResult: Hashable, Sendable {
     case done
     indirect case consumer(Consumer, isNew: Bool)

@@ -24,10 +24,10 @@ extension Caller {
     }
 
     func request(setting body: HookBody, in snapshot: ConsumerSnapshot, preconditionsOf call: RoutedRequest? = nil)
-        throws(Problem) -> ConsumerRequest
+        throws(Problem) -> TypedRequest<Defined<Hook>>
     {
         try requireDefinition(of: body.requested, in: snapshot)
-        return .hook(body.requested.name, provider: body.requested.provider) { current in
+        return .setHook(body.requested.name, provider: body.requested.provider) { current in
             if current != nil { try Hook.requireRemoval(of: current, by: self) }
             if let call { try Hook.checkPreconditions(of: call, on: current) }
             return try body.hook(replacing: current, owner: hookOwner)

@@ -28,9 +28,8 @@ struct ConsumerHandler: RouteHandler {
         }
         let update: @Sendable (ConsumerAttempt, Departures?) -> Void = { step, skipped in
             let request = step.access.updateRequest(for: name, start: body.start, skipping: skipped, change)
-            step.respond(to: request) { result in
-                let (consumer, isNew) = result.consumer
-                return .resource(isNew: isNew) { $0.add(consumer, for: call.caller) }
+            step.respond(to: request) { defined in
+                .resource(isNew: defined.isNew) { $0.add(defined.resource, for: call.caller) }
             }
         }
         try node.begin(call, isRepeatable: true) { step in
@@ -80,7 +79,7 @@ struct ConsumerHandler: RouteHandler {
     }
 
     func remove(_ call: RoutedRequest) throws(Problem) {
-        try node.perform(.remove, for: call) { _ in .noContent }
+        try node.perform(.ignoringResult(of: .remove), for: call) { .noContent }
     }
 
     func show(_ call: RoutedRequest) throws(Problem) {

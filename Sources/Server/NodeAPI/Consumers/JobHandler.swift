@@ -28,9 +28,9 @@ struct JobHandler: RouteHandler {
         let reason = try fields.string("reason")
         try node.serve(call) { step in
             let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
-            let operation = ConsumerOperation.cancel(ids: current, reason: reason)
-            let done = try await step.commit(.consumer(name, operation, visible: call.caller.visibleFilters))
-            return .object { $0.add("count", done.result.count) }.stored(copies: done.copies)
+            let operation = TypedOperation.cancel(ids: current, reason: reason)
+            let done = try await step.commit(operation.on(name, visible: call.caller.visibleFilters))
+            return .object { $0.add("count", done.value) }.stored(copies: done.copies)
         }
     }
 

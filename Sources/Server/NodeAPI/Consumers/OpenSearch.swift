@@ -101,10 +101,10 @@ extension FailureSelection {
     /// Performs an operation on the selected messages, by default dead ones, and returns the sum of its counts.
     ///
     /// It commits one page at a time, and continues after the request's deadline.
-    func perform(on consumer: Consumer, _ step: ConsumerAttempt, _ operation: ([UInt64]) -> ConsumerOperation)
+    func perform(on consumer: Consumer, _ step: ConsumerAttempt, _ operation: ([UInt64]) -> TypedOperation<Int>)
         async throws -> (count: Int, copies: Int)
     {
-        try step.caller.require(operation([]), on: consumer.settings)
+        try step.caller.require(operation([]).untyped, on: consumer.settings)
         let search = OpenSearch(name: consumer.name, state: state ?? .dead, selection: self, returnsMessages: false)
         var page = OpenSearch.Page(last: 0, more: true)
         var total = (count: 0, copies: 0)
@@ -114,8 +114,8 @@ extension FailureSelection {
             page = try await search.page(after: page.last, limit: ConsumerLimits.batchMax, in: snapshot, step)
             guard !page.found.isEmpty else { continue }
             let next = operation(page.found.map(\.open.id))
-            let done = try await step.commit(.consumer(consumer.name, next, visible: step.caller.visibleFilters))
-            total = (total.count + done.result.count, done.copies)
+            let done = try await step.commit(next.on(consumer.name, visible: step.caller.visibleFilters))
+            total = (total.count + done.value, done.copies)
         }
         return total
     }

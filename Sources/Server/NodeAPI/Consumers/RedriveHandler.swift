@@ -13,8 +13,8 @@ struct RedriveHandler: RouteHandler {
         let body = try RedriveRequest(messages.fields(of: call, RedriveRequest.names, example: nil))
         let (ids, selection, discard, isMoved) = (body.ids, body.selection, body.discard, body.isMoved)
         guard isMoved || !selection.selectsAll || selection.state == .waiting else {
-            return try node.perform(.redrive(ids: ids, discard: discard), for: call) { result in
-                .object { $0.add("count", result.count) }
+            return try node.perform(.redrive(ids: ids, discard: discard), for: call) { count in
+                .object { $0.add("count", count) }
             }
         }
         let name = try call.consumerName()
@@ -115,7 +115,7 @@ private struct MovedRedrive: Sendable {
     }
 
     private func redrive(_ messages: [Message], readAt: UInt64) async throws -> Int {
-        let operation = ConsumerOperation.redriveMoved(
+        let operation = TypedOperation.redriveMoved(
             messages.filter {
                 consumer.mayRedrive($0, in: snapshot.state)
                     && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
@@ -123,7 +123,7 @@ private struct MovedRedrive: Sendable {
             discard: discard,
             readAt: readAt
         )
-        let request = ConsumerRequest.consumer(consumer.name, operation, visible: step.caller.visibleFilters)
-        return try await step.commit(request).result.count
+        let request = operation.on(consumer.name, visible: step.caller.visibleFilters)
+        return try await step.commit(request).value
     }
 }

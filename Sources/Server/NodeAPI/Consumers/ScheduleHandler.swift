@@ -108,8 +108,8 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
                 let envelopes = Dictionary(uniqueKeysWithValues: allowed.map { ($0.number, $0.draft.envelope) })
                 return (envelopes, page.last, page.more)
             }
-            let (result, copies) = try await step.commit(.cancelSchedules(envelopes))
-            return call.page(after: "\(last)", more: more) { $0.add("count", result.count) }.stored(copies: copies)
+            let (count, copies) = try await step.commit(TypedRequest.cancelSchedules(envelopes))
+            return call.page(after: "\(last)", more: more) { $0.add("count", count) }.stored(copies: copies)
         }
     }
 

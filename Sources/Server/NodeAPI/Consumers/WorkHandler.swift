@@ -41,39 +41,34 @@ struct WorkHandler: RouteHandler {
         try acknowledge(ack, in: limited)
     }
 
-    private typealias Ack = @Sendable (_ send: [[UInt8]], _ lost: Departures) -> ConsumerOperation
-
     private func acknowledge(_ ack: AckRequest, in call: RoutedRequest) throws(Problem) {
-        let (through, from, leases) = (ack.through, ack.from, ack.leases)
+        let handled: HandledMessages =
+            if let through = ack.through { .through(through, from: ack.from) } else { .leases(ack.leases) }
         let worker = ack.next == nil ? nil : try call.workerName()
         let next: ConsumerOperation? = ack.next.map { .lease(max: $0.count, duration: $0.duration, worker: worker) }
-        let operation: Ack = { send, lost in
-            through.map { .ackThrough($0, from: from, send: send, lost: lost) } ?? .ack(leases, send: send)
-        }
         let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
         guard let source = ack.send else {
             let name = try call.consumerName()
             let visible = call.caller.visibleFilters
-            return try node.begin(call, isRepeatable: from == nil) { step in
-                step.skipped.countLost(of: name, through: through) { lost in
-                    let ack = ConsumerRequest.consumer(name, operation([], lost), visible: visible)
-                    step.acks.acknowledge(ack, next: next) { step, _, copies in
+            return try node.begin(call, isRepeatable: ack.from == nil) { step in
+                step.skipped.countLost(of: name, through: handled.lastID) { lost in
+                    let ack = ConsumerRequest.consumer(name, handled.ack(lost: lost), visible: visible)
+                    step.acks.acknowledge(.ignoringResult(of: ack), next: next) { step, _, copies in
                         step.respond { .noContent.stored(copies: copies) }
                     }
                 }
             }
         }
         let body = try MessageBody(nested: source, messages.bodyLimits)
-        try acknowledge(call, sending: body, key: key, next: next, through: through, operation)
+        try acknowledge(handled, in: call, sending: body, key: key, next: next)
     }
 
     private func acknowledge(
-        _ call: RoutedRequest,
+        _ handled: HandledMessages,
+        in call: RoutedRequest,
         sending body: MessageBody,
         key: IdempotencyKey?,
-        next: ConsumerOperation?,
-        through: UInt64?,
-        _ operation: @escaping Ack
+        next: ConsumerOperation?
     ) throws(Problem) {
         let request = call.exchange.request
         try call.caller.requireSend(body)
@@ -82,7 +77,7 @@ struct WorkHandler: RouteHandler {
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
         let name = try call.consumerName()
         guard !body.isScheduled else {
-            let ack = (consumer: name, operation: operation([], Departures()), next: next)
+            let ack = (consumer: name, handled: handled, next: next)
             return try ScheduleHandler(node: node).schedule(
                 body.drafts(),
                 key: key,
@@ -95,14 +90,14 @@ struct WorkHandler: RouteHandler {
         let visible = call.caller.visibleFilters
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try node.begin(call, isRepeatable: key != nil) { step in
-            step.skipped.countLost(of: name, through: through) { lost in
-                let change = ConsumerRequest.consumer(name, operation(payloads, lost), visible: visible)
+            step.skipped.countLost(of: name, through: handled.lastID) { lost in
+                let change = TypedOperation.ack(handled, sending: payloads, lost: lost).on(name, visible: visible)
                 step.acks.acknowledge(change, key: key, next: next) { step, result, copies in
-                    if case .repeated(let ids) = result {
-                        return node.log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
+                    switch result {
+                    case .new(let sent):
+                        step.respond { reply.response(ids: sent.ids, .synced(copies: copies)) { sent.stamps[$0] } }
+                    case .repeated(let ids): node.log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
                     }
-                    let (ids, stamps) = result.sentMessages
-                    step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
                 }
             }
         }
@@ -112,11 +107,11 @@ struct WorkHandler: RouteHandler {
     func changeLeases(_ change: LeaseChange) -> Route.Handler {
         { call throws(Problem) in
             let operation = try messages.operation(change, in: call)
-            guard change == .extend else {
-                return try node.perform(operation, for: call, isRepeatable: true) { _ in .noContent }
+            guard case .extend(let leases, let duration) = operation else {
+                return try node.perform(.ignoringResult(of: operation), for: call, isRepeatable: true) { .noContent }
             }
-            try node.perform(operation, for: call, isRepeatable: true) { result in
-                .object { $0.add("until", result.leaseEnd.description) }
+            try node.perform(.extend(leases, duration: duration), for: call, isRepeatable: true) { until in
+                .object { $0.add("until", until.description) }
             }
         }
     }

@@ -19,10 +19,11 @@ struct HookHandler: RouteHandler {
         let body = try HookBody(fields, name: name)
         let change = try call.caller.request(setting: body, in: replica.recentConsumers, preconditionsOf: call)
         try node.begin(call, isRepeatable: true) { step in
-            step.perform(change) { result, copies in
-                let (hook, isNew) = result.hook
-                if isNew { node.activity.hooks.forget(name) }
-                step.respond { .resource(isNew: isNew) { describe(hook, to: &$0) }.stored(copies: copies) }
+            step.perform(change) { hook, copies in
+                if hook.isNew { node.activity.hooks.forget(name) }
+                step.respond {
+                    .resource(isNew: hook.isNew) { describe(hook.resource, to: &$0) }.stored(copies: copies)
+                }
             }
         }
     }

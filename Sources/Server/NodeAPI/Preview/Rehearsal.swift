@@ -63,7 +63,7 @@ final class Rehearsal {
             directives.append(.removeRule(name))
         case "PUT /hooks/NAME":
             let body = try HookBody(change.body(HookBody.names, ignoring: HookBody.readOnlyNames), name: name)
-            try decide(caller.request(setting: body, in: snapshot))
+            try decide(caller.request(setting: body, in: snapshot).untyped)
         case "DELETE /hooks/NAME": try decide(caller.request(removingHook: name))
         case "PUT /recurring/NAME", "PATCH /recurring/NAME": try setRecurring(change)
         case "DELETE /recurring/NAME": try decide(caller.request(removingRecurring: name))
@@ -95,7 +95,7 @@ final class Rehearsal {
         )
         if let draft = body.draft, let denial = caller.denial(of: draft, isRecurring: true) { throw denial }
         let update = try RecurringUpdate(change.name, body, by: caller, in: snapshot, node: step.node)
-        if case .request(let request) = update.effect { try decide(.recurring(request)) }
+        if case .request(let request) = update.effect { try decide(request.untyped) }
     }
 
     private func setConsumer(_ listed: ListedChange) throws {
@@ -108,7 +108,7 @@ final class Rehearsal {
             try change.applied(to: $0)
         }
         let earlier = caller.isTenant ? snapshot : nil
-        try decide(request)
+        try decide(request.untyped)
         changed.insert(listed.name)
         // The request's own check does not see the earlier requests of the list.
         guard let earlier, let new = snapshot[listed.name]?.settings else { return }

@@ -36,9 +36,11 @@ struct RecurringHandler: RouteHandler {
             switch update.effect {
             case .unchanged(let recurring): return .object { describe(recurring, in: update.zone, to: &$0) }
             case .request(let request):
-                let (result, copies) = try await step.commit(.recurring(request))
-                let (recurring, isNew) = result.recurring
-                return .resource(isNew: isNew) { describe(recurring, in: update.zone, to: &$0) }.stored(copies: copies)
+                let (defined, copies) = try await step.commit(request)
+                let response = Response.resource(isNew: defined.isNew) {
+                    describe(defined.resource, in: update.zone, to: &$0)
+                }
+                return response.stored(copies: copies)
             }
         }
     }
@@ -47,7 +49,7 @@ struct RecurringHandler: RouteHandler {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let name = try call.name(of: Recurring.kind)
         let request = call.caller.request(removingRecurring: name)
-        try node.begin(call) { $0.respond(to: request) { _ in .noContent } }
+        try node.begin(call) { $0.respond(to: .ignoringResult(of: request)) { .noContent } }
     }
 
     /// Stores an occurrence as an ordinary write, which leaves the recurring message as it is.

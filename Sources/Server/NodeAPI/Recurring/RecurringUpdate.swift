@@ -9,7 +9,7 @@ import TandemNode
 /// that the request still has the same result.
 struct RecurringUpdate: Sendable {
     enum Effect: Sendable {
-        case request(RecurringRequest)
+        case request(TypedRequest<Defined<Recurring>>)
         case unchanged(Recurring)
     }
 
@@ -52,13 +52,18 @@ struct RecurringUpdate: Sendable {
         let needsZone = !plan.onlyPauses || !plan.isPaused
         let rules = needsZone ? try Self.loadZone(of: &definition.timetable) : .utc
         let wasRevoked = current?.progress.state == .revoked
-        var request = RecurringRequest(name, .set(definition, isPaused: plan.isPaused, zone: rules)) { latest in
+        let request = TypedRequest.setRecurring(
+            name,
+            to: definition,
+            isPaused: plan.isPaused,
+            zone: rules,
+            isConfined: caller.prefix != nil
+        ) { latest in
             let isNewlyRevoked = latest?.progress.state == .revoked && !wasRevoked
             guard try decide(latest) == plan, !isNewlyRevoked else {
                 throw Problem(.overloaded, "Another request has just changed the recurring message. Retry.")
             }
         }
-        request.isConfined = caller.prefix != nil
         zone = rules
         effect = .request(request)
     }

@@ -89,7 +89,7 @@ package struct AccessCheck: AttemptPart {
         start: ConsumerOperation.Position,
         skipping skipped: Departures? = nil,
         _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings
-    ) -> ConsumerRequest {
+    ) -> TypedRequest<Defined<Consumer>> {
         let recent = caller.isTenant ? replica.recentConsumers : nil
         let update: @Sendable (ConsumerSettings?) -> Result<ConsumerSettings, ConsumerError> = { current in
             do {
@@ -101,7 +101,7 @@ package struct AccessCheck: AttemptPart {
                 return .failure(.updateRejected(UpdateRejection(error)))
             }
         }
-        return .consumer(name, skipped.map { .change(unread: $0, update) } ?? .set(start: start, update))
+        return TypedOperation.set(start: start, skipping: skipped, update).on(name)
     }
 
     /// Continues unless the caller's application has used its share of the space for schedules.

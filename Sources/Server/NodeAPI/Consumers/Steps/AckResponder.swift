@@ -18,26 +18,26 @@ struct AckResponder: AttemptPart {
     /// Performs an ack, and the lease request `next` if there is one.
     ///
     /// - Parameter reply: sends the response to the ack through the given attempt, which adds the deliveries.
-    func acknowledge(
-        _ ack: ConsumerRequest,
+    func acknowledge<Value>(
+        _ ack: TypedRequest<Value>,
         key: IdempotencyKey? = nil,
         next: ConsumerOperation?,
-        reply: @escaping @Sendable (ConsumerAttempt, ConsumerResult, _ copies: Int) throws -> Void
+        reply: @escaping @Sendable (ConsumerAttempt, Value, _ copies: Int) throws -> Void
     ) {
-        guard let next, case .consumer(let name, _, _) = ack else {
-            return step.perform(ack, key: key) { try reply(step, $0, $1) }
+        guard let next, case .consumer(let name, _, _) = ack.untyped else {
+            return step.perform(ack.untyped, key: key) { try reply(step, ack.value(of: $0), $1) }
         }
         let results = Rendezvous<(result: ConsumerResult, copies: Int), Amendment> { acknowledged, amendment in
             var amended = step
             amended.pending.exchange = TransformingResponder(exchange: pending.exchange, amend: amendment)
-            step.run { try reply(amended, acknowledged.result, acknowledged.copies) }
+            step.run { try reply(amended, ack.value(of: acknowledged.result), acknowledged.copies) }
         }
         let lease = NextLease(next) { outcome in
             node.activity.record(.consumer(name, next), outcome, holder: caller.token?.claims.slotHolder, at: now)
             let deliveries: [LeasedMessage] = if case .success(.leased(let leased), _) = outcome { leased } else { [] }
             results.provide(second: amendment(adding: deliveries, of: name))
         }
-        step.perform(ack, key: key, leasing: lease) { results.provide(first: ($0, $1)) }
+        step.perform(ack.untyped, key: key, leasing: lease) { results.provide(first: ($0, $1)) }
     }
 
     private typealias Amendment = @Sendable (inout Response) -> Void

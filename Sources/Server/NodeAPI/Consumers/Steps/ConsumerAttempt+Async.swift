@@ -46,6 +46,14 @@ extension ConsumerAttempt {
         try await awaiting { done in perform(request, then: { done((result: $0, copies: $1)) }, otherwise: recover) }
     }
 
+    package func commit<Value>(
+        _ request: TypedRequest<Value>,
+        otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) }
+    ) async throws -> (value: Value, copies: Int) {
+        let (result, copies) = try await commit(request.untyped, otherwise: recover)
+        return (try request.value(of: result), copies)
+    }
+
     /// Waits until the memory budget has space for a response.
     func reserve(responseBytes bytes: Int = MessageQuery.usualBytesMax) async throws -> MemoryReservation {
         let (memory, share) = (node.configuration.server.memory, caller.memoryShare)

@@ -64,8 +64,8 @@ package struct ConsumerAttempt: Sendable {
     package func respond(_ render: @escaping @Sendable () -> Response) { pending.exchange.respond(with: render) }
 
     /// Performs a request, and responds with its result and its durability.
-    func respond(to request: ConsumerRequest, render: @escaping @Sendable (ConsumerResult) -> Response) {
-        perform(request) { result, copies in respond { render(result).stored(copies: copies) } }
+    func respond<Value>(to request: TypedRequest<Value>, render: @escaping @Sendable (Value) -> Response) {
+        perform(request) { value, copies in respond { render(value).stored(copies: copies) } }
     }
 
     func run(_ step: () throws -> Void) {
@@ -109,6 +109,21 @@ package struct ConsumerAttempt: Sendable {
             return read { try next($0[name]?.settings) }
         }
         run { try next(consumer.settings) }
+    }
+
+    /// Performs a request, and continues with the value of its result.
+    func perform<Value>(
+        _ request: TypedRequest<Value>,
+        then next: @escaping @Sendable (Value, _ copies: Int) throws -> Void,
+        otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
+        submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
+    ) {
+        perform(
+            request.untyped,
+            then: { result, copies in try next(request.value(of: result), copies) },
+            otherwise: recover,
+            submitted: submitted
+        )
     }
 
     /// Continuations may run inside a replica turn, so they must not block.
@@ -155,7 +170,6 @@ package struct ConsumerAttempt: Sendable {
             submitted(id)
         }
     }
-
 }
 
 /// One job within a `ConsumerAttempt`.

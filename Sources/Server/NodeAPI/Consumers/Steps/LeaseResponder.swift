@@ -31,9 +31,8 @@ package struct LeaseResponder: AttemptPart {
         pending.exchange.onHangUp { hangUp.cancel() }
         guard !hangUp.isCancelled else { return }
         let remainingWait = max(.zero, pending.begun + wait - .now)
-        let operation = ConsumerOperation.lease(max: count, duration: duration, wait: remainingWait, worker: worker)
-        step.perform(.consumer(name, operation, visible: caller.visibleFilters)) { result, copies in
-            let deliveries = result.deliveries
+        let operation = TypedOperation.lease(max: count, duration: duration, wait: remainingWait, worker: worker)
+        step.perform(operation.on(name, visible: caller.visibleFilters)) { deliveries, copies in
             guard !deliveries.isEmpty else { return step.respond { render([]).stored(copies: copies) } }
             let attachLeases = tracking(deliveries, of: name, mayDeliverAgain: mayDeliverAgain)
             deliver(deliveries) { deliveries in
@@ -123,9 +122,9 @@ package struct LeaseResponder: AttemptPart {
         render: @escaping @Sendable ([LeasedMessage]) -> Response,
         otherwise: @escaping @Sendable () -> Void
     ) {
-        let operation = ConsumerOperation.extend(leases.map(\.lease), duration: duration)
-        step.perform(.consumer(name, operation, visible: caller.visibleFilters)) { result, _ in
-            let extended = leases.map { (lease: $0.lease, attempt: $0.attempt, until: result.leaseEnd) }
+        let operation = TypedOperation.extend(leases.map(\.lease), duration: duration)
+        step.perform(operation.on(name, visible: caller.visibleFilters)) { until, _ in
+            let extended = leases.map { (lease: $0.lease, attempt: $0.attempt, until: until) }
             step.runAsync { deliver(try await readAgain(extended, bytesMax: .max), render: render) }
         } otherwise: { _ in
             otherwise()

@@ -41,7 +41,7 @@ package struct MessageWriter: AttemptPart {
             }
         }
         let payloads = drafts.map { (key: $0.key, payload: Command.unstampedPayload(of: $0.draft)) }
-        step.perform(.consumer(name, .sendOnce(payloads))) { result, _ in try next(result.storedIDs) }
+        step.perform(TypedOperation.sendOnce(payloads).on(name)) { ids, _ in try next(ids) }
     }
 
     /// - Parameters:
@@ -55,18 +55,19 @@ package struct MessageWriter: AttemptPart {
     ) {
         let submit: @Sendable () -> Void = {
             let timed = drafts.map { (draft: $0, deliver: $0.deliver ?? .after(.zero)) }
-            let change = ack.map {
-                ConsumerRequest.consumer(
-                    $0.consumer,
-                    .scheduling(timed, with: $0.operation),
-                    visible: caller.visibleFilters
-                )
+            let change: TypedRequest<Keyed<[ScheduledDraft]>>
+            if let ack {
+                let operation = TypedOperation.ack(ack.handled, scheduling: timed)
+                change = operation.on(ack.consumer, visible: caller.visibleFilters)
+            } else {
+                change = .schedule(timed)
             }
-            step.acks.acknowledge(change ?? .schedule(timed), key: key, next: ack?.next) { replying, result, copies in
-                guard case .repeated(let numbers) = result else {
-                    return try reply(replying, result.drafts, copies, false)
+            step.acks.acknowledge(change, key: key, next: ack?.next) { replying, result, copies in
+                switch result {
+                case .new(let scheduled): try reply(replying, scheduled, copies, false)
+                case .repeated(let numbers):
+                    step.runAsync { try await reply(replying, readRepeated(numbers, of: drafts), copies, true) }
                 }
-                step.runAsync { try await reply(replying, readRepeated(numbers, of: drafts), copies, true) }
             }
         }
         step.access.charge(caller.isLimited ? daysOfDelay(of: drafts) : 0, of: .schedules) {
@@ -106,8 +107,8 @@ package struct MessageWriter: AttemptPart {
         // A second task is rejected, so don't charge for it.
         let isRunning = snapshot.moveTasks(of: consumer.name).first?.status == .running
         if caller.isLimited, !isRunning { try await chargeCopies(of: consumer, in: snapshot) }
-        let start = ConsumerRequest.consumer(consumer.name, .startMove(confined), visible: caller.visibleFilters)
-        return try await step.commit(start).result.task
+        let start = TypedOperation.startMove(confined).on(consumer.name, visible: caller.visibleFilters)
+        return try await step.commit(start).value
     }
 
     /// Takes the unhandled messages from the allowance `stored`, one page at a time. Otherwise one request could copy
@@ -128,7 +129,7 @@ package struct MessageWriter: AttemptPart {
 }
 
 /// An ack whose `send` has `deliver`.
-typealias SchedulingAck = (consumer: ExactText, operation: ConsumerOperation, next: ConsumerOperation?)
+typealias SchedulingAck = (consumer: ExactText, handled: HandledMessages, next: ConsumerOperation?)
 
 extension KeyStub {
     /// Fills in the finished schedules that compaction has removed, using the drafts of the retried request.
