@@ -13,7 +13,9 @@ final class Attempts: DispatcherPart {
         var isDead = false
     }
 
+    /// The periods that are not charged to leases.
     var outages: Outages
+    /// The latest timeouts that counted as attempts, for monitoring.
     private(set) var timeouts = LeaseTimeouts()
 
     override init(_ context: DispatchContext) {
@@ -43,6 +45,7 @@ final class Attempts: DispatcherPart {
             let reason = timeout.map { "timed out after \($0.shortForm)" } ?? expiry.reason
             timeouts.add(leased, of: consumer.name, reason: reason)
             message = failed(message, of: consumer, Failure(reason: reason))
+            // A revoked lease gets no expiry, so its worker can't resume it.
             guard timeout == nil else { return message }
         }
         if context.allows(.typedMarkers) { message.storedExpiry = expiry }
@@ -127,6 +130,7 @@ final class Attempts: DispatcherPart {
 }
 
 extension OpenMessage {
+    /// A copy of the message that is in this state from `now`, and next due at `until`.
     func entering(_ state: State, at now: Timestamp, until: Timestamp) -> OpenMessage {
         var message = self
         message.state = state

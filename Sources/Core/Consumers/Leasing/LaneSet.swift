@@ -52,8 +52,8 @@ final class LaneSet {
 
     /// Whether the consumer has a total of expired messages. Reads then return those too.
     var countsExpired = false
-    /// The lost messages that the lanes have passed, but the stored position has not. They are counted in the batch
-    /// that stores the position, so that a failover neither repeats nor loses the count.
+    /// The expired and dropped messages that the lanes have passed, but the stored position has not. They are counted
+    /// in the batch that stores the position, so that a failover neither repeats nor loses the count.
     private(set) var losses = SortedMap<UInt64, JobOutcome>()
 
     init(_ filter: MessageFilter, _ stored: LaneCursors?, lastMessage: UInt64, cache: MessageCache) {
@@ -68,6 +68,7 @@ final class LaneSet {
     }
 
     var all: some Sequence<Lane> { byGroup.values.joined() }
+    /// Whether every stored cursor has its `Lane`.
     var isRestored: Bool { restoring == nil }
     var needsDiscoveryRead: Bool { discovered < unobserved }
     /// The id through which all lanes are discovered; `.max` if that covers all applied messages.

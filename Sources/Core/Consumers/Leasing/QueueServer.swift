@@ -26,6 +26,7 @@ struct QueueServer {
         if !consumer.isWatched, context.allows(.safeQueues) { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
+        // Each request makes the queue read further ahead, up to two of the largest leases.
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
         if consumer.settings.collapse {
             queue.groupBatch = LeaseSelector.collapsePrefetch
@@ -42,6 +43,7 @@ struct QueueServer {
         queues.wake(queue)
     }
 
+    /// Serves the woken queues in order, until the batch is full.
     mutating func advance() {
         if sweeping.isRunning { sweep() }
         queues.continueWaking()
@@ -51,7 +53,9 @@ struct QueueServer {
         }
     }
 
+    /// Does the queue's maintenance, serves its lease requests, and then reads ahead for the next ones.
     private mutating func serve(_ queue: DeliveryQueue) {
+        // The queue may have been removed or replaced since it was woken.
         guard queues[queue.name] === queue, var consumer = context[queue.name] else { return }
         deadLetters.serve(queue, of: consumer)
         leases.tracker.packOldestDeadLetters(of: consumer)
