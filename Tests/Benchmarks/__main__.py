@@ -107,7 +107,8 @@ def main():
         parser.error(f"--stored must be at least {data.READER_MESSAGES}")
 
     Tandem.binary = options.binary
-    print(machine(), end="\n\n", flush=True)
+    version = subprocess.check_output([options.binary, "--version"], text=True).strip()
+    print(f"Tandem {version} on {machine()}", end="\n\n", flush=True)
     with tempfile.TemporaryDirectory(prefix="tandem-benchmark-") as folder:
         if options.kind == "peers":
             lines = Peers(Programs(folder), options.seconds, options.baseline).table(options.row, options.rounds)

@@ -1,4 +1,5 @@
 # Prometheus alert rules for Tandem. Give each cluster its own job, with "tandem" in its name. See docs/operate/alerts.md.
+# `deploy/site generate` writes that page from these rules and their #| comments.
 groups:
   - name: tandem
     rules:
@@ -13,6 +14,7 @@ groups:
           summary: "{{ $labels.job }} has no reachable primary"
           description: Writes are failing. Start the stopped nodes, or repair the network.
           runbook_url: docs/operate/alerts.md#tandemnoprimary
+        #| If a majority is gone for good, [recover from quorum loss](recovery.md#recover-from-quorum-loss).
 
       - alert: TandemScrapeFailing
         expr: max by (job) (up{job=~".*tandem.*"}) == 0
@@ -24,6 +26,8 @@ groups:
             The nodes reject the scrape's token, Prometheus rejects their certificates, or all of them are down. See the
             error under Status > Targets, and run `tandem status`.
           runbook_url: docs/operate/alerts.md#tandemscrapefailing
+        #| The other alerts can't fire meanwhile. For 401 or 403, give Prometheus a new token with the scope `status`.
+        #| For a certificate error, give it the current CA file.
 
       - alert: TandemNodeDown
         expr: up{job=~".*tandem.*"} == 0
@@ -33,6 +37,7 @@ groups:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
           description: Start the node. If it is running, check Prometheus's CA file and token.
           runbook_url: docs/operate/alerts.md#tandemnodedown
+        #| If it is lost, [replace it](recovery.md#replace-a-node).
 
       - alert: TandemNodeNotReady
         expr: tandem_ready == 0
@@ -52,6 +57,7 @@ groups:
           description: >-
             See the problem in `tandem status`, and its remedy at http://{{ $labels.instance }}/problems/{{ $labels.name }}.
           runbook_url: docs/operate/alerts.md#tandemcriticalproblem
+        #| Messages are rejected or at risk. [Monitoring](monitoring.md#status) lists the action for each problem.
 
       - alert: TandemProblem
         expr: |
@@ -83,6 +89,19 @@ groups:
           summary: "{{ $labels.instance }} stalled for at least half of the election timeout"
           description: Find "a slow turn" and its cause in the node's log, or raise --election-timeout.
           runbook_url: docs/operate/alerts.md#tandemslowturn
+        #|
+        #| A node sends no heartbeat during one iteration (*turn*) of its event loop, so a slow one can cost the primary
+        #| its role.
+        #|
+        #| | `cause` | Look for |
+        #| |---|---|
+        #| | `writes`, `applying`, `replication` | Very large batches, or a slow disk on a node that is catching up |
+        #| | `consumers` | Many queues or timers that become due together |
+        #| | `reads`, `responses` | Thousands of requests at the same moment |
+        #| | `maintenance`, `administration` | A change of retention or membership at that time |
+        #| | A different one each time | CPU throttling, swapping or a paused virtual machine |
+        #|
+        #| If you can't remove the cause, set the timeout to three times the peak of `tandem_longest_turn_seconds`.
 
       - alert: TandemReplicationLag
         expr: max by (job, member) (tandem_member_lag_entries) > 10000
@@ -92,6 +111,7 @@ groups:
           summary: "{{ $labels.member }} is {{ $value | humanize }} entries behind"
           description: Check the member's disk and network, or remove it if it will not return.
           runbook_url: docs/operate/alerts.md#tandemreplicationlag
+        #| See [Remove a node](membership.md#remove-a-node).
 
       - alert: TandemDiskStalled
         expr: tandem_problem{name="disk-stalled"} == 1
@@ -100,6 +120,13 @@ groups:
           summary: "The disk of {{ $labels.instance }} is not responding"
           description: Check the volume and the kernel log. If the disk is lost, replace the node.
           runbook_url: docs/operate/alerts.md#tandemdiskstalled
+        #|
+        #| The node has waited for at least three seconds. When the disk responds again, it catches up without a restart.
+        #|
+        #| - If `tandem status` shows another primary and `COMMITTED` grows, clients are being served, but the cluster
+        #|   may not survive another failure. A single node, or a pair without a witness, accepts no writes.
+        #| - Kill the node before you [replace it](recovery.md#replace-a-node). In a pair without a witness, first
+        #|   [promote the other node](recovery.md#recover-from-quorum-loss).
 
       - alert: TandemSlowDisk
         expr: max_over_time(tandem_problem{name="disk-slow"}[2m]) == 1
@@ -109,6 +136,8 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow"
           description: Move other workloads off the disk, or use a faster one.
           runbook_url: docs/operate/alerts.md#tandemslowdisk
+        #| Its writes take 100 ms or more on average, and `tandem_sync_duration_seconds` also shows rare pauses.
+        #| A primary [gives way](../reference/guarantees.md#disk-failures) to much faster nodes.
 
       - alert: TandemDiskWillFill
         expr: predict_linear(tandem_storage_free_bytes[6h], 24 * 3600) < 0
@@ -118,6 +147,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           description: Add space, or limit the log with `tandem retention set`.
           runbook_url: docs/operate/alerts.md#tandemdiskwillfill
+        #| [Find what uses the space](../use/troubleshooting.md#the-disk-fills-up).
 
       # The range remembers a node that is gone, and abs() keeps a clock that was ahead from hiding the alert. The last
       # two lines spare a cluster that is new or no longer scraped.
@@ -134,6 +164,8 @@ groups:
             old{{ else }}{{ $labels.job }} has no complete backup file{{ end }}
           description: Run `tandem backup`, and check the job that should run it.
           runbook_url: docs/operate/alerts.md#tandembackupold
+        #| The rule expects a [complete backup file](backup.md#monitor-backups) every 26 hours, starting when the cluster
+        #| is created. Adjust it to your schedule, or remove it if the cluster needs no backup files.
 
       - alert: TandemCleaningPaused
         expr: max by (job) (tandem_problem{name="cleaning-paused"}) == 1
@@ -143,6 +175,7 @@ groups:
           summary: "Compaction of {{ $labels.job }} is paused"
           description: The log grows meanwhile. Remove the obstacle that `tandem status` names.
           runbook_url: docs/operate/alerts.md#tandemcleaningpaused
+        #| See [Size the disks](retention.md#size-the-disks).
 
       # Compaction starts at the latest at 1.5 times the live bytes, plus a segment.
       - alert: TandemCompactionBehind
@@ -153,6 +186,7 @@ groups:
           summary: "The log of {{ $labels.job }} is more than three times as large as its live data"
           description: Look for cleaning-paused in `tandem status`. Otherwise use faster disks, or write less.
           runbook_url: docs/operate/alerts.md#tandemcompactionbehind
+        #| If you have raised `--segment-size`, raise the rule's 1 GiB to four segments.
 
       - alert: TandemQuotaRefusing
         expr: sum by (job) (rate(tandem_quota_refusals_total[5m])) > 0
@@ -162,6 +196,7 @@ groups:
           summary: "A quota of {{ $labels.job }} refuses senders"
           description: Find the recipient in `tandem status`. Add workers, or raise the limit of its rule.
           runbook_url: docs/operate/alerts.md#tandemquotarefusing
+        #| The limit is a [queue's size](retention.md#a-queues-size) or a [quota](retention.md#quotas).
 
       - alert: TandemSubjectRefused
         expr: max by (job) (tandem_notice{name="subject-refused"}) == 1
@@ -171,6 +206,7 @@ groups:
           summary: "A limit of {{ $labels.job }} refuses a subject"
           description: Find the subject in `tandem status`. Raise its limit, or slow it down or revoke it.
           runbook_url: docs/operate/alerts.md#tandemsubjectrefused
+        #| See [Rates](../reference/limits.md#rates).
 
       - alert: TandemErasureOverdue
         expr: tandem_problem{name="erasure-overdue"} == 1
@@ -180,6 +216,7 @@ groups:
           summary: "{{ $labels.instance }} still has content that should be erased"
           description: Look for cleaning-paused in `tandem status`, or raise --erase-within.
           runbook_url: docs/operate/alerts.md#tandemerasureoverdue
+        #| A running `tandem backup` also delays [erasure](retention.md#erasure), so let it finish.
 
       # SQS requests have the path "/". A 507 comes from a quota, or from a problem that has its own alert.
       - alert: TandemRequestErrors
@@ -192,6 +229,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail"
           description: Run `tandem status`, and look up the error type that clients receive.
           runbook_url: docs/operate/alerts.md#tandemrequesterrors
+        #| See [Availability errors](../reference/errors.md#availability-errors).
 
       - alert: TandemMemoryBudgetExhausted
         expr: tandem_memory_waiting_requests > 0
@@ -201,6 +239,7 @@ groups:
           summary: "Requests are waiting for memory on {{ $labels.instance }}"
           description: Raise --max-memory, or send smaller batches.
           runbook_url: docs/operate/alerts.md#tandemmemorybudgetexhausted
+        #| See [Memory](operating.md#memory).
 
       - alert: TandemFileDescriptorsLow
         expr: process_open_fds / process_max_fds > 0.8 and tandem_ready
@@ -210,6 +249,7 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: Raise the limit on open files, or find the client that leaks connections.
           runbook_url: docs/operate/alerts.md#tandemfiledescriptorslow
+        #| The limit is `ulimit -n`, or `LimitNOFILE` under systemd.
 
       # A node that is not ready may lag, and would report messages that are already handled.
       - alert: TandemQueueStalled
@@ -224,6 +264,8 @@ groups:
           summary: "The oldest message of {{ $labels.consumer }} has waited for {{ $value | humanizeDuration }}"
           description: Start or add workers. `tandem queue list` shows the backlog.
           runbook_url: docs/operate/alerts.md#tandemqueuestalled
+        #| [Find out what the job waits for](../use/troubleshooting.md#the-job-has-not-started). Unread mailboxes count
+        #| too, so you may want to limit the rule with a selector such as `{consumer=~"jobs-.*"}`.
 
       - alert: TandemJobHung
         expr: |
@@ -236,6 +278,7 @@ groups:
           summary: "A job of {{ $labels.consumer }} has been running for {{ $value | humanizeDuration }}"
           description: Find it with `tandem queue running`. Cancel it, or give the queue a timeout.
           runbook_url: docs/operate/alerts.md#tandemjobhung
+        #| If a queue's [jobs](../use/jobs.md) are meant to take more than 30 minutes, exclude it from the rule.
 
       # Anyone can send a wrong signature, so rejections alone are no reason to alert.
       - alert: TandemHookRejecting
@@ -248,6 +291,7 @@ groups:
           summary: "The hook {{ $labels.hook }} rejects all requests"
           description: Look up the last cause in the console. Check that the provider has the hook's secret.
           runbook_url: docs/operate/alerts.md#tandemhookrejecting
+        #| `tandem hook list` shows the cause too. Afterwards, ask the provider to redeliver.
 
       - alert: TandemQueueFailing
         expr: |
@@ -259,6 +303,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.consumer }} fail"
           description: Open the queue in the console to see why. Pause it until you have fixed the cause.
           runbook_url: docs/operate/alerts.md#tandemqueuefailing
+        #| The jobs of a paused queue don't use up their attempts.
 
       - alert: TandemUnhandledMessagesRemoved
         expr: sum by (job) (increase(tandem_unhandled_messages_removed_total[1h])) > 0
@@ -267,6 +312,8 @@ groups:
           summary: "Retention in {{ $labels.job }} has removed unhandled messages"
           description: Find the queues in `tandem status`. Add workers or disk space, set keep, or raise the limit.
           runbook_url: docs/operate/alerts.md#tandemunhandledmessagesremoved
+        #| `whenFull: refuse` also protects [unhandled messages](retention.md#unhandled-messages).
+        #| Send the lost jobs again.
 
       # These three avoid increase(), which would mistake a node that replays its log for a reset of the counter.
       - alert: TandemQueueDropping
@@ -278,6 +325,7 @@ groups:
           summary: "Queue {{ $labels.consumer }} has lost {{ $value }} unhandled messages"
           description: Add workers or disk space, set keep, or raise the limit. Send the lost messages again.
           runbook_url: docs/operate/alerts.md#tandemqueuedropping
+        #| Unlike the previous alert, this one names the queue, so that you can route it to the queue's owner.
 
       - alert: TandemDeadLettersExpired
         expr: |
@@ -307,6 +355,7 @@ groups:
           summary: "Queue {{ $labels.consumer }} has {{ $value }} dead letters"
           description: List them with `tandem queue dead`, fix the cause, and run `tandem queue redrive`.
           runbook_url: docs/operate/alerts.md#tandemdeadletters
+        #| On a gateway, [handle the messages of `NAME.dead`](../reference/gateway-behavior.md#dead-letters).
 
       - alert: TandemPushFailing
         expr: |
@@ -318,6 +367,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the pushes from {{ $labels.job }} fail"
           description: Find the queue with waiting messages in `tandem queue list`, and repair its endpoint.
           runbook_url: docs/operate/alerts.md#tandempushfailing
+        #| `GET /consumers/NAME/open` shows the reasons. Check that every node has the same `--push-to`.
 
       - alert: TandemConsumerStateFilling
         expr: max by (job) (tandem_consumer_state_bytes) >= 60 * 1024 * 1024
@@ -327,6 +377,7 @@ groups:
           summary: "The consumer state of {{ $labels.job }} uses {{ $value | humanize1024 }}B of 80 MiB"
           description: Remove unused queues, discard dead letters, or cancel scheduled messages.
           runbook_url: docs/operate/alerts.md#tandemconsumerstatefilling
+        #| `tandem status` names the largest part of the [state](../reference/limits.md#consumer-state).
 
       # The remaining rules are for gateways.
       - alert: TandemPartitionUnavailable
@@ -337,6 +388,7 @@ groups:
           summary: "The partition {{ $labels.stream }} is unavailable"
           description: Find the cause in `tandem status`. Start or replace its NATS servers.
           runbook_url: docs/operate/alerts.md#tandempartitionunavailable
+        #| See [Replace a server](gateway.md#replace-a-server).
 
       - alert: TandemPartitionFull
         expr: max by (job, stream) (tandem_partition_full) == 1
@@ -346,6 +398,7 @@ groups:
           summary: "The partition {{ $labels.stream }} refuses senders"
           description: Add workers, or add space to NATS.
           runbook_url: docs/operate/alerts.md#tandempartitionfull
+        #| See [When NATS is full](gateway.md#when-nats-is-full).
 
       - alert: TandemPartitionFilling
         expr: max by (job, stream) (tandem_partition_filling) == 1
@@ -355,6 +408,7 @@ groups:
           summary: "The partition {{ $labels.stream }} removes handled jobs early"
           description: Add space to NATS, or shorten removeHandled.
           runbook_url: docs/operate/alerts.md#tandempartitionfilling
+        #| The partition is 85% full, or a gateway has removed its handled jobs early in the last hour.
 
       - alert: TandemServerSizeMissing
         expr: count by (job, instance) (tandem_partition_bytes unless tandem_partition_max_bytes)
@@ -364,6 +418,7 @@ groups:
           summary: "The gateway {{ $labels.instance }} can fill a NATS server"
           description: Set --server-size to the max_file_store of the smallest NATS server.
           runbook_url: docs/operate/alerts.md#tandemserversizemissing
+        #| Without it, the gateway can't tell when a server is full, and a full server stops its partitions.
 
       - alert: TandemPartitionDeletesJobs
         expr: max by (job, stream) (tandem_partition_deletes_jobs) == 1
@@ -373,3 +428,4 @@ groups:
           summary: "The partition {{ $labels.stream }} has limits that delete unhandled jobs"
           description: Remove max_age, max_bytes and max_msgs from the stream.
           runbook_url: docs/operate/alerts.md#tandempartitiondeletesjobs
+        #| These [limits](../reference/gateway-behavior.md#limit-the-streams) ignore `keep`.
