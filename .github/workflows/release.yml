@@ -36,8 +36,18 @@ jobs:
           name: dist-clients
           path: dist/
 
+  site:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - run: deploy/site
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: .build-site/
+
   publish:
-    needs: [test, build, clients]
+    needs: [test, build, clients, site]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
@@ -47,8 +57,23 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
+          pattern: dist-*
           path: dist/
           merge-multiple: true
       - run: deploy/release publish "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}
+
+  publish-site:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - id: deployment
+        uses: actions/deploy-pages@v4

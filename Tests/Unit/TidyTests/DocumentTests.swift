@@ -25,13 +25,6 @@ final class DocumentTests: XCTestCase {
         }
     }
 
-    func testTheIndexListsEachPage() throws {
-        let index = try SourceTree.file("docs/README.md")
-        for page in try SourceTree.files(in: "docs", "md") where page.path != index.path {
-            XCTAssertTrue(index.text.contains("](\(page.path.trimmingPrefix("docs/")))"), page.path)
-        }
-    }
-
     func testArchitecturePageNamesAnEntryPointForEachTarget() throws {
         let paragraphs = try SourceTree.file("docs/develop/architecture.md").text.split(separator: #/\n\n|\n\d+\. /#)
         let files = try SourceTree.files(in: "Sources", "swift", "h")

@@ -1,0 +1,139 @@
+# The documentation site. Build it with deploy/site.
+site_name: Tandem
+site_description: A fault-tolerant messaging server with an HTTP and JSON API
+docs_dir: ..
+site_dir: ../../.build-site
+exclude_docs: /site/
+use_directory_urls: false
+hooks: [hooks.py]
+watch: [../../README.md, ../../openapi.yaml]
+
+# hooks.py adds index.md (the README), contents.md (docs/README.md) and reference/api.md.
+nav:
+  - Start:
+      - Quick start: index.md
+      - use/concepts.md
+      - use/tour.md
+      - contents.md
+  - Messaging:
+      - use/sending.md
+      - use/reading.md
+      - use/streaming.md
+      - use/libraries.md
+      - use/chat.md
+      - Status and monitoring: operate/monitoring.md
+      - use/clients.md
+      - use/scheduling.md
+      - use/webhooks.md
+      - use/integrations.md
+  - Queues:
+      - use/consumers.md
+      - use/tutorial.md
+      - use/workers.md
+      - use/jobs.md
+      - use/routing.md
+      - use/patterns.md
+      - use/tasks.md
+      - use/django.md
+      - use/sqs.md
+      - use/troubleshooting.md
+  - Operations:
+      - Install:
+          - operate/operating.md
+          - operate/containers.md
+          - operate/kubernetes.md
+          - operate/regions.md
+      - Configure:
+          - operate/setup.md
+          - operate/changes.md
+          - operate/retention.md
+      - Secure:
+          - operate/authentication.md
+          - operate/identity-providers.md
+          - SECURITY.md
+      - Maintain:
+          - operate/console.md
+          - operate/alerts.md
+          - operate/backup.md
+          - operate/recovery.md
+          - operate/membership.md
+          - operate/upgrading.md
+      - Scale:
+          - operate/scaling.md
+          - operate/gateway.md
+  - Reference:
+      - reference/http.md
+      - reference/api.md
+      - reference/errors.md
+      - reference/command.md
+      - reference/guarantees.md
+      - reference/limits.md
+      - reference/metrics.md
+      - reference/performance.md
+      - reference/gateway-behavior.md
+      - reference/glossary.md
+      - reference/upgrade-notes.md
+      - CHANGELOG.md
+  - Contributing:
+      - CONTRIBUTING.md
+      - develop/architecture.md
+      - develop/replication.md
+      - develop/leasing.md
+      - develop/testing.md
+      - develop/documentation.md
+      - develop/releasing.md
+
+# With --strict, each warning fails the build.
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+extra:
+  # Factors for the search ranking, by the start of a page's path. Front matter would clutter the Markdown files.
+  search_boost:
+    CHANGELOG.md: 0.3
+    CONTRIBUTING.md: 0.5
+    contents.md: 0.3
+    develop/: 0.3
+    reference/: 0.7
+
+theme:
+  name: material
+  # The theme's default fonts come from Google.
+  font: false
+  logo: assets/logo.svg
+  favicon: assets/logo.svg
+  features: [content.code.copy, navigation.footer, navigation.sections, navigation.tabs, search.highlight]
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      toggle: { icon: material/weather-night, name: Switch to dark mode }
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      toggle: { icon: material/weather-sunny, name: Switch to light mode }
+extra_css: [assets/site.css]
+
+plugins:
+  - search:
+      # Also splits at the punctuation of code, so that a search finds a flag, a field or a part of a route.
+      separator: '[\s\-,:;!=?&/()\[\]{}"`]+|\.(?!\d)'
+  - swagger-ui-tag:
+      filter_files: [reference/api.md]
+      # A page on another origin can't call a node, so "Try it out" would only fail.
+      supportedSubmitMethods: []
+      extra_css: [assets/api.css]
+
+markdown_extensions:
+  - tables
+  - toc:
+      permalink: true
+      # The same anchors as on GitHub.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify { kwds: { case: lower } }
+  - pymdownx.highlight
+  - pymdownx.superfences:
+      custom_fences:
+        - name: mermaid
+          class: mermaid
+          format: !!python/name:pymdownx.superfences.fence_code_format
