@@ -2,6 +2,7 @@
 
 import os
 import random
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
@@ -102,6 +103,29 @@ def test_a_lease_starts_after_a_pause_of_the_disks(sandbox, topology):
         primary.call("POST", "/consumers/jobs/ack", {"leases": [job["lease"]]})
         send(primary, "next")
     assert [delivery["message"]["content"] for delivery in second.result()] == ["next"]
+
+
+def test_a_frozen_backup_relays_no_expired_lease(sandbox):
+    primary, backup, _ = start(sandbox, "3")
+    primary.call("PUT", "/consumers/jobs", {"recipient": "bob", "lease": "2s", "attempts": 1})
+    with ThreadPoolExecutor() as pool:
+        first = pool.submit(backup.request, "POST", "/consumers/jobs/lease?wait=40s", json={})
+        await_workers(primary, 1)
+        backup.process.send_signal(signal.SIGSTOP)
+        try:
+            send(primary, "job")
+            job, _ = await_job(primary)
+        finally:
+            backup.process.send_signal(signal.SIGCONT)
+        assert job["attempt"] == 1
+        primary.call("POST", "/consumers/jobs/ack", {"leases": [job["lease"]]})
+        # If the primary noticed the silence before it granted the lease, the backup has asked again.
+        send(primary, "next")
+        response = first.result()
+    if response.ok:
+        assert [delivery["message"]["content"] for delivery in response.json()["deliveries"]] == ["next"]
+    else:
+        assert response.status_code == 504
 
 
 def write_until(description, node, condition):

@@ -155,7 +155,7 @@ final class LeaseTests: SecuredTestCase {
 
     func testAForwardingNodeReleasesOnlyTheLeasesThatItsClientDidNotGet() throws {
         let leases = try ["7-a1", "9-a1", "12-b2"].map { try XCTUnwrap(Lease($0)) }
-        let headers: HTTPFields = [.leases: LeaseReturn.header(for: leases, of: "b/. b")]
+        let headers: HTTPFields = [.leases: LeaseReturn.header(for: leases, of: "b/. b", until: .latest)]
         let granted = HTTPClientResponse(status: .ok, headers: headers, body: [])
         sender.answer(.success(granted), .success(granted))
         primaryResponds(.noContent)

@@ -7,6 +7,7 @@ import TandemHTTPServer
 import TandemHTTPTransport
 import TandemNode
 import TandemReplica
+import TandemThreads
 
 /// Releases the leases of a response that did not reach its client, so that they don't count as attempts.
 ///
@@ -19,6 +20,10 @@ final class LeaseReturn: Sendable {
 
     /// Replaces the consumer in the header if the leases must not be released. No name has this path segment.
     private static let noRelease = "."
+    /// Begins the header's last word, which is the end of the leases. Releases up to 0.6.0 omit and ignore it.
+    private static let endPrefix = "until="
+    /// A quicker response is relayed even if its leases seem to have ended, so that a wrong clock can't starve a worker.
+    private static let promptMax = Duration.seconds(1)
 
     init(relay: Relay, logger: Logger) {
         self.relay = relay
@@ -31,32 +36,44 @@ final class LeaseReturn: Sendable {
         return DeliveryReceipt { self.release(leases, of: name, authorization: authorization) }
     }
 
-    /// The header for a forwarding node: the consumer's path segment, then the leases. A stamp that repeats the
-    /// previous one is omitted, so that the largest batch fits the header size limit.
+    /// The header for a forwarding node: the consumer's path segment, the leases, and their end. A stamp that
+    /// repeats the previous one is omitted, so that the largest batch fits the header size limit.
     ///
     /// - Parameter name: nil if the forwarding node must not release the leases.
-    static func header(for leases: [Lease], of name: ExactText?) -> String {
+    static func header(for leases: [Lease], of name: ExactText?, until end: Timestamp) -> String {
         var words = [name.map(pathSegment) ?? noRelease]
         var stamp: HybridTimestamp?
         for lease in leases {
             words.append(lease.stamp == stamp ? "\(lease.id)" : lease.description)
             stamp = lease.stamp
         }
+        words.append("\(endPrefix)\(end.millisecondsSinceEpoch)")
         return words.joined(separator: " ")
     }
 
-    /// Replaces the header in a primary's response with a receipt.
+    /// Replaces the header in a primary's response with a receipt. Replaces the whole response if its leases have
+    /// ended on the way, because another worker may already have the jobs.
     func watching(_ exchange: any Responder) -> any Responder {
         guard !exchange.request.isForwarded else { return exchange }
         let authorization = exchange.request.authorization
+        let began = MonotonicInstant.now
         return TransformingResponder(exchange: exchange) { response in
             guard let header = response.header(.leases) else { return }
             response.headers[.leases] = nil
             let words = header.split(separator: " ").map(String.init)
             let leases = Self.leases(in: words.dropFirst())
             guard !leases.isEmpty else { return self.report("The primary listed no valid lease.") }
-            response.receipt = DeliveryReceipt {
+            let release: @Sendable () -> Void = {
                 if words[0] != Self.noRelease { self.forward(leases, segment: words[0], authorization: authorization) }
+            }
+            let isPrompt = MonotonicInstant.now - began < Self.promptMax
+            if !isPrompt, let end = Self.end(in: words), end <= self.relay.replica.time {
+                // The outcome is unknown to the client: the request may also have acknowledged jobs.
+                response = Problem.timedOut.response(to: exchange.request)
+                return release()
+            }
+            response.receipt = DeliveryReceipt {
+                release()
             } onDelivery: {
                 self.relay.replica.confirmDelivery(of: leases)
             }
@@ -92,6 +109,11 @@ final class LeaseReturn: Sendable {
             }
         }
         return leases
+    }
+
+    private static func end(in words: [String]) -> Timestamp? {
+        guard let word = words.last, word.hasPrefix(endPrefix) else { return nil }
+        return UInt64(word.dropFirst(endPrefix.count)).map { Timestamp(millisecondsSinceEpoch: $0) }
     }
 
     /// Sends the release to the primary, with the client's own token.

@@ -53,10 +53,12 @@ package struct LeaseResponder: AttemptPart {
         let leases = deliveries.map(\.lease)
         let receipt = node.leaseReturn.receipt(for: leases, of: name, request: request)
         let listsLeases = request.isForwarded && request.header(.leases) != nil
+        let end = deliveries.lazy.map(\.until).min()
         return { response in
             if mayDeliverAgain { receipt.confirm() } else { response.receipt = receipt }
-            if listsLeases {
-                response.headers[.leases] = LeaseReturn.header(for: leases, of: mayDeliverAgain ? nil : name)
+            if listsLeases, let end {
+                let releasable = mayDeliverAgain ? nil : name
+                response.headers[.leases] = LeaseReturn.header(for: leases, of: releasable, until: end)
             }
         }
     }
