@@ -50,6 +50,34 @@ final class LeaseReplyTests: XCTestCase {
         }
     }
 
+    /// Lets the replica run for a while, and then completes only the writes that it has begun by then.
+    private func writeSlowly(in queue: ConsumerFixture, seconds: Int) throws {
+        for _ in 0..<seconds * 10 { queue.replica.turn(after: .milliseconds(100)) }
+        try queue.replica.write(queue.replica.shell.written.count)
+    }
+
+    func testLateReplyPromisesOnlyWhatIsCommitted() throws {
+        let queue = try makeQueue()
+        let worker = queue.start(.lease(max: 1))
+        try writeSlowly(in: queue, seconds: 7)
+        queue.replica.turn()
+        XCTAssertEqual(worker.all.count, 0, "a failover would lose the restart of the lease")
+        try queue.settle()
+        XCTAssertEqual(try XCTUnwrap(worker.leased?.first).until, try job(in: queue).until)
+    }
+
+    func testLeaseThatIsShorterThanEveryCommitStillReachesItsWorker() throws {
+        let queue = try makeQueue {
+            $0.lease = .seconds(1)
+            $0.timeout = .seconds(1)
+        }
+        let worker = queue.start(.lease(max: 1))
+        for _ in 1...3 { try writeSlowly(in: queue, seconds: 2) }
+        let delivery = try XCTUnwrap(worker.leased?.first)
+        XCTAssertEqual(secondsLeft(until: delivery.until, in: queue), 1, accuracy: 0.1)
+        XCTAssertEqual(try job(in: queue).until, delivery.until)
+    }
+
     func testPromptReplyWritesOneRecord() throws {
         let queue = try makeQueue()
         let before = queue.replica.core.node.lastIndex

@@ -18,13 +18,20 @@ extension ConsumerDispatcher {
     }
 
     /// Starts the time of the leases in a late reply again, and returns the result to send instead.
-    package func restartLeases(in result: ConsumerResult, of request: ConsumerRequest) -> ConsumerResult {
+    ///
+    /// - Parameter margin: how long the commit of this change is expected to take. The leases start after it.
+    package func restartLeases(in result: ConsumerResult, of request: ConsumerRequest, margin: Duration)
+        -> ConsumerResult
+    {
         guard case .consumer(let name, let operation, _) = request else { return result }
+        let start = context.now.adding(margin)
         switch (operation, result) {
         case (.lease(_, let duration, _, _), .leased(let deliveries)):
-            return .leased(context[name].map { leases.restart(deliveries, of: $0, for: duration) } ?? [])
+            guard let consumer = context[name] else { return .leased([]) }
+            return .leased(leases.restart(deliveries, of: consumer, from: start, for: duration))
         case (.extend(let held, let duration), _):
-            return context[name].map { .extended(until: leases.restartExtension(of: held, $0, by: duration)) } ?? result
+            guard let consumer = context[name] else { return result }
+            return .extended(until: leases.restartExtension(of: held, consumer, from: start, by: duration))
         default: return result
         }
     }

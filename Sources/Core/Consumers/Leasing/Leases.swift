@@ -123,15 +123,18 @@ struct Leases {
     }
 
     /// Starts leases again that their worker has not received yet. Returns those that have not ended meanwhile.
-    func restart(_ deliveries: [LeasedMessage], of consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
-        let until = now.adding(duration ?? consumer.settings.lease)
+    func restart(_ deliveries: [LeasedMessage], of consumer: Consumer, from start: Timestamp, for duration: Duration?)
+        -> [LeasedMessage]
+    {
+        let until = start.adding(duration ?? consumer.settings.lease)
         var messages: [OpenMessage] = []
         var restarted: [LeasedMessage] = []
         for var delivery in deliveries {
-            guard var message = running(delivery.lease, of: consumer.name) else { continue }
-            if message.storedStart != nil { message.storedStart = now }
-            let limit = message.timeLimit(under: consumer.settings.timeout)
-            messages.append(message.entering(.leased, at: now, until: min(until, limit)))
+            guard let granted = running(delivery.lease, of: consumer.name) else { continue }
+            var message = granted.entering(.leased, at: now, until: until)
+            if message.storedStart != nil { message.storedStart = start }
+            message.until = min(until, message.timeLimit(under: consumer.settings.timeout))
+            messages.append(message)
             delivery.until = until
             restarted.append(delivery)
         }
@@ -140,8 +143,10 @@ struct Leases {
     }
 
     /// Starts an extension again whose worker has not received the reply yet. Returns its new end.
-    func restartExtension(of leases: [Lease], _ consumer: Consumer, by duration: Duration?) -> Timestamp {
-        let until = now.adding(duration ?? consumer.settings.lease)
+    func restartExtension(of leases: [Lease], _ consumer: Consumer, from start: Timestamp, by duration: Duration?)
+        -> Timestamp
+    {
+        let until = start.adding(duration ?? consumer.settings.lease)
         let messages = Set(leases).compactMap { running($0, of: consumer.name) }.sorted { $0.id < $1.id }
         let extended = messages.compactMap { message -> OpenMessage? in
             let end = min(until, message.timeLimit(under: consumer.settings.timeout))

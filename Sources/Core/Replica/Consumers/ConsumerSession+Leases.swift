@@ -20,20 +20,23 @@ extension ConsumerSession {
         propose()
     }
 
-    /// Restarts the leases of late replies, and sends them. Returns false if some must wait for the cluster.
+    /// Restarts the leases of late replies, and sends those whose restart is committed. Returns false if some must
+    /// wait for the cluster.
     ///
-    /// A reply does not wait for its restart to commit, which could be late again. Only a failover can lose the
-    /// restart, and the next primary then does not count the attempt.
+    /// A failover could lose an uncommitted restart, and the next primary would give the job to a second worker.
     func sendLateReplies() -> Bool {
+        replies.leases.completeRestarts(through: observed)
         while replies.leases.hasLateReply {
             guard !wasRejected, obstacleToWork == nil else { return false }
-            guard let (reply, copies) = replies.leases.takeLateReply() else { break }
-            let result = dispatcher.restartLeases(in: reply.result, of: reply.call.request)
+            guard let (reply, late) = replies.leases.takeLateReply() else { break }
+            let result = dispatcher.restartLeases(in: reply.result, of: reply.call.request, margin: late.margin)
             propose()
             guard !wasRejected else { return false }
             recordRoute(of: result, for: reply.call)
-            replies.leases.send(.success(result, copies: copies), for: reply.call.id)
+            replies.leases.awaitRestart(of: late, as: result, at: lastProposed)
         }
+        // A restart writes no record if its leases already last long enough.
+        replies.leases.completeRestarts(through: observed)
         return true
     }
 

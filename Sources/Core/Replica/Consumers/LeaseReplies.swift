@@ -10,10 +10,22 @@ import TandemRaft
 final class LeaseReplies: ReplicaComponent {
     struct Reply {
         let call: ConsumerCall
-        let result: ConsumerResult
+        fileprivate(set) var result: ConsumerResult
         fileprivate let consumer: ExactText
-        fileprivate let proposedAt: Instant
+        /// When the leases were proposed, or last restarted.
+        fileprivate var proposedAt: Instant
+        /// How much of their time the leases may lose while the reply waits.
         fileprivate let delayMax: Duration
+        /// The time that the last restart added to the leases for its own commit; nil if they were never restarted.
+        fileprivate var margin: Duration?
+    }
+
+    /// A reply that is committed, but whose leases have lost too much of their time.
+    struct Late {
+        fileprivate let id: UInt64
+        fileprivate let copies: Int
+        /// The time that the restart must add to the leases for its own commit.
+        let margin: Duration
     }
 
     let context: ReplicaContext
@@ -21,12 +33,13 @@ final class LeaseReplies: ReplicaComponent {
     private let outbox: WithdrawalOutbox
     /// By the id of the request.
     private var unsent: [UInt64: Reply] = [:]
-    /// The replies that are committed, but whose leases must be restarted first.
-    private var late: Deque<(id: UInt64, copies: Int)> = []
+    private var late: Deque<Late> = []
+    /// The late replies that wait until their restart is applied, each with the index of that record.
+    private var restarting: Deque<(late: Late, index: UInt64)> = []
 
     /// A reply is late once this part of its lease has passed.
     private static let delayDivisor = 10
-    /// How long a reply may hold its jobs while it waits for its commit or for extra copies.
+    /// How long a reply may hold its jobs while it waits for one commit, or for extra copies.
     private static let waitMax = Duration.seconds(10)
 
     init(_ context: ReplicaContext, dispatcher: ConsumerDispatcher, outbox: WithdrawalOutbox) {
@@ -53,18 +66,43 @@ final class LeaseReplies: ReplicaComponent {
             return
         }
         guard let reply = unsent[id] else { return }
-        if now.since(reply.proposedAt) > reply.delayMax { late.append((id, copies)) } else { send(outcome, for: id) }
+        let delay = now.since(reply.proposedAt)
+        let isLate = delay > reply.delayMax + (reply.margin ?? .zero)
+        guard isLate else { return send(outcome, for: id) }
+        // One slow commit may be a pause. After two in a row, expect the next one to take as long.
+        let hasRestarted = reply.margin != nil
+        late.append(Late(id: id, copies: copies, margin: hasRestarted ? delay : .zero))
     }
 
-    /// The next late reply. It counts as unsent until `send` is called.
-    func takeLateReply() -> (reply: Reply, copies: Int)? {
-        while let (id, copies) = late.popFirst() {
-            if let reply = unsent[id] { return (reply, copies) }
+    /// The next reply whose leases must be restarted. The caller passes it to `awaitRestart`.
+    func takeLateReply() -> (reply: Reply, late: Late)? {
+        while let next = late.popFirst() {
+            if let reply = unsent[next.id] { return (reply, next) }
         }
         return nil
     }
 
-    func send(_ outcome: ConsumerOutcome, for id: UInt64) { unsent.removeValue(forKey: id)?.call.completion(outcome) }
+    /// Holds a late reply until the entry at `index` is applied. A reply that has no leases left is sent at once.
+    func awaitRestart(of late: Late, as result: ConsumerResult, at index: UInt64) {
+        guard result.endOfLeases != nil else { return send(.success(result, copies: late.copies), for: late.id) }
+        unsent[late.id]?.result = result
+        unsent[late.id]?.proposedAt = now
+        unsent[late.id]?.margin = late.margin
+        restarting.append((late, index))
+    }
+
+    /// Sends the replies whose restart is applied, unless they are late again.
+    func completeRestarts(through applied: UInt64) {
+        while let (late, index) = restarting.first, index <= applied {
+            restarting.removeFirst()
+            guard let reply = unsent[late.id] else { continue }
+            complete(late.id, with: .success(reply.result, copies: late.copies))
+        }
+    }
+
+    private func send(_ outcome: ConsumerOutcome, for id: UInt64) {
+        unsent.removeValue(forKey: id)?.call.completion(outcome)
+    }
 
     /// Ensures that a reply is never sent, and that its jobs return to their queue. The caller completes the request.
     func withdraw(_ id: UInt64) -> ConsumerCall? {
