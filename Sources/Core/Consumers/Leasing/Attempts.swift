@@ -13,7 +13,7 @@ final class Attempts: DispatcherPart {
         var isDead = false
     }
 
-    /// The periods that are not charged to leases.
+    /// The periods in which workers could not reach a primary. Leases are extended by this time.
     var outages: Outages
     /// The latest timeouts that counted as attempts, for monitoring.
     private(set) var timeouts = LeaseTimeouts()
@@ -38,6 +38,7 @@ final class Attempts: DispatcherPart {
         let timeout = reachedTimeout(of: message, consumer)
         if timeout != nil { message.revokeLease() }
         // After an outage, the lease's response may have been lost, so that no handler ran.
+        // A `LeaseExpiry` says how the lease ran out, and has nothing to do with the message's own expiry.
         let expiry: LeaseExpiry = timeLost != nil || wasCutOff ? .interrupted : .counted
         if expiry == .interrupted {
             message = uncounted(message, reason: expiry.reason, delay: .zero)
@@ -48,6 +49,7 @@ final class Attempts: DispatcherPart {
             // A revoked lease gets no expiry, so its worker can't resume it.
             guard timeout == nil else { return message }
         }
+        // An older format has no field for the expiry, and recognizes it by the reason's text.
         if context.allows(.typedMarkers) { message.storedExpiry = expiry }
         return message
     }
@@ -68,7 +70,7 @@ final class Attempts: DispatcherPart {
     /// The message's state after its lease is released.
     func released(_ message: OpenMessage, of name: ExactText, reason: String?, delay: Duration?) -> OpenMessage {
         let reason = storable(reason, of: name) ?? message.reason
-        // An extension that arrives after the release must not revive the lease.
+        // Drop a reason that reads as a lease's expiry. Otherwise a late extension could resume the released lease.
         let isExpiry = LeaseExpiry(legacyReason: reason) != nil
         return uncounted(message, reason: isExpiry ? nil : reason, delay: delay ?? .zero)
     }
@@ -91,6 +93,7 @@ final class Attempts: DispatcherPart {
         return message.until >= message.timeLimit(under: timeout) ? timeout : nil
     }
 
+    /// Whether the message waits for a retry because its lease timed out in an outage, which cost it no attempt.
     private func isInterrupted(_ message: OpenMessage) -> Bool {
         message.state == .waiting && message.leaseExpiry == .interrupted
     }

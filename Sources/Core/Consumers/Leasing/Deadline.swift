@@ -2,9 +2,12 @@ package import Messaging
 
 /// The time at which an open message, a schedule or a timer is next due.
 struct Deadline: Comparable {
+    /// The `id` of a deadline that concerns no single message or schedule.
+    static let wholeConsumer: UInt64 = 0
+
     /// In milliseconds since the epoch.
     let time: UInt64
-    /// The message or schedule that is due; 0 if the deadline concerns the whole consumer.
+    /// The message or schedule that is due, or `wholeConsumer`.
     let id: UInt64
     let consumer: ExactText
 

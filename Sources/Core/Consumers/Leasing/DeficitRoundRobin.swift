@@ -95,6 +95,7 @@ final class DeficitRoundRobin<Member: Flow> {
     func begin(size: Int, flowLimit: Int?, flowCount: Int) {
         precondition(visited.isEmpty, "the previous lease was neither committed nor rolled back")
         for priority in lists.indices { lists[priority].saveCredit() }
+        // A quarter of the lease, so that several flows share it.
         var wanted = min(size / 4, Flow.quantumMax)
         if let flowLimit { wanted = min(wanted, flowLimit) }
         wanted = max(wanted, 1)
@@ -104,7 +105,9 @@ final class DeficitRoundRobin<Member: Flow> {
         jobsLeftInRound = size + quantum * flowCount
     }
 
-    /// Starts a visit. Unless `drainsFlows` is set, every flow is visited once before any is visited again.
+    /// Starts a visit. Every flow is visited once before any is visited again.
+    ///
+    /// - Parameter drainsFlows: whether to stay with a flow instead, until it supplies no more jobs.
     func next(at priority: Int, drainsFlows: Bool) -> Visit? {
         let staysWithFlow = drainsFlows && !served.isEmpty
         if !staysWithFlow, let flow = lists[priority].popFirst() {

@@ -16,7 +16,8 @@ final class DeliveryQueue {
         /// The name that the worker has given itself.
         var worker: String?
 
-        func accepts(_ id: UInt64) -> Bool {
+        /// Whether the id is at most `lastID`. Always true for a worker's request.
+        func isInRange(_ id: UInt64) -> Bool {
             guard let lastID else { return true }
             return id <= lastID
         }
@@ -25,8 +26,8 @@ final class DeliveryQueue {
     let name: ExactText
     /// By the id of their call, which is the order in which they are served.
     var waiters = SortedMap<UInt64, Waiter>()
-    /// Lease requests whose wait has ended. They get an empty reply as soon as no message is available.
-    var overdue: [UInt64] = []
+    /// The waiters that may wait no longer, or asked not to wait. They get an empty reply if no message is available.
+    var callsToEnd: [UInt64] = []
     /// The unread messages, by group and priority.
     private(set) var lanes: LaneSet
     let cache: MessageCache
@@ -36,11 +37,11 @@ final class DeliveryQueue {
     var groupBatch: Int?
     /// Whether a lease request has started to move dead letters, in a consumer with `movesDeadOnLease`.
     var isMovingDead: Bool = false
-    /// How many messages the move task has moved in one second.
+    /// How many messages the move task has moved in this second, for its rate limit.
     var moveRate: (second: UInt32, count: Int) = (0, 0)
     /// The running reads whose results the queue wants: at most one of messages, and one of lanes.
     var reads: [CandidateRead] = []
-    /// Whether `DeliveryQueues.nextPending` will return the queue. Only `DeliveryQueues` changes this.
+    /// Whether the queue was woken and not served yet. Only `DeliveryQueues` changes this.
     var isPending = false
     /// Whether the queue was used since the last sweep. A sweep removes unused queues.
     var wasUsed = true
@@ -48,7 +49,7 @@ final class DeliveryQueue {
     var checksHold = false
     /// The last lane that `LanePositions.checkCursors` has checked; nil if no check is due.
     var cursorCheck: LaneKey?
-    /// The value of `DeliveryQueues.removalCount` when the queue last caught up.
+    /// The value of `DeliveryQueues.removalCount` when the cache last dropped what compaction had removed.
     var removalCount: Int
     private unowned let queues: DeliveryQueues
 
@@ -63,7 +64,8 @@ final class DeliveryQueue {
     var isUnused: Bool { !wasUsed && waiters.isEmpty && reads.isEmpty && !isPending }
     /// Whether a read of messages is running.
     var isReading: Bool { reads.contains { !$0.selection.isDiscovery } }
-    /// Only with workers may a search move the position, which a mailbox's client tracks.
+    /// Whether a lease request has arrived. Only then may a search move the stored position, because a client that
+    /// reads without leases tracks that position itself.
     var hasWorkers: Bool { groupBatch != nil }
     /// Whether the cache has space for messages that no request needs yet.
     var mayPrefetch: Bool { cache.bytes < CandidateRead.bytesMax && !queues.isCacheFull }
@@ -74,6 +76,7 @@ final class DeliveryQueue {
 
     /// How many messages to read for a lane. They cover at least its next visit.
     func share(of lane: Lane) -> Int {
+        // A lane has a deficit of 1 before its first visit, for example.
         let nextVisit = lane.deficit == 1 ? 1 : lanes.scheduler.quantum
         return max(lanePrefetch, nextVisit)
     }
@@ -95,7 +98,7 @@ final class DeliveryQueue {
 
     /// Removes all lease requests, and returns their calls.
     func takeWaiters() -> [UInt64] {
-        overdue = []
+        callsToEnd = []
         return exchange(&waiters, with: SortedMap()).map { $0.key }
     }
 }

@@ -6,7 +6,7 @@ import Messaging
 /// An event that concerns all queues visits none of them. Each catches up when `activate` or `nextPending` returns it,
 /// so only such a queue's cached messages may be used.
 final class DeliveryQueues {
-    /// A queue that has missed more carries than this drops its whole cache.
+    /// A queue that has missed more of compaction's removals than this drops its whole cache.
     static let removalsMax = 64
     /// The limit on the cached messages of all queues together.
     private static let cacheBytesMax = 32 << 20
@@ -20,7 +20,7 @@ final class DeliveryQueues {
     /// The queues that were woken and not served yet, in that order.
     private var pending: Deque<DeliveryQueue> = []
 
-    /// The last message that was applied without being observed.
+    /// The last message that was applied without being offered to the queues by `Prefetcher.observe`.
     private var missedThrough: UInt64 = 0
     /// How many carries have removed messages from the log. A *carry* is compaction's copy of a part of the log.
     private(set) var removalCount = 0
@@ -71,7 +71,7 @@ final class DeliveryQueues {
         queue.restart(from: stored, filter: filter, lastMessage: lastMessage)
     }
 
-    /// Marks a queue as possibly able to make progress.
+    /// Makes `QueueServer` serve the queue, because it may have something to lease or to maintain.
     func wake(_ queue: DeliveryQueue?) {
         guard let queue, !queue.isPending else { return }
         queue.isPending = true
@@ -110,13 +110,13 @@ final class DeliveryQueues {
         waking.start()
     }
 
-    /// Records that messages up to this id were applied without being observed.
+    /// Records that messages up to this id were applied without being offered to the queues, which must read them.
     func missed(through id: UInt64) {
         missedThrough = id
         wakeAll()
     }
 
-    /// Removes the messages that a carry omits from all caches.
+    /// Records that compaction has removed messages. Each queue drops them from its cache when it catches up.
     func evict(_ removal: Removal) {
         if removals.count == Self.removalsMax { removals.removeFirst() }
         removals.append(removal)

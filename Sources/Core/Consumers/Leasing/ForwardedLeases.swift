@@ -20,7 +20,7 @@ package final class ForwardingMember {
 ///
 /// They are not replicated, because a failover is an outage for all leases anyway.
 struct ForwardedLeases {
-    /// The way of one lease to its worker.
+    /// How one lease reaches its worker.
     private struct Route {
         let member: ForwardingMember
         /// The member's `silentTurns` when the lease was granted or extended.
@@ -32,6 +32,8 @@ struct ForwardedLeases {
     /// By stamp and id. The leases of one response share their stamp, and are confirmed together.
     private var routes: [HybridTimestamp: [UInt64: Route]] = [:]
 
+    /// Only a lease of this length needs a confirmation.
+    ///
     /// A shorter lease could always end before its confirmation arrives, and its job would never run out of attempts.
     private static let confirmableLeaseMin = Duration.milliseconds(500)
 

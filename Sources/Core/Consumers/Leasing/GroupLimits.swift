@@ -5,7 +5,7 @@ final class GroupLimits: DispatcherPart {
     /// The kind of message that a group wants to lease.
     enum Candidate {
         case unread
-        /// The waiting message with this id.
+        /// The open message with this id, which waits for a retry.
         case retry(UInt64)
         /// A timed-out lease that its worker extends. It has already passed the rate and the order.
         case resumedLease
@@ -21,7 +21,7 @@ final class GroupLimits: DispatcherPart {
 
     /// The leases that count towards one consumer's rates.
     ///
-    /// The windows hold the starts of leases instead of their ends, so that they still count if the period changes.
+    /// The windows hold the starts of leases, and `update` adds the period, so that a new period applies to them too.
     private final class RecentLeases {
         /// Those that count towards `rate`.
         var all = RateWindow<Timestamp>()
@@ -44,6 +44,8 @@ final class GroupLimits: DispatcherPart {
 
     // MARK: Decisions
 
+    /// Whether the group's rate, its limit of leases and its order allow it to lease the candidate.
+    ///
     /// - Parameter planned: how many other messages of the group are about to be leased.
     func mayLease(_ candidate: Candidate, in group: ExactText, of consumer: Consumer, planned: Int) -> Bool {
         if let rate = consumer.settings.ratePerGroup, candidate.countsTowardsRate {
@@ -56,17 +58,20 @@ final class GroupLimits: DispatcherPart {
         return keepsOrder(candidate, in: activity, of: consumer, planned: planned)
     }
 
-    /// A batch is a prefix of its group: first the retries in id order, then the unread messages.
+    /// Whether the candidate is next in an ordered group: first come the retries in id order, then the unread messages.
     private func keepsOrder(_ candidate: Candidate, in activity: GroupActivity, of consumer: Consumer, planned: Int)
         -> Bool
     {
         if activity.leased > 0 {
+            // A leased message blocks its group. Only an SQS queue makes an exception, as SQS does: an earlier message
+            // may be retried while the rest of its group batch is still leased.
             guard consumer.settings.retriesWithinBatch else { return false }
             guard let firstLeased = activity.leasedIDs.first, candidate.precedes(firstLeased) else { return false }
         }
+        // The plan has already taken the group's first `planned` retries.
         let nextRetry = activity.waiting.ids().dropFirst(planned).prefix(1)
         let overtakesRetry = nextRetry.contains { candidate.follows($0) }
-        return planned < batchSize(of: consumer) && !overtakesRetry
+        return planned < groupBatchSize(of: consumer) && !overtakesRetry
     }
 
     /// An ordered consumer's first packed retry. Its group is unknown, so no later message may overtake it.
@@ -75,8 +80,8 @@ final class GroupLimits: DispatcherPart {
         return context.state.open[consumer.name]?.packed.redriven.firstID
     }
 
-    /// How many consecutive messages of a group an ordered consumer's lease request may take.
-    func batchSize(of consumer: Consumer) -> Int {
+    /// The size of a group batch: how many consecutive messages of an ordered group one lease request may take.
+    func groupBatchSize(of consumer: Consumer) -> Int {
         guard let size = consumer.settings.maxBatchPerGroup, orderBarrier(of: consumer) == nil else { return 1 }
         return size
     }
@@ -127,8 +132,8 @@ final class GroupLimits: DispatcherPart {
         let recent = recentLeases[consumer.name] ?? RecentLeases()
         recentLeases[consumer.name] = recent
         for message in messages {
-            if hasRate { recent.all.add(until: now) }
-            if hasGroupRate { recent.byGroup.add(until: now, group: message.lane.group) }
+            if hasRate { recent.all.add(leaseStartedAt: now) }
+            if hasGroupRate { recent.byGroup.add(leaseStartedAt: now, group: message.lane.group) }
         }
         while recent.byGroup.count > ConsumerLimits.rememberedLeases {
             forgetOldest(in: &recent.byGroup, of: consumer.name)
@@ -148,7 +153,7 @@ final class GroupLimits: DispatcherPart {
             recentLeases[name] = nil
             return
         }
-        let deadline = Deadline(end, 0, name)
+        let deadline = Deadline(end, Deadline.wholeConsumer, name)
         recent.deadline = deadline
         timers.set(deadline, .periodEnds)
     }
@@ -174,6 +179,13 @@ final class GroupLimits: DispatcherPart {
         guard let group = window.removeFirst() else { return }
         queues[name]?.lanes.unblock(group)
         tracker.index.unblockOne(in: group, of: name)
+    }
+}
+
+extension RateWindow<Timestamp> {
+    /// Stores a lease's start in place of its end. See `RecentLeases`.
+    fileprivate mutating func add(leaseStartedAt start: Timestamp, group: ExactText? = nil) {
+        add(until: start, group: group)
     }
 }
 

@@ -8,16 +8,17 @@ final class Lane: Flow {
     private(set) var unread: Deque<Message> = []
     /// The id up to which the lane has been read.
     private(set) var scanned: UInt64
-    /// The lane has no message between this id and the frontier of its `LaneSet`.
+    /// The last id that may belong to the lane. It has no message between this id and the frontier of its `LaneSet`.
     var lastMatch: UInt64 = 0
     /// How many messages at the start of `unread` the current `LeasePlan` has taken or skipped.
     var planned: Int = 0
-    /// Whether the latest read spent its budget on messages that don't match, so that the rest may take long.
+    /// Whether the latest read ended early without what a lease needs, so that the rest may take long. It found too
+    /// few valid matches or, with `collapse`, did not reach the group's latest message.
     var isSearching = false
     /// Whether a retry was leased from the lane since its last unread message.
     var followsRetry = false
-    /// With `collapse`: how far to look for the group's latest message. It is set when the lane is visited, so that
-    /// new messages don't prolong the search.
+    /// With `collapse`: the id up to which to look for the group's latest message; 0 before the first visit. It lasts
+    /// from plan to plan, so that new messages don't prolong the search.
     var collapsesThrough: UInt64 = 0
     /// Counts the bytes of `unread`.
     private unowned let cache: MessageCache

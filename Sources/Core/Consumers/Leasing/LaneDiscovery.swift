@@ -20,6 +20,8 @@ struct LaneDiscovery {
         return now >= start.adding(wait)
     }
 
+    /// Adjusts `readLimit` after a read that did not complete the discovery.
+    ///
     /// Most of a large backlog repeats known lanes, so the reads grow until one finds too many new ones.
     mutating func recordPartialRead(wasTruncated: Bool) {
         takesSeveralReads = true

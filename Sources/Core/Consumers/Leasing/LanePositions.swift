@@ -5,13 +5,13 @@ import Messaging
 struct LanePositions {
     /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
     private static let unsavedIDsMax: UInt64 = 1000
-    /// Limits the size of a record.
+    /// The most expired ids that one `.close` change lists, which limits the size of its record.
     private static let closedExpiredMax: Int = 20_000
 
     let context: DispatchContext
     let prefetcher: Prefetcher
 
-    /// Brings the lanes up to the consumer's position. Returns false if that takes another turn.
+    /// Creates the lanes of the stored cursors, and skips to the floor. Returns false if that takes another turn.
     func restoreLanes(of consumer: Consumer, _ queue: DeliveryQueue) -> Bool {
         queue.lanes.restore(limit: DispatcherPart.stepsPerTurn)
         guard queue.lanes.isRestored else {
@@ -27,7 +27,7 @@ struct LanePositions {
         return true
     }
 
-    /// The consumer has no unread message up to this id.
+    /// The floor: the consumer has no unread message up to this id.
     func unreadFloor(of consumer: Consumer) -> UInt64 { max(context.unreadAfter(consumer), context.log.emptyThrough) }
 
     /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
@@ -73,10 +73,11 @@ struct LanePositions {
         guard !queue.lanes.losses.isEmpty else { return }
         let losses = queue.lanes.takeLosses(through: last)
         let dropped = losses[.beyondLimit] ?? []
+        // These messages were never open. Closing them only tells the usage ledger that they are no longer needed.
         if !dropped.isEmpty { context.write(.close(queue.name, dropped, isAck: false)) }
         context.recordDrop(of: dropped, from: queue.name)
         guard let ids = losses[.expired] else { return }
-        // The ledger's time may lag. It notices the expiry of the others itself, once it has a trusted time.
+        // The ledger's time may lag. It notices the expiry of the ids beyond the limit itself, once it trusts its time.
         context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
         context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)
         context.count(Departures(expired: UInt64(ids.count)), for: queue.name)
@@ -101,6 +102,8 @@ struct LanePositions {
         }
     }
 
+    /// Stores the frontier, and the cursors that differ from the stored ones.
+    ///
     /// - Parameter savesFrontier: whether to write a change even if no cursor has moved.
     private func saveCursors(of consumer: inout Consumer, _ queue: DeliveryQueue, savesFrontier: Bool) {
         let name = consumer.name
@@ -126,7 +129,8 @@ struct LanePositions {
 
     // MARK: Erasing the names of groups
 
-    // A stored cursor has the name of its group. An erasure can remove that name only once the cursor is gone.
+    // An erasure removes users' text from the disks. A stored cursor has the name of its group, so an erasure can
+    // remove that name only once the cursor is gone.
 
     /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
     func retire(_ lane: Lane, of queue: DeliveryQueue) {
@@ -144,6 +148,7 @@ struct LanePositions {
     func advance() {
         guard hasWork else { return }
         for (name, _) in context.erasure.cursorCheck.next(in: context.state.lanes) {
+            // The check continues after this key. The plain lane has no name to erase.
             if let consumer = context.state[name] { context.activate(consumer).cursorCheck = .plain }
         }
     }

@@ -47,12 +47,12 @@ final class LaneSet {
 
     /// The lanes other than the plain one whose cursors in the state may be out of date.
     private var changed: [ObjectIdentifier: Lane] = [:]
-    /// Whether a long search has made progress that is not stored yet.
+    /// Whether reads have skipped messages without a lease, and the position after them is not stored yet.
     var hasUnsavedSearch = false
 
     /// Whether the consumer has a total of expired messages. Reads then return those too.
     var countsExpired = false
-    /// The expired and dropped messages that the lanes have passed, but the stored position has not. They are counted
+    /// The lost messages that the lanes have skipped, but that are still after the stored position. They are counted
     /// in the batch that stores the position, so that a failover neither repeats nor loses the count.
     private(set) var losses = SortedMap<UInt64, JobOutcome>()
 
@@ -193,7 +193,7 @@ final class LaneSet {
         changed[ObjectIdentifier(lane)] = lane
     }
 
-    /// Records that a lane has passed a message that has expired or is beyond a limit. Others are counted earlier.
+    /// Records that a lane has skipped a message, if it expired or is beyond a retention limit. Ignores other outcomes.
     func recordLoss(of id: UInt64, as outcome: JobOutcome, in lane: Lane) {
         let isCountedExpiry = countsExpired && outcome == .expired
         guard isCountedExpiry || outcome == .beyondLimit else { return }

@@ -7,9 +7,9 @@ import Messaging
 struct LeasePlan {
     /// Why planning ends early.
     enum Interruption: Error {
-        /// The plan is complete, although it may have space left.
+        /// The plan is committed with the messages that it has, although it may have space left.
         case stop
-        /// The plan is rolled back. A read or a change will wake the queue.
+        /// The plan is rolled back, and the request keeps waiting. A read or a change will wake the queue.
         case wait
     }
 
@@ -28,7 +28,7 @@ struct LeasePlan {
     let floor: UInt64
     /// The most messages that the lease may have.
     let size: Int
-    /// How many unread messages the state has space for.
+    /// How many unread messages the replicated state has space to open.
     private let unreadMax: Int
 
     /// The messages to lease, in the order of the reply.
@@ -86,6 +86,7 @@ struct LeasePlan {
         return countByGroup[group, default: 0]
     }
 
+    /// Ends planning once `skipsLeft` is used up: with the messages so far, or with a rollback if there are none.
     func requireSkipsLeft() throws(Interruption) {
         guard !hasSkipsLeft else { return }
         throw messages.isEmpty ? .wait : .stop
@@ -115,7 +116,7 @@ struct LeasePlan {
     }
 
     /// Puts the messages from `start` on in id order, which keeps the order of each group.
-    mutating func sort(from start: Int) { messages[start...].sort { $0.id < $1.id } }
+    mutating func sortByID(from start: Int) { messages[start...].sort { $0.id < $1.id } }
 
     private mutating func append(_ message: Message) {
         precondition(remaining > 0, "a full plan takes no message")

@@ -2,40 +2,50 @@ import Messaging
 
 /// Implements `collapse`: a visit takes the group's latest unread message, and skips the others.
 ///
+/// The latest message may still be on disk, so finding it can take several reads, with a new plan after each. Between
+/// those plans, `Lane.collapsesThrough` remembers the id up to which the group must be read.
+///
 /// The skipped messages are counted in the batch that stores the lanes' cursors, so that a failover neither repeats nor
 /// loses the count.
 extension LeaseSelector {
-    /// How many messages each lane may cache, because a lease must see all of them.
+    /// Each lane may read at least this many messages at a time, because a lease reads the group's whole backlog.
     static let collapsePrefetch: Int = 100
 
     /// Returns the latest message of the lane's group, and makes the plan skip the earlier ones.
+    ///
+    /// Returns `.notLoaded` if one of the group's lanes must be read first, and `.end` if the group supplies nothing.
     func skipToLatest(for lane: Lane, in plan: inout LeasePlan) -> Prefetcher.Next {
         let queue = plan.queue
+        // The group has one lane for each priority that it uses.
         let lanes = queue.lanes.lanes(of: lane.key.group)
         let isGroupInPlan = lanes.contains { $0.planned > 0 }
         guard !isGroupInPlan else { return .end }
         for each in lanes { prefetcher.refresh(each, of: queue.lanes, floor: plan.floor) }
         if !lane.isCollapsing {
+            // No earlier plan has begun to collapse this lane, so begin now.
             guard let first = lane.unread.first else { return lane.isBehind ? .notLoaded(lane) : .end }
             // Only the first message must have waited, so that a steady stream can't postpone its group.
             guard limits.endOfDelay(of: first, for: plan.consumer) == nil else { return .end }
-            lane.collapsesThrough = lanes.map(\.lastMatch).max() ?? 0
+            // Read as far as the group may have messages now, so that later ones can't prolong the reading.
+            lane.collapsesThrough = lanes.reduce(0) { max($0, $1.lastMatch) }
         }
+        // The reply must also consider every message that was stored before its request.
         lane.collapsesThrough = max(lane.collapsesThrough, plan.waiter.horizon)
         // A message that may have expired must not replace a valid one.
         guard !hasExpiryInDoubt(in: lanes) else { return .end }
 
-        // All of the group's messages are cached as far as this lane is read. Nil if they are all cached.
+        // Of the lanes that have more on disk, the one whose reads have covered the fewest ids; nil if there is none.
+        // All of the group's unread messages are cached up to `leastRead.scanned`.
         let leastRead = lanes.filter(\.isBehind).min { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
         if let leastRead, leastRead.scanned < lane.collapsesThrough {
-            if leastRead.isSearching || !queue.hasCacheSpace {
-                dropSuperseded(in: leastRead, of: queue, floor: plan.floor)
-            }
-            // Expired and deleted messages after the last valid one stay cached, so the cache limits the search.
-            let canReadMore = leastRead.unread.count <= 1 || queue.hasCacheSpace
+            let mayOutgrowCache = leastRead.isSearching || !queue.hasCacheSpace
+            if mayOutgrowCache { collapseCached(in: leastRead, of: queue, floor: plan.floor) }
+            // Lost messages after the latest valid one stay cached. If the cache is full as well, stop reading.
+            let cachesOnlyLatest = leastRead.unread.count <= 1
+            let canReadMore = cachesOnlyLatest || queue.hasCacheSpace
             if canReadMore { return .notLoaded(leastRead) }
         }
-        // Take no message beyond that lane, because an older one could then be leased after it.
+        // Take no message after `leastRead.scanned`, because an older one on disk could then be leased after it.
         guard let latest = latestAvailable(in: lanes, through: leastRead?.scanned) else {
             guard let leastRead else { return .end }
             return .notLoaded(leastRead)
@@ -44,7 +54,10 @@ extension LeaseSelector {
         return .message(latest.message, latest.lane)
     }
 
-    /// Closes and counts collapsed messages. Unlike most totals, this one does not require `keep`.
+    /// Closes and counts collapsed messages.
+    ///
+    /// They were never open, so `OpenTracker` has nothing to update. Unlike `context.count`, this also counts for a
+    /// consumer that is not watched.
     func recordCollapse(of collapsed: [UInt64], from name: ExactText) {
         guard !collapsed.isEmpty else { return }
         context.write(.close(name, collapsed, isAck: false))
@@ -68,18 +81,20 @@ extension LeaseSelector {
         return latest
     }
 
+    /// The lane's newest cached message up to this id that is not lost (deleted, expired or beyond a retention limit).
     private func lastAvailable(in lane: Lane, through last: UInt64) -> Message? {
         lane.unread.last { $0.id <= last && prefetcher.loss(of: $0) == nil }
     }
 
+    /// Makes the plan skip the lane's messages before this id. Each counts as collapsed, unless it is already lost.
     private func skipMessages(in lane: Lane, before id: UInt64, for plan: inout LeasePlan) {
         while let older = lane.firstUnplanned, older.id < id {
             plan.skip(older.id, in: lane, as: prefetcher.loss(of: older) ?? .collapsed)
         }
     }
 
-    /// Makes progress without a lease, in a lane that is too long for the cache.
-    private func dropSuperseded(in lane: Lane, of queue: DeliveryQueue, floor: UInt64) {
+    /// Frees cache space: closes the lane's cached messages before its latest valid one. A rollback does not undo this.
+    private func collapseCached(in lane: Lane, of queue: DeliveryQueue, floor: UInt64) {
         guard let last = lastAvailable(in: lane, through: lane.scanned) else { return }
         var collapsed: [UInt64] = []
         while let first = lane.unread.first, first.id < last.id {

@@ -2,22 +2,29 @@ import Messaging
 
 /// Adds the retries that are due to a plan.
 extension LeaseSelector {
+    /// Adds the due retries of one priority. Those that have been due longest are chosen, and then sorted by id.
+    ///
+    /// - Throws: `.stop` to lease what the plan has so far, or `.wait` to roll it back and plan again later.
     func addRetries(_ priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
-        guard plan.consumer.counts.waiting > 0 else { return }
+        let hasRetries = plan.consumer.counts.waiting > 0
+        guard hasRetries else { return }
         guard plan.remaining > 0 else { throw .stop }
         let consumer = plan.consumer
-        let ids = dueRetries(priority, of: consumer, limit: plan.remaining, skipsLeft: &plan.skipsLeft)
-        let mayHaveMore = ids.count >= plan.remaining && consumer.settings.limitsGroups
+        let wanted = plan.remaining
+        let ids = dueRetries(priority, of: consumer, limit: wanted, skipsLeft: &plan.skipsLeft)
         let start = plan.messages.count
-        defer { plan.sort(from: start) }
-        for id in ids where plan.remaining > 0 && plan.waiter.accepts(id) {
+        defer { plan.sortByID(from: start) }
+        // Every id is in range for a worker. Only a move task has a last id.
+        for id in ids where plan.remaining > 0 && plan.waiter.isInRange(id) {
             guard let message = plan.queue.cache.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
                 if !plan.messages.isEmpty, context.queues.isCacheFull { throw .stop }
                 readRetries(ids, priority: priority, for: &plan)
                 throw .wait
             }
+            // The message may have expired. Until the time is trusted, it can be neither leased nor closed.
             guard !context.isExpiryInDoubt(message) else { throw .stop }
+            // Closing an expired or dropped retry wakes the queue, which then plans again without it.
             guard !prefetcher.tracker.closeIfLost(message, of: consumer.name) else { throw .wait }
             let group = message.lane.group
             guard limits.mayLease(.retry(id), in: group, of: consumer, planned: plan.count(of: group)) else {
@@ -28,8 +35,11 @@ extension LeaseSelector {
             if try addUnread(insteadOf: message, to: &plan) { continue }
             plan.add(retry: message)
         }
-        // The plan itself has blocked some of the listed retries. Lower priorities must not overtake the unlisted ones.
-        if mayHaveMore, plan.remaining > 0, !plan.messages.isEmpty { throw .stop }
+        // If groups reached their limits within this plan, it still has space, although more retries than `ids` may be
+        // due. Stop, so that lower priorities don't overtake those.
+        let mayHaveMoreDue = ids.count >= wanted
+        let isPartlyFilled = plan.remaining > 0 && !plan.messages.isEmpty
+        if consumer.settings.limitsGroups, mayHaveMoreDue, isPartlyFilled { throw .stop }
         try plan.requireSkipsLeft()
     }
 
@@ -57,7 +67,9 @@ extension LeaseSelector {
         prefetcher.read(.ids(missing.sorted()), for: queue)
     }
 
-    /// The first waiting messages of one priority whose delay is over. Those of blocked groups are set aside.
+    /// The first retries of one priority whose delay is over. Those whose group may not lease are blocked in the index.
+    ///
+    /// - Parameter skipsLeft: how many retries this may still block, which bounds the work of one plan.
     private func dueRetries(_ priority: UInt8, of consumer: Consumer, limit: Int, skipsLeft: inout Int) -> [UInt64] {
         guard let open = context.state.open[consumer.name] else { return [] }
         let barrier = limits.orderBarrier(of: consumer)
@@ -66,7 +78,12 @@ extension LeaseSelector {
         for id in prefetcher.tracker.index.ready(priority, of: consumer.name) {
             if let barrier, id >= barrier { continue }
             guard ids.count < limit, blocked.count < skipsLeft else { break }
-            guard consumer.settings.limitsGroups, let message = open.detailed[id] else {
+            guard consumer.settings.limitsGroups else {
+                ids.append(id)
+                continue
+            }
+            guard let message = open.detailed[id] else {
+                // Its group is unknown here. `addRetries` checks the group's limits once the message is loaded.
                 ids.append(id)
                 continue
             }
@@ -74,24 +91,24 @@ extension LeaseSelector {
                 blocked.append(message)
                 continue
             }
-            let batchSize = limits.batchSize(of: consumer)
+            let batchSize = limits.groupBatchSize(of: consumer)
             if batchSize > 1 {
-                ids += batch(startingWith: message, in: open, limit: min(batchSize, limit - ids.count))
+                ids += groupBatch(startingWith: message, in: open, limit: min(batchSize, limit - ids.count))
             } else {
                 ids.append(id)
             }
         }
         prefetcher.tracker.index.block(blocked, of: consumer.name, isOrdered: consumer.settings.ordered)
         skipsLeft -= blocked.count
-        // A packed message has no lane, so it counts as one of the usual priority.
+        // A packed message has no lane, so it gets the priority of messages that were sent without one.
         guard priority == LaneKey.usualPriority, !open.packed.redriven.isEmpty else { return ids }
         return mergingPackedRetries(into: ids, of: consumer, in: open, limit: limit)
     }
 
     /// With `maxBatchPerGroup`: a retry, and the due retries of its group that directly follow it.
     ///
-    /// The first message blocks the others, so `dueRetries` does not list them twice.
-    private func batch(startingWith first: OpenMessage, in open: OpenMessages, limit: Int) -> [UInt64] {
+    /// `dueRetries` does not add the others again, because `mayLease` refuses a retry that would overtake the first.
+    private func groupBatch(startingWith first: OpenMessage, in open: OpenMessages, limit: Int) -> [UInt64] {
         func isDue(_ id: UInt64) -> Bool {
             guard let message = open.detailed[id] else { return false }
             return message.until <= context.now
@@ -100,12 +117,13 @@ extension LeaseSelector {
         return waiting.prefix { $0 == first.id || isDue($0) }
     }
 
-    /// Adds the dead letters that were redriven while they were packed. The index does not list those.
+    /// Adds the packed dead letters that were redriven (turned into retries). The index does not list those.
     private func mergingPackedRetries(into ids: [UInt64], of consumer: Consumer, in open: OpenMessages, limit: Int)
         -> [UInt64]
     {
         let isOrdered = consumer.settings.ordered
-        // An ordered consumer always gets one, because no other message can be leased to free space.
+        // A lease unpacks its messages, which takes space in the replicated state. An ordered consumer always gets one
+        // message, because it can lease no other whose ack would free space.
         let space = max(context.state.spaceForLeases(open), isOrdered ? 1 : 0)
         let all = ids + open.packed.ids(.waiting, limit: min(limit, space))
         guard !isOrdered else { return Array(all.sorted().prefix(limit)) }

@@ -6,13 +6,15 @@ extension LeaseSelector {
     typealias Visit = DeficitRoundRobin<Lane>.Visit
 
     /// Visits the lanes of one priority, until the plan is full or no lane has more.
+    ///
+    /// - Throws: `.stop` to lease what the plan has so far, or `.wait` to roll it back and plan again later.
     func addUnread(_ priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         let scheduler = plan.queue.lanes.scheduler
         guard scheduler.hasFlows(at: Int(priority)) else { return }
-        let takesBatches = limits.batchSize(of: plan.consumer) > 1
+        let takesGroupBatches = limits.groupBatchSize(of: plan.consumer) > 1
         while plan.takesUnread {
             try plan.requireSkipsLeft()
-            guard let visit = scheduler.next(at: Int(priority), drainsFlows: takesBatches) else { return }
+            guard let visit = scheduler.next(at: Int(priority), drainsFlows: takesGroupBatches) else { return }
             if visit.isFirst, let state = prepareSuspension(of: visit.flow, in: plan) {
                 scheduler.suspend(visit, as: state)
                 plan.skipsLeft -= 1
@@ -32,6 +34,7 @@ extension LeaseSelector {
             guard limits.mayLease(.unread, in: group, of: plan.consumer, planned: planned) else { return count }
             switch next(for: visit.flow, in: &plan) {
             case .message(let message, let lane):
+                // The message may have expired. Until the time is trusted, it can be neither leased nor skipped.
                 if context.isExpiryInDoubt(message) {
                     if count == 0 { throw .stop }
                     return count
@@ -52,12 +55,13 @@ extension LeaseSelector {
     private func next(for lane: Lane, in plan: inout LeasePlan) -> Prefetcher.Next {
         let lanes = plan.queue.lanes
         let group = lane.key.group
-        // A group has a lane for each priority. `earliest` does not see the plan, so it can't continue a batch.
-        let continuesBatch = plan.consumer.settings.ordered && plan.count(of: group) > 0
-        if continuesBatch, lanes.lanes(of: group).count > 1 { return .end }
+        // A group has a lane for each priority. `earliest` does not see the plan, so it can't continue a group batch.
+        let continuesGroupBatch = plan.consumer.settings.ordered && plan.count(of: group) > 0
+        if continuesGroupBatch, lanes.lanes(of: group).count > 1 { return .end }
         if plan.consumer.settings.collapse, lane.hasGroup { return skipToLatest(for: lane, in: &plan) }
 
-        // Earlier messages of the group inherit the priority. A lane without a cached message may have none to pass on.
+        // An ordered group supplies its oldest message, which thus inherits this lane's priority. That requires a
+        // cached message, because the lane may otherwise turn out to be empty.
         let sharesPriority = plan.consumer.settings.ordered && !lane.unread.isEmpty
         var source = lane
         if sharesPriority, let earliest = prefetcher.earliest(lanes.lanes(of: group), of: lanes, plan.floor) {
@@ -65,12 +69,12 @@ extension LeaseSelector {
         }
         let next = prefetcher.next(in: source, for: &plan)
         guard case .message(let message, _) = next else { return next }
-        guard message.id <= lanes.frontier, plan.waiter.accepts(message.id) else { return .end }
+        guard message.id <= lanes.frontier, plan.waiter.isInRange(message.id) else { return .end }
         let isDelayed = limits.endOfDelay(of: message, for: plan.consumer) != nil
         return isDelayed ? .end : next
     }
 
-    /// Interrupts the plan, unless the read is part of a search, which may take too long for other lanes to wait.
+    /// Interrupts the plan for a lane that must be read, unless it is searching: other lanes can't wait that long.
     private func awaitRead(of lane: Lane, in visit: Visit, for plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         guard !lane.isSearching else {
             if plan.laneToRead == nil { plan.laneToRead = lane }
@@ -112,6 +116,8 @@ extension LeaseSelector {
         return Deadline(end, first.id, consumer.name)
     }
 
+    /// Whether the group may lease no unread message, both with and without the plan's messages.
+    ///
     /// The plan may be rolled back, so it must not block a group. It can free one, by taking the group's retries.
     private func isAtLimit(_ group: ExactText, in plan: LeasePlan) -> Bool {
         if limits.mayLease(.unread, in: group, of: plan.consumer, planned: 0) { return false }

@@ -24,14 +24,14 @@ struct LeaseSelector {
         if missesLanes, waitsForDiscovery(consumer, queue.lanes) { return nil }
 
         plan.begin()
-        let isValid = fill(&plan)
-        if isValid {
+        let isComplete = fill(&plan)
+        if isComplete {
             commit(plan)
         } else {
             rollBack(plan)
         }
         if let lane = plan.laneToRead { prefetcher.readUnread(of: lane, for: queue) }
-        guard isValid else { return nil }
+        guard isComplete else { return nil }
         // An empty reply would wrongly say that the undiscovered lanes have no message.
         return missesLanes && plan.messages.isEmpty ? nil : plan
     }
@@ -54,7 +54,7 @@ struct LeaseSelector {
         } else {
             try addRetriesFirst(priority, to: &plan)
         }
-        // Lower priorities wait for a lane that is searching.
+        // Lower priorities wait for a lane that is searching. Lease what the plan has, or else wait for the read.
         if plan.laneToRead != nil { throw plan.messages.isEmpty ? .wait : .stop }
     }
 
@@ -72,8 +72,8 @@ struct LeaseSelector {
         plan.unreadGoesFirst[priority] = false
         try addUnread(priority, to: &plan)
         try addRetries(priority, to: &plan)
-        guard limits.batchSize(of: plan.consumer) > 1 else { return }
-        // Unread messages fill up the batches that begin with retries.
+        guard limits.groupBatchSize(of: plan.consumer) > 1 else { return }
+        // Unread messages fill up the group batches that begin with retries.
         for key in plan.retried { plan.queue.lanes.unblock(key.group) }
         try addUnread(priority, to: &plan)
     }
@@ -87,14 +87,14 @@ struct LeaseSelector {
 
     private func rollBack(_ plan: LeasePlan) {
         plan.rollBack()
-        // No read will wake a queue whose plan has only run out of skips.
+        // A plan that has used up `skipsLeft` may wait for no read, so nothing else would wake its queue.
         if !plan.hasSkipsLeft { context.queues.wake(plan.queue) }
     }
 
     /// An undiscovered lane may have a higher priority, so requests wait for it, but only for a short time.
     private func waitsForDiscovery(_ consumer: Consumer, _ lanes: LaneSet) -> Bool {
         if lanes.discovery.start == nil { lanes.discovery.start = context.now }
-        // The latest message of a group may be anywhere in the backlog.
+        // With `collapse` they wait for all lanes, because a group's latest message may be anywhere in the backlog.
         guard !consumer.settings.collapse else { return true }
         return !lanes.discovery.isOverdue(after: context.environment.tuning.discoveryWait, at: context.now)
     }
@@ -110,7 +110,10 @@ struct LeaseSelector {
     /// How many unread messages a lease may take. Each of them adds an open message to the state.
     func unreadAllowed(for consumer: Consumer) -> Int {
         let open = context.state.open[consumer.name]
-        guard limits.orderBarrier(of: consumer) == nil, !context.state.isHeldBack(open) else { return 0 }
+        let mustRetryFirst = limits.orderBarrier(of: consumer) != nil
+        guard !mustRetryFirst else { return 0 }
+        let hasTooManyOpen = context.state.isHeldBack(open)
+        guard !hasTooManyOpen else { return 0 }
         // Each retry also takes space in snapshots and checkpoints, which compaction can't reclaim.
         let hasManyRetries = consumer.counts.waiting >= ConsumerLimits.retriesOnFullDisk
         if hasManyRetries, context.isReserveExhausted { return 0 }

@@ -74,7 +74,7 @@ struct LeasingInvariants {
         precondition(plan.remaining >= 0 && Set(ids).count == ids.count, "a plan takes too much: \(ids)")
         var lastByLane: [LaneKey: UInt64] = [:]
         for message in plan.messages {
-            precondition(plan.waiter.accepts(message.id), "a plan takes \(message.id), which is too recent")
+            precondition(plan.waiter.isInRange(message.id), "a plan takes \(message.id), which is too recent")
             let isRetry = context.state.open[consumer.name]?[message.id]?.state == .waiting
             if isRetry { continue }
             precondition(isUnread(message, by: consumer), "a plan takes \(message.id) again")

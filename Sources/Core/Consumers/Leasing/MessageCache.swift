@@ -10,7 +10,8 @@ final class MessageCache {
     }
     /// The lanes that have cached messages, so that eviction need not visit all lanes.
     var lanes: [ObjectIdentifier: Lane] = [:]
-    /// The messages that are in no lane: arrivals, and open ones that are about to be leased again or moved.
+    /// The messages that are in no lane: new ones whose lane is not discovered yet, and open ones that are about to be
+    /// leased again or moved.
     private(set) var loaded: [UInt64: Message] = [:]
 
     init(partOf total: MessageCache? = nil) { self.total = total }

@@ -4,10 +4,10 @@ import Messaging
 struct OpenIndex {
     /// The ends of leases and of retry delays.
     var deadlines = SortedMap<Deadline, Void>()
-    /// The expiry times of waiting and dead messages. Unlike `deadlines`, they are compared with the trusted time.
+    /// The expiry times of retries and dead letters. Unlike `deadlines`, they are compared with the trusted time.
     var expiries = SortedMap<Deadline, Void>()
-    /// The waiting messages whose delay is over, by consumer. It maps each message's current place to its place while
-    /// it is ready. The two differ while the message is blocked.
+    /// The retries whose delay is over, by consumer. The key is a retry's current place, and the value is its place in
+    /// the ready list. The two differ while the retry is blocked, so that it can return to where it was.
     private var retries: [ExactText: SortedMap<Place, Place>] = [:]
     /// The dead letters that are not packed, by consumer.
     private(set) var dead: [ExactText: IDSet] = [:]
@@ -70,7 +70,7 @@ struct OpenIndex {
         }
     }
 
-    /// Each removed message makes the first blocked one of its group ready again.
+    /// Removes the messages from the index. Each makes the first blocked one of its group ready again.
     mutating func remove(_ messages: [OpenMessage], of name: ExactText) {
         for message in messages {
             deadlines.remove(Deadline(message.until, message.id, name))

@@ -14,11 +14,12 @@ struct OpenTimers {
         var schedule: UInt64?
     }
 
-    /// Nil once the indexes of the tracker and the scheduler cover the whole state.
+    /// Nil once the indexes of `tracker` and `scheduler` cover the whole state.
     private(set) var indexing: IndexingCursor? = IndexingCursor()
     let context: DispatchContext
     let tracker: OpenTracker
     let attempts: Attempts
+    /// Sends scheduled messages. It is not the scheduler of lanes.
     let scheduler: Scheduler
     /// Returns the leases whose worker still waits for a reply. They don't run out.
     var findUnsentReplies: () -> [Lease: UnsentReply] = { [:] }
@@ -34,6 +35,7 @@ struct OpenTimers {
         return lesser(untilExpiry, tracker.index.deadlines.timeUntilFirst(from: now))
     }
 
+    /// Handles the expiries that are due, and then the ends of leases and retry delays.
     func advance() {
         lazy var unsentReplies = findUnsentReplies()
         for _ in 0..<DispatcherPart.stepsPerTurn {
@@ -66,6 +68,7 @@ struct OpenTimers {
 
     /// Keeps a lease running while its worker waits for the reply. Returns nil if the handler has reached its timeout.
     private func prolong(_ message: OpenMessage, of consumer: Consumer, awaiting reply: UnsentReply) -> OpenMessage? {
+        // A handler whose lease is still being granted has not started, so its timeout does not apply yet.
         let limit = reply == .grant ? .latest : message.timeLimit(under: consumer.settings.timeout)
         guard now < limit else { return nil }
         let time = max(message.until.duration(since: message.since), Self.prolongationMin)

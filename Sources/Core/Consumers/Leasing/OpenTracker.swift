@@ -1,12 +1,14 @@
 import Messaging
 
-/// Writes every change to open messages, and keeps the index and the queues in step with it.
+/// Writes every change to open messages, and keeps the index and the queues in step with it. Unread messages are not
+/// indexed, so the code that skips those writes its `.close` changes directly.
 ///
 /// It also packs older dead letters, so that they need little memory and do not hold back their queue. The index does
-/// not list packed messages individually. It has one entry per consumer, for their earliest expiry.
+/// not list packed messages individually. It has one entry per consumer, for their earliest expiry. The state
+/// calls the unpacked messages `detailed`.
 final class OpenTracker: DispatcherPart {
     /// Stands for all packed messages of a consumer in `OpenIndex.expiries`. No message has this id.
-    private static let packedID: UInt64 = 0
+    private static let packedID = Deadline.wholeConsumer
 
     /// The open messages, by what happens to them next.
     var index = OpenIndex()
@@ -36,7 +38,7 @@ final class OpenTracker: DispatcherPart {
         close(ids, of: name)
     }
 
-    /// Closes a retry that has expired or is beyond a limit. Returns whether it did.
+    /// Closes a retry that has expired or is beyond a limit of its retention rule. Returns whether it did.
     func closeIfLost(_ message: Message, of name: ExactText) -> Bool {
         // Check the exact expiry, because the state has only a rounded one for a packed message.
         guard !context.hasExpired(message.expires) else {
@@ -59,11 +61,13 @@ final class OpenTracker: DispatcherPart {
     func close(expired entry: Deadline) {
         let name = entry.consumer
         guard entry.id == Self.packedID else { return expire([entry.id], of: name) }
+        // Expiry can't be undone, so nothing expires while this node's clock may be wrong and `trustedNow` is nil.
         let ids = trustedNow.flatMap { context.state.open[name]?.packed.expired(by: $0, limit: Self.stepsPerTurn) }
         expire(ids ?? [], of: name)
         indexPacked(of: name)
     }
 
+    /// Indexes messages without writing a change, and wakes their queue.
     func addToIndex(_ messages: [OpenMessage], of name: ExactText) {
         index.insert(messages, of: name, now: now)
         queues.wake(queues[name])
@@ -79,14 +83,18 @@ final class OpenTracker: DispatcherPart {
         index.remove(messages, of: name)
         forwarded.remove(messages)
         if context.erasure.isRunning {
-            let hasDetails = context.state.history.details.byConsumer[name] != nil
-            context.erasure.recordChanges(of: messages, hasDetails: hasDetails)
+            // An erasure removes users' text from the disks, but misses what was in the state when it began. It must
+            // learn which messages may leave text there, such as the long `detail` of a nack.
+            let hasNackDetails = context.state.history.details.byConsumer[name] != nil
+            context.erasure.recordChanges(of: messages, hasDetails: hasNackDetails)
         }
         for message in messages { queue?.lanes.unblock(message.lane.group) }
         for id in ids { queue?.cache.unload(id) }
         queues.wake(queue)
     }
 
+    /// Remembers the member through which these leases reach their worker, so that its outage costs them no attempt.
+    ///
     /// - Parameter areNew: false for an extension, which proves that the worker has the leases.
     func recordForwarded(_ leases: [Lease], of name: ExactText, through member: ForwardingMember, areNew: Bool) {
         let open = context.state.open[name]?.detailed
@@ -104,21 +112,23 @@ final class OpenTracker: DispatcherPart {
         return !packed.dead.isEmpty
     }
 
-    /// Arranges to move or pack the consumer's dead letters.
+    /// Wakes the consumer's queue if it has dead letters to move or pack.
     func noticeDeadLetters(of consumer: Consumer) {
-        let hasWork = consumer.settings.deadTo != nil ? hasDeadLetters(consumer.name) : hasExcessDetails(consumer.name)
+        let movesDeadLetters = consumer.settings.deadTo != nil
+        let hasWork = movesDeadLetters ? hasDeadLetters(consumer.name) : hasTooManyUnpacked(consumer.name)
         if hasWork { _ = context.activate(consumer) }
     }
 
     /// Whether too many dead letters are unpacked. It allows 10% over the limit, to avoid a sort for each new one.
-    private func hasExcessDetails(_ name: ExactText) -> Bool {
+    private func hasTooManyUnpacked(_ name: ExactText) -> Bool {
         let unpacked = index.dead[name]?.count ?? 0
         return unpacked > context.environment.detailedDeadLetters * 11 / 10
     }
 
+    /// Packs all but the latest dead letters, if there are too many and the cluster's format can store packed ones.
     func packOldestDeadLetters(of consumer: Consumer) {
         let name = consumer.name
-        guard context.allows(.extendedConsumers), hasExcessDetails(name), let dead = index.dead[name] else { return }
+        guard context.allows(.extendedConsumers), hasTooManyUnpacked(name), let dead = index.dead[name] else { return }
         // Don't pack if the consumer has `deadTo`, because the moved copies need the failure reasons.
         guard consumer.settings.deadTo == nil else { return }
         let kept = context.environment.detailedDeadLetters

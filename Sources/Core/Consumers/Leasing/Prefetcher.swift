@@ -17,16 +17,16 @@ struct Prefetcher {
     static let spansMax = 1000
     /// How many of the next lanes decide whether to read ahead. They are checked after every lease.
     private static let watchedLanesMax = 256
-    /// How many messages a read may return for a lane that is passing expired or collapsed ones.
+    /// How many messages a read may return for a lane that is skipping expired or collapsed ones.
     private static let passedPerRead = 5000
-    /// Fewer if rules have limits, because dropping a job takes longer and a slow event loop delays heartbeats.
+    /// Fewer if retention rules have limits, because dropping a job takes longer, which delays heartbeats.
     private static let passedPerReadWithLimits = 1000
 
     let context: DispatchContext
     let tracker: OpenTracker
     let removals: Removals
 
-    /// The lane's first available message that the plan has not taken.
+    /// The lane's first message that the plan has not taken. The plan skips the lost ones before it.
     func next(in lane: Lane, for plan: inout LeasePlan) -> Next {
         while let message = lane.firstUnplanned {
             guard let loss = loss(of: message) else { return .message(message, lane) }
@@ -35,7 +35,7 @@ struct Prefetcher {
         return lane.isBehind ? .notLoaded(lane) : .end
     }
 
-    /// Removes the first cached messages, if the consumer no longer needs them and no plan refers to them.
+    /// Drops the lane's messages up to the floor, and then its leading lost ones, unless a plan refers to the lane.
     func refresh(_ lane: Lane, of lanes: LaneSet, floor: UInt64) {
         guard lane.planned == 0 else { return }
         lane.skip(through: floor)
@@ -45,7 +45,7 @@ struct Prefetcher {
         }
     }
 
-    /// Why a message can no longer be leased; nil if it can.
+    /// Why a message is lost, so that it can no longer be leased; nil if it is not.
     func loss(of message: Message) -> JobOutcome? {
         if context.state.deleted.contains(message.id) { return .deleted }
         if context.hasExpired(message.expires) { return .expired }
@@ -134,6 +134,7 @@ struct Prefetcher {
 
     // MARK: The results of reads
 
+    /// Caches what a read has found, and wakes its queue.
     func complete(_ read: CandidateRead, with found: Candidates) {
         guard let queue = end(read) else { return }
         context.queues.wake(queue)
@@ -153,7 +154,7 @@ struct Prefetcher {
         }
     }
 
-    /// Returns the lease requests that were waiting for the read.
+    /// Ends a read that has failed. Removes its queue's lease requests, and returns their calls.
     func fail(_ read: CandidateRead) -> [UInt64] {
         guard let queue = end(read) else { return [] }
         queue.wasUsed = true
@@ -180,6 +181,7 @@ struct Prefetcher {
         guard lane.scanned == span.after, span.through <= lane.lastMatch else { return }
         lane.append(removals.survivors(of: result.messages), through: min(result.through, span.through))
 
+        // A full result is not enough if it ends in an expired or dropped message, because many more may follow.
         let lastLoss = result.messages.last.flatMap(loss)
         let mayEndInManyLosses = lastLoss != nil && lastLoss != .deleted
         let hasFoundEnough = result.isFull(limit: limit) && !mayEndInManyLosses

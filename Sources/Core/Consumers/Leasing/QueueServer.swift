@@ -1,8 +1,10 @@
 import DequeModule
 import Messaging
 
-/// Serves the queues that were woken: matches their waiting lease requests with messages, and runs the parts
-/// that work on one queue at a time.
+/// Matches waiting lease requests with messages, and does each queue's maintenance, such as moving its dead letters.
+///
+/// It serves only the queues that were *woken*: marked by an event, such as a request, a message or a finished read.
+/// A *call* is the number that identifies a request until its reply.
 struct QueueServer {
     let context: DispatchContext
     let selector: LeaseSelector
@@ -10,7 +12,7 @@ struct QueueServer {
     let deadLetters: DeadLetters
     let holds: RetentionHolds
     let mover: MoveTaskRunner
-    /// The lease requests that ended without a message, until the dispatcher takes them.
+    /// The calls of the lease requests that ended without a message, until the dispatcher takes them.
     var emptyLeases: [UInt64] = []
     /// The progress of `sweep`.
     private(set) var sweeping = Traversal<ExactText>()
@@ -23,7 +25,9 @@ struct QueueServer {
     func enqueue(_ call: UInt64, for consumer: Consumer, max: Int, duration: Duration?, mayWait: Bool, worker: String?)
     {
         let queue = context.activate(consumer)
-        if !consumer.isWatched, context.allows(.safeQueues) { context.write(.noteWorkers(consumer.name)) }
+        // The first worker makes a consumer watched, which starts its totals of messages that leave without an ack.
+        let formatStoresWorkers = context.allows(.safeQueues)
+        if !consumer.isWatched, formatStoresWorkers { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         // Each request makes the queue read further ahead, up to two of the largest leases.
@@ -33,13 +37,13 @@ struct QueueServer {
         } else {
             queue.groupBatch = min(max, consumer.settings.maxBatchPerGroup ?? 1)
         }
-        if !mayWait { queue.overdue.append(call) }
+        if !mayWait { queue.callsToEnd.append(call) }
     }
 
     /// Lets a waiting request end without messages, once its queue has been served.
     func endWait(of call: UInt64, on name: ExactText) {
         guard let queue = queues[name], queue.waiters[call] != nil else { return }
-        queue.overdue.append(call)
+        queue.callsToEnd.append(call)
         queues.wake(queue)
     }
 
@@ -60,17 +64,19 @@ struct QueueServer {
         deadLetters.serve(queue, of: consumer)
         leases.tracker.packOldestDeadLetters(of: consumer)
         guard positions.restoreLanes(of: consumer, queue) else { return }
+        // Store how far reads have skipped messages that don't match, and look for more of the backlog's lanes.
         positions.saveSearch(of: &consumer, queue)
         positions.continueDiscovery(of: queue)
+        // Let retention remove the messages before the first unread one, which a `keep` consumer has held so far.
         if queue.checksHold { holds.releaseHold(of: &consumer, queue) }
         if let task = context.state.moveTasks.running(for: queue.name) { mover.step(task, of: &consumer, queue) }
         let hadWaiters = !queue.waiters.isEmpty
         guard serveWaiters(of: &consumer, queue) else { return }
-        for call in queue.overdue {
+        for call in queue.callsToEnd {
             let wasWaiting = queue.waiters.remove(call) != nil
             if wasWaiting { emptyLeases.append(call) }
         }
-        queue.overdue = []
+        queue.callsToEnd = []
         if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
         if queues.isCacheFull, queue.cache.bytes > 0, !queue.isReading {
             queue.cache.clear()
@@ -108,7 +114,7 @@ struct QueueServer {
         return true
     }
 
-    /// Stores what a plan without a lease has passed.
+    /// Stores the lanes' positions although nothing was leased, because they may have skipped messages.
     private func saveProgress(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         positions.savePosition(of: &consumer, queue)
         if queue.lanes.hasUnsavedSearch { positions.saveSearch(of: &consumer, queue) }
@@ -119,9 +125,11 @@ struct QueueServer {
         sweeping.start()
         var idle: [DeliveryQueue] = []
         for (_, queue) in sweeping.next(in: queues.byName) {
-            // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
-            let hasRetries = !queue.lanes.unreadGoesFirst.isEmpty && context.state.open[queue.name] != nil
-            if queue.isUnused, !hasRetries, context.state.lanes[queue.name] == nil {
+            // Only the queue remembers which lane is next, and whether retries or unread messages are. If it were
+            // dropped between the requests of a slow worker, the same lane or the retries would always go first.
+            let ordersLanes = context.state.lanes[queue.name] != nil
+            let alternatesWithRetries = !queue.lanes.unreadGoesFirst.isEmpty && context.state.open[queue.name] != nil
+            if queue.isUnused, !ordersLanes, !alternatesWithRetries {
                 idle.append(queue)
                 continue
             }

@@ -25,6 +25,7 @@ package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
         return uses.count - ended
     }
 
+    /// Adds a use that counts until `end`.
     package mutating func add(until end: Instant, group: ExactText? = nil) {
         // Keep the order even if the clock was set back.
         let latestEnd = uses.last?.end ?? end
