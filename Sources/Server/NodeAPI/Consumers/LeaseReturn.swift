@@ -22,7 +22,7 @@ final class LeaseReturn: Sendable {
     private static let noRelease = "."
     /// Begins the header's last word, which is the end of the leases. Releases up to 0.6.0 omit and ignore it.
     private static let endPrefix = "until="
-    /// A quicker response is relayed even if its leases seem to have ended, so that a wrong clock can't starve a worker.
+    /// A quicker response is relayed even if its leases seem to have ended. Otherwise a wrong clock starves workers.
     private static let promptMax = Duration.seconds(1)
 
     init(relay: Relay, logger: Logger) {
