@@ -235,8 +235,10 @@ export interface JobHandle<R = any> {
   /**
    * Deletes a job that has not started, for every queue of its recipient. A job that runs or waits for a retry becomes
    * a dead letter. Resolves to false if the job had already ended.
+   *
+   * Every handle of this package has it. It is optional so that a mock needs none: call `job.cancel!()`.
    */
-  cancel(options?: CallOptions): Promise<boolean>;
+  cancel?(options?: CallOptions): Promise<boolean>;
 }
 
 /** The argument of a handler. */
