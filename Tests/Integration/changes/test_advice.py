@@ -222,3 +222,33 @@ def test_the_list_shows_the_limits_and_which_queues_are_full(node: Node) -> None
     work(node, "a")
     work(node, "b")
     assert limits() == ["LIMIT", "2", "9,1MiB", "-"]
+
+
+def test_the_remedy_for_repeated_jobs_loses_none_of_the_receiving_queue(node: Node) -> None:
+    apply(node, {"old": {}, "other": {}})
+    own = send(node, "other")
+    assert send(node, "old") == work(node, "old")
+    apply(node, {"new": {"recipient": "old"}, "other": {}}, "--prune")
+    file = {"new": {"recipient": "old"}, "other": {"recipients": ["old", "other"]}, "third": {"recipient": "old"}}
+    assert "If the receiving queue is new, add --skip-stored" in apply(node, file, "--prune", status=1)
+    assert "let it finish its own jobs" in apply(node, file, "--prune", "--skip-stored", status=1)
+    assert work(node, "other") == own
+    path = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": file}))
+    options = ["--prune", "--skip-stored", "--dry-run", f"--url={node.url}"]
+    errors = node.sandbox.attempt(TANDEM, "apply", "-f", path, *options)[1]
+    for position in re.findall(r"tandem queue seek NAME (\d+)", errors):
+        queue(node, "seek", "other", position)
+    apply(node, file, "--prune", "--skip-stored")
+    later = send(node, "old")
+    assert (work(node, "other"), work(node, "third")) == (later, later)
+
+
+def test_a_filter_is_widened_before_a_move_without_sharing_the_moved_jobs(node: Node) -> None:
+    apply(node, {"a": {}, "b": {}})
+    unserved = send(node, "c")
+    merged = {"a": {"recipients": ["a", "b", "c"]}}
+    assert "by only those messages that no other queue gets" in apply(node, merged, "--prune", status=1)
+    apply(node, {"a": {"recipients": ["a", "c"]}, "b": {}})
+    between = send(node, "b")
+    apply(node, merged, "--prune")
+    assert (unserved + send(node, "b"), between) == (work(node, "a"), work(node, "b"))

@@ -22,13 +22,21 @@ struct SetupGuard {
         } else if preview.undelivered > 0 {
             try refuse("Keep a queue for those jobs in the file, or let workers finish them first.")
         } else if preview.repeated > 0 {
-            try refuse("Move the receiving queue past those jobs with tandem queue seek, or create it with --after.")
+            try refuse(Self.remedy(forRepetitionsIn: preview))
         } else if preview.unprotected > 0 {
             try refuse("Put a rule that keeps those messages in the file. tandem export prints the current rules.")
         } else if preview.isLowerBound {
             if plan.needsCount { try refuse("Let the queues finish their backlogs, or make fewer changes at a time.") }
             for step in plan.removals { try await requireNoBacklog(for: step) }
         }
+    }
+
+    /// A seek also skips the receiving queue's own jobs, so it comes last.
+    private static func remedy(forRepetitionsIn preview: SetupPreview) -> String {
+        let position = preview.lastMessage.map { String($0) } ?? "ID"
+        let creation = preview.lastMessage == nil ? "create it with --after" : "add --skip-stored"
+        return "If the receiving queue is new, \(creation). Otherwise, let it finish its own jobs, and apply again. "
+            + "If that is refused too, move it past those jobs with tandem queue seek NAME \(position)."
     }
 
     func refuse(_ remedy: String) throws {

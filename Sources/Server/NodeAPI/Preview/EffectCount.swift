@@ -188,7 +188,8 @@ extension MessageEffect {
             return "The queue \(queue.text) also gets \(some("stored message")) that another queue has already had."
         case .stranded(let queue):
             return "The queue \(queue.text) would not deliver \(some("unhandled job")) of its wider filter, "
-                + "because a move gives it only later jobs. Widen its filter in a separate change first."
+                + "because a move gives it only later jobs. In a separate change first, widen its filter by only those "
+                + "messages that no other queue gets."
         case .collapsed(let queue):
             return "With collapse, \(queue.text) drops \(some("unread job")), and runs only the latest of each group."
         case .passed(let queue):
