@@ -141,6 +141,9 @@ class Changes(Takeovers):
             self.set_filter(consumer, self.draw_filter())
 
     def set_filter(self, consumer: Consumer, fields: JSON) -> None:
+        if consumer.may_have_hidden_period:
+            # The model can't tell to which of the replayed messages the new filter would apply.
+            return
         self.await_background()
         loss = loss_of(consumer)
         self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from jobs import JSON, PENDING, Consumer, Message, covers, require
+from jobs import JSON, PENDING, Consumer, Message, covers, overlaps, require
 from session import parse_message
 from workers import Workers, ids
 
@@ -181,6 +181,9 @@ class Driver(Workers):
             position = self.call("GET", f"/consumers/{consumer.name}")["after"]
             opened = consumer.having("leased", "waiting", "dead")
             consumer.rewind(position, min((job.message.id - 1 for job in opened), default=position), after)
+            draining = [each for each in self.model.consumers.values() if each.is_draining]
+            if after < position and any(overlaps(each.settings, consumer.settings) for each in draining):
+                consumer.may_have_hidden_period = True
             self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after})
             self.model.seek(consumer, after)
             self.reconfigured()

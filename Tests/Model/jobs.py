@@ -134,6 +134,8 @@ class Consumer:
     periods: list[tuple[float, JSON]] = field(default_factory=list)
     # How many of the periods had ended when it began to drain.
     own_periods: int = 0
+    # After a backward seek, the node may have kept a period to remember which draining queue this one has replaced.
+    may_have_hidden_period: bool = False
     # The queues that have certainly, and those that have possibly, replaced it since it began to drain.
     heirs: set["Consumer"] = field(default_factory=set, repr=False)
     possible_heirs: set["Consumer"] = field(default_factory=set, repr=False)

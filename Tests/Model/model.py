@@ -106,6 +106,7 @@ class Model:
     def cut_over(self, consumer: Consumer, settings: JSON | None, last: int) -> None:
         """Changes the filter for the messages after `last`. Without settings, the consumer drains."""
         was_draining = consumer.is_draining
+        consumer.may_have_hidden_period = False
         consumer.periods = [*(each for each in consumer.periods if each[0] < math.inf), (last, consumer.route)]
         self.change_filter(consumer, settings or consumer.settings)
         if not was_draining:

@@ -89,3 +89,34 @@ def test_a_rollback_without_prune_is_refused(node: Node, rest: str) -> None:
     apply(node, parts | whole, "--dry-run")
     apply(node, whole, "--prune")
     assert (old + send(node, "sms"), []) == (work(node, "fast"), work(node, "sms"))
+
+
+def test_a_seek_in_a_draining_queue_does_not_give_a_job_two_queues(node: Node) -> None:
+    jobs = {}
+    for name in "abc":
+        apply(node, {name: {"recipient": "x"}}, "--prune")
+        jobs[name] = send(node, "x")
+    assert work(node, "b") == jobs["b"]
+    queue(node, "seek", "b", "0")
+    queue(node, "remove", "c")
+    later = send(node, "x")
+    assert (work(node, "a"), work(node, "b")) == (jobs["a"], jobs["a"] + jobs["b"] + jobs["c"] + later)
+
+
+@pytest.mark.parametrize("order", [("seek", "widen"), ("widen", "seek")])
+def test_a_replacement_that_replays_its_jobs_still_hands_them_back(node: Node, order: tuple[str, str]) -> None:
+    apply(node, {"old": {"recipient": "x"}})
+    own = send(node, "x")
+    apply(node, {"new": {"recipient": "x"}}, "--prune")
+    for step in order:
+        send(node, "x")
+        work(node, "new")
+        if step == "seek":
+            queue(node, "seek", "new", "0")
+            assert work(node, "new")[: len(own)] == own
+        else:
+            apply(node, {"new": {"recipients": ["x", "y"]}})
+    unread = send(node, "x")
+    node.restart()
+    queue(node, "remove", "new")
+    assert own + unread + send(node, "x") == work(node, "old")

@@ -46,6 +46,16 @@ final class CutoverTests: XCTestCase {
         XCTAssertEqual(keeping.removalAge(of: 16, job, stamp: .zero), .zero)
     }
 
+    func testASeekLeavesTheJobsOfARemovedQueueToItsOwnPredecessor() {
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        commit(.drain("a"), .cutOver("b", queue("x")), after: 10)
+        commit(.drain("b"), .cutOver("c", queue("x")), after: 20)
+        commit(.request(.consumer("b", .ackThrough(20))), .request(.consumer("b", .seek(.after(0)))), after: 25)
+        commit(.request(.consumer("c", .remove)), after: 30)
+        let (keeping, job) = (KeepingConsumers(dispatcher.state), Envelope(sender: "s", recipient: "x"))
+        XCTAssertEqual([15, 21, 31].map { keeping.awaiting($0, job) }, [["b"], ["b"], ["b"]])
+    }
+
     func testHiddenReplaysSurviveASnapshotUntilTheQueuePassesThem() throws {
         commit(.request(.consumer("a", .put(queue("x")))), after: 0)
         commit(.request(.consumer("a", .seek(.after(0), hidden: [3, 5]))), after: 10)

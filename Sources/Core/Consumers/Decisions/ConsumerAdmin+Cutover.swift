@@ -98,7 +98,7 @@ extension ConsumerAdmin {
     }
 
     private func endPeriod(of consumer: Consumer, through last: UInt64) throws(ConsumerError) {
-        var periods = consumer.periods.filter { $0.through < .max }
+        var periods = context.state.periods(of: consumer, recordingStartThrough: last).filter { $0.through < .max }
         assert(consumer.lastCutover <= last, "periods ascend")
         periods.append(.init(consumer.route, through: last))
         let forgotten = periods.count > ConsumerLimits.periodsMax ? periods.removeFirst().through : 0

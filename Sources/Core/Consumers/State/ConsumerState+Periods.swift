@@ -16,7 +16,36 @@ extension ConsumerState {
         }
         guard let last = passed.last?.through, target < min(last, position) else { return nil }
         let pending = Array(consumer.periods.dropFirst(passed.count))
-        return pending.isEmpty ? [] : [.init(consumer.settings.filter, through: last)] + pending
+        var replaying = consumer
+        replaying.periods = pending.isEmpty ? [] : [.init(consumer.settings.filter, through: last)] + pending
+        return periods(of: replaying, keepingGainsOf: consumer)
+    }
+
+    /// After a backward seek, only a consumer's start may show which queue it has replaced. A new filter moves it.
+    func periods(of consumer: Consumer, recordingStartThrough last: UInt64) -> [MessageFilter.Period] {
+        guard let start = consumer.start, 0 < start, start <= last, consumer.periods.isEmpty else {
+            return consumer.periods
+        }
+        var moved = consumer
+        moved.start = nil
+        return periods(of: moved, keepingGainsOf: consumer)
+    }
+
+    /// If a consumer would no longer show that it has replaced a draining one, this adds a period without ids at that
+    /// cutover. Otherwise, the draining consumer would take back too few jobs, or some that this one still gets.
+    private func periods(of changed: Consumer, keepingGainsOf consumer: Consumer) -> [MessageFilter.Period] {
+        let forgotten = consumers(overlapping: consumer.settings.filter).filter { other in
+            guard other.isDraining, other.name != consumer.name else { return false }
+            let (filter, end) = (other.settings.filter, other.drainedAfter)
+            return consumer.hasGained(filter, since: end) && !changed.hasGained(filter, since: end)
+        }
+        let hasSpace = changed.periods.count + 2 <= ConsumerLimits.periodsMax
+        guard let cutover = forgotten.map(\.drainedAfter).max(), hasSpace else { return changed.periods }
+        let earlier = changed.periods.prefix { $0.through < cutover }
+        let later = changed.periods.dropFirst(earlier.count)
+        let filter = later.isEmpty ? changed.settings.filter : later.first?.filter
+        let gain: [MessageFilter.Period] = [.init(filter, through: cutover), .init(nil, through: cutover)]
+        return Array(earlier) + gain + Array(later)
     }
 
     /// The draining consumers whose messages a successor has given up, with the routes that they now need.
