@@ -1199,6 +1199,9 @@ paths:
         a worker can repeat this request at every start. With `If-None-Match: *`, it never changes an existing consumer.
         The response of `GET` is a valid body: its counts and name are ignored, and so is an id in its `after`.
 
+        If a cutover has created another queue for the recipient NAME, a new queue NAME with `keep` for that recipient
+        is created `draining`, so that it repeats no job. An `after` other than 0 prevents that.
+
         Scope: `receive:NAME` can create only the consumer NAME with that recipient. `keep` needs `receive`, `deadTo`
         needs `send`, `removeHandled` needs both, and `push` needs `admin`.
 
@@ -5436,7 +5439,9 @@ components:
           type: integer
           description: |
             Messages that lose their rule or their queue's `keep` and come under a stricter limit or a cleanup, and
-            messages that the change leaves beyond a limit. For the policy's `maxBytes`, this is an estimate.
+            messages that the change leaves beyond a limit. It omits those that a cleanup would remove anyway, and those
+            that the token may not receive. For the policy's `maxBytes`, this is an estimate: the oldest messages by
+            which the log exceeds the limit, including space that compaction could free.
         isLowerBound: { type: boolean, description: Whether the count ended early. A zero then proves nothing. }
         effects:
           type: array

@@ -126,9 +126,9 @@ class Sandbox(contextlib.ExitStack):
         assert process.returncode == 0, output
         return output.strip()
 
-    def attempt(self, *command):
+    def attempt(self, *command, env=None):
         """The exit status and the standard error of a command that may fail."""
-        process = self.start(*command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        process = self.start(*command, env=env, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
         errors = process.communicate(timeout=TIMEOUT)[1]
         return process.returncode, errors
 

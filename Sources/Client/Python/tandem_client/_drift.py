@@ -45,6 +45,12 @@ def warn_of_drift(queue: str, declared: QueueSettings, status: JSON, url: str) -
         log.warning(text, queue, ", ".join(differences), shlex.join(command))
 
 
+def warn_if_draining(queue: str, status: JSON) -> None:
+    if status.get("draining"):
+        text = "The queue %s is draining, because another queue has replaced it. Stop its workers once it is empty."
+        log.warning(text, queue)
+
+
 def warn_of_ineffective_options(queue: str, tasks: Mapping[str, TaskOptions], status: JSON) -> None:
     limit = status.get("attempts")
     limits_groups = status.get("ordered") or status.get("maxLeasedPerGroup")

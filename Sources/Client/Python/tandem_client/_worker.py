@@ -12,7 +12,7 @@ import time
 from collections.abc import Sequence
 
 from ._attempts import Attempts
-from ._drift import warn_of_ineffective_options
+from ._drift import warn_if_draining, warn_of_ineffective_options
 from ._errors import TandemError
 from ._handlers import RELEASE, Handler, Job, Outcome, failure
 from ._job_log import JobLog
@@ -129,6 +129,7 @@ class Worker:
     async def _declare_tasks(self) -> None:
         """Runs beside the jobs, because a full disk may accept a periodic task only after their acks."""
         status, periodic = self._consumer.status, self._handler.periodic_tasks
+        warn_if_draining(self._name, status)
         warn_of_ineffective_options(self._name, self._handler.task_options, status)
         if periodic is not None:
             try:

@@ -31,14 +31,14 @@ extension ConsumerAdmin {
         }
     }
 
-    /// Gives the consumer no message that is stored from now on.
-    func drain(_ name: ExactText) throws(ConsumerError) {
+    /// Gives the consumer no message after this id.
+    func drain(_ name: ExactText, after last: UInt64) throws(ConsumerError) {
         let consumer = try existing(name)
         guard consumer.route != nil else { return }
-        try endPeriod(of: consumer, through: context.lastIndex)
+        try endPeriod(of: consumer, through: last)
         setPeriods(try existing(name).periods + [.init(nil, through: .max)], of: name)
         // Its cleanup must not remove the later messages, which it never delivers.
-        endFilter(of: consumer, through: context.lastIndex, cleanup: consumer.cleanup)
+        endFilter(of: consumer, through: last, cleanup: consumer.cleanup)
         startCleanup(of: name, after: .max)
     }
 

@@ -21,7 +21,7 @@ extension ConsumerDispatcher {
         case .request(let request): _ = try result(of: request, nil, 0)
         case .cutOver(let name, let settings): try admin.cutOver(name, to: settings)
         case .refilter(let name, let settings, let unread): try admin.refilter(name, to: settings, unread: unread)
-        case .drain(let name): try admin.drain(name)
+        case .drain(let name, let last): try admin.drain(name, after: last ?? context.lastIndex)
         case .resume(let name): admin.resumeIfUnreplaced(name)
         }
     }

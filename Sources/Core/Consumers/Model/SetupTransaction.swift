@@ -11,8 +11,8 @@ package struct SetupTransaction: Sendable {
         case cutOver(ExactText, ConsumerSettings)
         /// Changes a consumer. Its filter also applies to its unread messages, of which it loses `unread`.
         case refilter(ExactText, ConsumerSettings, unread: Departures)
-        /// Leaves a consumer only the messages before the transaction.
-        case drain(ExactText)
+        /// Leaves a consumer only the messages before the transaction. A new consumer can end after an earlier id.
+        case drain(ExactText, after: UInt64? = nil)
         /// Ends the draining of a consumer, unless it has a successor.
         case resume(ExactText)
     }

@@ -37,7 +37,7 @@ struct ChangeList: Sendable {
         resources =
             isAtomic
             ? try Self.verify(changes, Expectation(snapshot: snapshot, status: status, caller: step.caller)) : []
-        let rehearsal = Rehearsal(from: Setup(snapshot, status), step)
+        let rehearsal = Rehearsal(from: Setup(snapshot, status), isAtomic: isAtomic, step)
         difference = try rehearsal.run(changes.filter { $0.method != "GET" })
         notices = rehearsal.notices
         requests = rehearsal.requests

@@ -39,6 +39,11 @@ struct ConsumerHandler: RouteHandler {
                     update(step, nil)
                 }
             }
+            if !isPatch, RetiredQueue(name, createdBy: body, in: replica.recentConsumers) != nil {
+                return step.runAsync {
+                    try await createDraining(name, body, change, step) { update(step, nil) }
+                }
+            }
             guard body.mayChangeFilter else { return update(step, nil) }
             step.runAsync { update(step, try await countSkipped(by: change, of: name, step)) }
         }
@@ -50,6 +55,29 @@ struct ConsumerHandler: RouteHandler {
         let wanted = try body.applied(to: current)
         try step.caller.requireChange(of: name, from: current, to: wanted)
         if wanted.filter == current.filter { try await step.commit(.setup(SetupTransaction([.resume(name)]))) }
+    }
+
+    /// Creates a `RetiredQueue`. Calls `update` instead if the queue exists, or no longer has a replacement.
+    private func createDraining(
+        _ name: ExactText,
+        _ body: SettingsChange,
+        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
+        _ step: ConsumerAttempt,
+        otherwise update: @escaping @Sendable () -> Void
+    ) async throws {
+        let snapshot = try await step.snapshotOnPrimary()
+        guard snapshot[name] == nil, let retired = RetiredQueue(name, createdBy: body, in: snapshot) else {
+            return update()
+        }
+        let creation = step.access.updateRequest(for: name, start: retired.start, change)
+        var transaction = SetupTransaction([.request(creation.untyped), retired.drain])
+        transaction.isCurrent = { $0[name] == nil && RetiredQueue(name, createdBy: body, in: $0) == retired }
+        let done = try await step.commit(.setup(transaction)) { error in
+            guard error == .outdatedRead else { throw Problem(error) }
+            step.runAsync { try await createDraining(name, body, change, step, otherwise: update) }
+        }
+        let created = try await step.caller.consumer(name, in: step.snapshot())
+        step.respond { .resource(isNew: true) { $0.add(created, for: step.caller) }.stored(copies: done.copies) }
     }
 
     /// Returns nil if the change leaves the filter as it is.

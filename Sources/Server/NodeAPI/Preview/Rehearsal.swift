@@ -15,12 +15,14 @@ final class Rehearsal {
     private let before: Setup
     private var after: Setup
     private let step: ConsumerAttempt
+    private let isAtomic: Bool
     private let dispatcher: ConsumerDispatcher
     private var changed: Set<ExactText> = []
     /// The consumers that were removed or moved to another position.
     private var reset: Set<ExactText> = []
 
-    init(from setup: Setup, _ step: ConsumerAttempt) {
+    init(from setup: Setup, isAtomic: Bool, _ step: ConsumerAttempt) {
+        self.isAtomic = isAtomic
         before = setup
         after = setup
         self.step = step
@@ -104,11 +106,19 @@ final class Rehearsal {
         let origins = step.node.configuration.pushOrigins
         let change = try SettingsChange(body, isPatch: listed.isPatch, by: caller, pushOrigins: origins)
         let skipped = change.mayChangeFilter ? Departures() : nil
-        let request = step.access.updateRequest(for: listed.name, start: change.start, skipping: skipped) {
+        // An atomic list states the whole change, so a queue that it creates always gets jobs.
+        let isSingleCreation = !isAtomic && snapshot[listed.name] == nil
+        let retired = isSingleCreation ? RetiredQueue(listed.name, createdBy: change, in: snapshot) : nil
+        let start = retired?.start ?? change.start
+        let request = step.access.updateRequest(for: listed.name, start: start, skipping: skipped) {
             try change.applied(to: $0)
         }
         let earlier = caller.isTenant ? snapshot : nil
         try decide(request.untyped)
+        if let retired {
+            try dispatcher.rehearse(retired.drain)
+            notices.append(retired.notice)
+        }
         changed.insert(listed.name)
         // The request's own check does not see the earlier requests of the list.
         guard let earlier, let new = snapshot[listed.name]?.settings else { return }

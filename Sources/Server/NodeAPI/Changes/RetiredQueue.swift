@@ -1,0 +1,55 @@
+import Messaging
+import TandemAPI
+import TandemConsumers
+
+/// A queue that a client asks to create, although a cutover has given its jobs to another one.
+///
+/// Workers and senders create their queue when they start, also after a rename has removed it. An ordinary queue would
+/// run every job a second time, and a refusal would stop the senders. So the queue returns as it was removed: draining.
+struct RetiredQueue: Equatable {
+    private static let receiversMax: Int = 1000
+
+    private let name: ExactText
+    /// The last id before the replacement took over. Nil if another draining queue could take the same jobs back.
+    private let cutover: UInt64?
+
+    /// A removed queue leaves no trace, so only one that is named after its recipient differs from a further reader.
+    /// This does not check whether the queue exists.
+    init?(_ name: ExactText, createdBy change: SettingsChange, in snapshot: ConsumerSnapshot) {
+        guard change.start == .after(0), let settings = try? change.applied(to: nil) else { return nil }
+        guard settings.keep, settings.filter.recipientNames.contains(name) else { return nil }
+        let others = snapshot.consumers(receiving: name, limit: Self.receiversMax).filter { $0.name != name }
+        for other in others {
+            guard let cutover = other.cutover(thatGaveIt: settings.filter) else { continue }
+            self.name = name
+            self.cutover = others.contains(where: \.isDraining) ? nil : cutover
+            return
+        }
+        return nil
+    }
+
+    /// Where the request that creates the queue must start it.
+    var start: ConsumerOperation.Position { cutover.map { .after($0) } ?? .latest }
+
+    /// The step that follows that request.
+    var drain: SetupTransaction.Step { .drain(name, after: cutover) }
+
+    /// It does not name the replacement, which the caller may not be allowed to see.
+    var notice: SetupPreview.Notice {
+        let detail =
+            "Another queue has taken over the jobs to \(name.text), so the new queue \(name.text) drains. "
+            + "To run the jobs in both queues, list both in a set-up file."
+        return SetupPreview.Notice("draining", detail)
+    }
+}
+
+extension Consumer {
+    /// The id after which the queue got all of these messages, if a cutover created or resumed it for them.
+    fileprivate func cutover(thatGaveIt wanted: MessageFilter) -> UInt64? {
+        guard settings.keep, !isDraining, let gap = periods.lastIndex(where: { $0.filter == nil }) else { return nil }
+        let filters = periods[(gap + 1)...].compactMap(\.filter) + [settings.filter]
+        // A queue for a prefix can be an observer of recipients that have yet to get their own queues.
+        let hasKeptThem = filters.allSatisfy { !$0.recipientNames.isEmpty && wanted.subtracting($0) == nil }
+        return hasKeptThem ? periods[gap].through : nil
+    }
+}
