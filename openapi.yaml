@@ -1199,8 +1199,8 @@ paths:
         a worker can repeat this request at every start. With `If-None-Match: *`, it never changes an existing consumer.
         The response of `GET` is a valid body: its counts and name are ignored, and so is an id in its `after`.
 
-        If a cutover has created another queue for the recipient NAME, a new queue NAME with `keep` for that recipient
-        is created `draining`, so that it repeats no job. An `after` other than 0 prevents that.
+        If a cutover has created another queue with the same filter, a new queue with `keep` that is named after its
+        recipient is created `draining`, so that it repeats no job. An `after` other than 0 prevents that.
 
         Scope: `receive:NAME` can create only the consumer NAME with that recipient. `keep` needs `receive`, `deadTo`
         needs `send`, `removeHandled` needs both, and `push` needs `admin`.

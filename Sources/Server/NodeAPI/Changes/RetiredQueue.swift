@@ -48,8 +48,9 @@ extension Consumer {
     fileprivate func cutover(thatGaveIt wanted: MessageFilter) -> UInt64? {
         guard settings.keep, !isDraining, let gap = periods.lastIndex(where: { $0.filter == nil }) else { return nil }
         let filters = periods[(gap + 1)...].compactMap(\.filter) + [settings.filter]
-        // A queue for a prefix can be an observer of recipients that have yet to get their own queues.
-        let hasKeptThem = filters.allSatisfy { !$0.recipientNames.isEmpty && wanted.subtracting($0) == nil }
-        return hasKeptThem ? periods[gap].through : nil
+        // A wider queue can be an observer of a recipient that has yet to get its own queue.
+        let beganWithThemAlone = filters[0].subtracting(wanted) == nil
+        let hasKeptThem = filters.allSatisfy { wanted.subtracting($0) == nil }
+        return beganWithThemAlone && hasKeptThem ? periods[gap].through : nil
     }
 }
