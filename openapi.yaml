@@ -36,19 +36,20 @@ info:
 
     **Gateways.** `tandem-gateway` serves `POST /messages`, `GET /messages`, `GET /messages/{id}`, the documents and the
     operation endpoints from NATS JetStream. It also lists, sets, shows and removes consumers, and serves their `lease`,
-    `ack`, `nack`, `release` and `extend`. Lists, streams and consumers need one `recipient`. Its `/status` returns
-    `GatewayStatus`. It rejects the following with 422 `not-on-this-engine`:
+    `ack`, `nack`, `release`, `extend` and `cancel`. Lists, streams and consumers need one `recipient`. Its `/status`
+    returns `GatewayStatus`. It rejects the following with 422 `not-on-this-engine`:
 
-    - all other operations, `copies`, `consumer`, `min_id`, `order=desc` and `consistency=linearizable`;
+    - all other operations, `copies`, `consumer`, `min_id`, `participant`, `recipientPrefix` and
+      `consistency=linearizable`;
     - `group` and `priority`, and a batch whose recipients are in different partitions;
     - batches and `deliver` before NATS 2.12, and `removeHandled` before NATS 2.10;
-    - `send` and `through` in an ack, and `attempts` or a nack with `dead` unless the consumer has `deadTo`;
+    - `send` and `through` in an ack, and a `cancel` without `ids` or that skips the oldest open job;
     - settings other than `recipient`, `lease`, `attempts`, `backoff`, `maxLeased`, `paused`, `deadTo`, `labels`,
       `keep` and `removeHandled`.
 
     On a gateway, the IDs of a batch are 256 apart, a failure of NATS or a gateway can cost an attempt, an expired lease
-    is not rejected, and `leased` and `maxLeased` include the messages that wait for a retry. A `PUT` with
-    `If-None-Match: *` sets `deadTo` to `NAME.dead` by default, unless `attempts` is 0 or the token may not set it.
+    is not rejected, and `leased` and `maxLeased` include the messages that wait for a retry. Dead letters move to
+    `deadTo`, which is `NAME.dead` by default. A `PUT` without `attempts`, `deadTo` or `If-None-Match: *` retries forever.
 
     **Authentication.** A node with `--secret` requires TLS and a token: a JWT in `Authorization: Bearer`, as the
     password of `Basic`, or in the `access_token` parameter of `/messages`. Each operation names its scope; `admin`
@@ -1705,7 +1706,7 @@ paths:
       summary: Cancel running jobs.
       description: |
         Jobs that are leased or wait for a retry become dead letters, and their leases are lost. Other IDs are skipped.
-        Requires data format 6.
+        Requires data format 6. A gateway starts at the oldest open job, and stops at the first one that `ids` lacks.
 
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/cancel -d '{"ids":[3]}'
@@ -5261,12 +5262,27 @@ components:
               filling: { type: boolean, description: 'Whether handled jobs are removed early, or were in the last hour.' }
               full: { type: boolean, description: Whether it refuses senders for lack of space. }
               deletesJobs: { type: boolean, description: Whether the stream's limits can delete unhandled jobs. }
+              limits:
+                type: object
+                required: [messageBytes]
+                properties:
+                  messageBytes: { type: integer, format: int64, description: 'The largest message that fits, as JSON.' }
+                  bytes: { type: integer, format: int64, description: The stream's `max_bytes`. }
+                  messages: { type: integer, format: int64, description: The stream's `max_msgs`. }
+                  ageSeconds: { type: integer, format: int64, description: The stream's `max_age`. }
               keyWindowSeconds: { type: integer, format: int64, description: How long idempotency keys are remembered. }
               batches: { type: boolean, description: Whether it accepts batches. }
               schedules: { type: boolean, description: Whether it accepts `deliver`. }
               leader: { type: string }
               replicas: { type: array, items: { type: string }, description: 'Its NATS servers, including the leader.' }
               lagging: { type: array, items: { type: string }, description: The replicas that are offline or behind. }
+        account:
+          type: object
+          description: The storage of the NATS account, if it has a limit. Both sizes count every replica.
+          required: [bytes, maxBytes]
+          properties:
+            bytes: { type: integer, format: int64 }
+            maxBytes: { type: integer, format: int64 }
         problems: { type: array, items: { type: string }, description: What is wrong and what to do. }
         warnings: { type: array, items: { type: string }, description: 'Risks, such as an old version of NATS.' }
     Version:

@@ -15,6 +15,7 @@ package final class JetStreamLog: ExternalEngine {
     let scanner: MailboxScanner
     let feeds: MailboxFeeds
     let space: StorageSpace
+    let blockers = RemovalBlockers()
     /// The start of each stream when its removal mark was last seen. A purge of the stream changes it.
     let markedStarts = Mutex([Partition: UInt64]())
     private let versions: ServerVersions
@@ -98,7 +99,7 @@ package final class JetStreamLog: ExternalEngine {
             for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
                 stream.compareReplicas()
             }
-            let risks = streams.compactMap { $0.fault ?? $0.divergence } + space.problems + warnings
+            let risks = streams.compactMap { $0.fault ?? $0.divergence } + spaceProblems + warnings
             for risk in risks where !logged.contains(risk) { logger.warning("\(risk)") }
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.statusInterval) { [self] in
                 refreshStatus(round: round + 1, logged: risks)
@@ -107,6 +108,16 @@ package final class JetStreamLog: ExternalEngine {
     }
 
     var hasAttemptStream: Bool { !isAttemptStreamMissing.load(ordering: .acquiring) }
+
+    private var spaceProblems: [String] { space.problems + blockingJobs(in: streams.filter(isFull)) }
+
+    private func isFull(_ stream: StreamReader) -> Bool { space.isFull(stream.partition) }
+
+    private func blockingJobs(in streams: [StreamReader]) -> [String] {
+        // The cleaner does not visit a stream without consumers, so its last result may be outdated.
+        let checked = streams.filter { space.needsCleanup($0.partition) && $0.knownInfo?.state.consumerCount ?? 0 > 0 }
+        return checked.flatMap { blockers.explanations(in: $0.partition) }
+    }
 
     private var warnings: [String] {
         let infos = streams.compactMap(\.knownInfo)
@@ -120,7 +131,7 @@ package final class JetStreamLog: ExternalEngine {
             keepsExpired ? "Expired messages keep their space. Start one gateway with --upgrade-streams." : nil,
         ]
         let general: [String] = versions.warnings(infos) + setup.compactMap { $0 } + space.warnings
-        return general
+        return general + blockingJobs(in: streams.filter { !isFull($0) })
             + infos.filter { ($0.state.numDeleted ?? 0) > 0 && !$0.hasRemovalMark }.map {
                 "Messages were deleted from the middle of \($0.config.name). Readers skip them without a gap report."
             }
@@ -147,6 +158,7 @@ package final class JetStreamLog: ExternalEngine {
             partition.filling = space.isFilling(stream.partition)
             partition.full = space.isFull(stream.partition)
             partition.deletesJobs = info.deletesJobs
+            partition.limits = limits(of: info.config, in: stream.partition)
             partition.lagging = info.followers.filter { !$0.current }.map(\.name).sorted()
             return partition
         }
@@ -160,10 +172,21 @@ package final class JetStreamLog: ExternalEngine {
         return EngineStatus(
             isConnected: isConnected,
             unreadiness: unreadiness,
-            isFull: streams.allSatisfy { space.isFull($0.partition) },
+            isFull: streams.allSatisfy(isFull),
             partitions: partitions,
-            problems: unreadiness.map { [$0] } ?? space.problems + zip(streams, partitions).compactMap(Self.problem),
+            account: space.accountStatus,
+            problems: unreadiness.map { [$0] } ?? spaceProblems + zip(streams, partitions).compactMap(Self.problem),
             warnings: warnings
+        )
+    }
+
+    private func limits(of config: StreamConfiguration, in partition: Partition) -> GatewayStatus.StreamLimits {
+        func limit(_ setting: Int64?) -> Int? { setting.flatMap { $0 > 0 ? Int($0) : nil } }
+        return GatewayStatus.StreamLimits(
+            messageBytes: max(bytesMax(in: partition) - Publication.reservedBytes, 0),
+            bytes: limit(config.maxBytes),
+            messages: limit(config.maxMsgs),
+            ageSeconds: limit(config.maxAge).map { $0 / 1_000_000_000 }
         )
     }
 

@@ -1,12 +1,13 @@
 """The move from a cluster to gateways."""
 
 import json
+import re
 import subprocess
 import time
 from functools import partial
 
 from harness import TANDEM, TIMEOUT, kill, recipe, wait_until
-from jetstream import Nats, Queue
+from jetstream import Nats, Queue, documented_accounts
 from tandem_client import Tandem
 
 BACKLOG = 5000
@@ -171,3 +172,43 @@ def test_a_killed_migration_can_be_repeated_without_a_second_copy(sandbox, repor
         gateway.request("DELETE", "/consumers/jobs")
     output, status = migrate(sandbox, node, gateway)
     assert status == 0 and drain(Queue([gateway], "jobs"), len(contents)) == contents, output
+
+
+def test_a_move_that_does_not_fit_is_refused_with_the_size_that_it_needs(sandbox):
+    servers = Nats(sandbox)
+    [node], small = sandbox.cluster(1), servers.ready_gateway(*servers.flags(), "--server-size=3MiB")
+    Queue([node], "jobs").create()
+    # Half is content, and half is what NATS and the gateway add to small messages.
+    contents = [f'"{number:05}"' + "x" * 200 for number in range(2400)]
+    send(node, "jobs", contents)
+    for flags in (["--dry-run"], ["--force"]):
+        output, status = migrate(sandbox, node, small, *flags)
+        assert status == 1 and "Doesn't fit: TANDEM_" in output, output
+    assert sum(partition["messages"] for partition in small.status()["partitions"]) == 0
+    [size] = re.findall(r"--server-size to at least (\d+)MiB", output)
+    assert f"max_file_store is at least {size}MiB" in migrate(sandbox, node, servers.ready_gateway(), "--dry-run")[0]
+    large = servers.ready_gateway(*servers.flags(), f"--server-size={size}MiB", "--hold=20s")
+    output, status = migrate(sandbox, node, large)
+    assert status == 0 and Queue([large], "jobs").show()["unread"] == len(contents), output
+
+    def fullest_share():
+        return max(partition["bytes"] / partition["maxBytes"] for partition in large.status()["partitions"])
+
+    wait_until("a prediction that is not far too high", lambda: fullest_share() > 0.6)
+
+
+def test_a_dry_run_finds_the_other_limits_of_nats(sandbox):
+    servers = Nats(sandbox, settings=documented_accounts("max_file: 3MB, max_consumers: 1") + "max_payload: 100KB")
+    [node], gateway = sandbox.cluster(1), servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
+    servers.configure(max_msgs=5, max_bytes=500_000, max_age=3600 * 10**9)
+    wait_until("the limits", lambda: "messages" in gateway.status()["partitions"][0].get("limits", {}))
+    node.send(*["x" * 150_000] * 7)
+    send(node, "later", ["later"], deliver="2h")
+    output, status = migrate(sandbox, node, gateway, "--dry-run")
+    settings = ["max_file to", "max_payload", "max_bytes", "max_msgs"] + ["max_age"] * (servers.version >= (2, 12))
+    assert status == 1 and all(setting in output for setting in settings), output
+    for name in ("first", "second"):
+        Queue([node], name).create()
+    output, status = migrate(sandbox, node, gateway, "--dry-run")
+    assert status != 0 and "max_consumers" in output, output
+    assert gateway.get("/consumers").json()["consumers"] == []

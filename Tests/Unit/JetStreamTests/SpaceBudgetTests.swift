@@ -1,3 +1,4 @@
+import TandemHTTPAPI
 import XCTest
 
 @testable import TandemJetStream
@@ -15,6 +16,11 @@ final class SpaceBudgetTests: XCTestCase {
     func testPartitionGetsAnEqualShareOfItsMostCrowdedServer() {
         let sizes = ["abc", "cde", "def", nil].map { budget(["abc", $0]).size(of: first) }
         XCTAssertEqual(sizes, [47_500, 47_500, 95_000, 47_500])
+    }
+
+    func testMigrationsPredictWithTheSameThresholds() {
+        XCTAssertEqual(SpaceBudget.Purpose.history.rawValue, GatewayLayout.historyPercent)
+        XCTAssertEqual(SpaceBudget.Purpose.newMessage.rawValue, GatewayLayout.senderPercent)
     }
 
     func testFullPartitionStopsOnlyItsOwnSenders() {

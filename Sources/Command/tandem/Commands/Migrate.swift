@@ -11,7 +11,8 @@ struct Migrate: AsyncParsableCommand {
               tandem migrate --url old.example.com:12345 --gateway new.example.com:12345 --dry-run
 
             Stop the senders and workers first. The cluster is not changed. If a gateway lacks something that the \
-            cluster uses, the command lists it and copies nothing. Exit status 3: only a part was copied.
+            cluster uses, or the space for it, the command says so and copies nothing. \
+            Exit status 3: only a part was copied.
             """
     )
 
@@ -23,7 +24,7 @@ struct Migrate: AsyncParsableCommand {
     )
     var gateway: BaseURL
 
-    @Flag(help: "Only print the plan, and what can't move.")
+    @Flag(help: "Only print the plan, the space that it needs, and what can't move.")
     var dryRun = false
 
     @Flag(help: "Copy the rest even if something can't move.")
@@ -50,15 +51,24 @@ struct Migrate: AsyncParsableCommand {
         try await record.requireAbsent()
         let plan = try await MigrationPlan(from: source, to: target, status)
         try Self.print(plan.queues.map(\.summary) + plan.obstacles.map { "Can't move: \($0)" })
+        let size = try await Migration.measure(plan, from: source, on: status)
+        try Self.print([size.summary] + size.shortages.map { "Doesn't fit: \($0)" })
+        guard size.shortages.isEmpty else {
+            let message = "nothing was copied, because it doesn't fit. Raise the limits, or delete messages first."
+            throw CommandFailure(status: .refused, message: message)
+        }
         guard plan.obstacles.isEmpty || force else {
             let message = "nothing was copied. Remove or change what can't move, or leave it behind with --force."
             throw CommandFailure(status: .refused, message: message)
         }
         guard !dryRun else { return }
         try await record.store()
-        var migration = Migration(plan: plan, source: source, target: target)
+        var migration = Migration(plan: plan, source: source) { batch throws(TandemError) in
+            try await target.storeCopies(batch)
+        }
         do {
-            try await migration.run()
+            try await migration.copyMessages()
+            try await migration.createQueues(in: target)
         } catch let error as TandemError {
             let advice = "Only a part was copied. \(MigrationRecord.remedy)"
             throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")

@@ -3,8 +3,11 @@ import TandemClient
 
 /// Sends messages to a gateway. It keeps the order of each recipient's, and sends for several recipients at once.
 struct MessageCopier: Sendable {
-    let target: TandemClient
+    /// Stores one request's messages, and returns their ids.
+    typealias Store = @Sendable ([OutgoingMessage]) async throws(TandemError) -> [UInt64]
+
     let usesBatches: Bool
+    let store: Store
 
     private static let batchMax: Int = 500
     private static let batchBytesMax: Int = 1 << 20
@@ -50,9 +53,26 @@ struct MessageCopier: Sendable {
         }
         return ids
     }
+}
 
-    private func store(_ batch: [OutgoingMessage]) async throws(TandemError) -> [UInt64] {
-        guard let deliver = batch[0].deliver else { return try await target.send(batch).map(\.id) }
-        return try await target.schedule(batch, deliver: deliver).map(\.id)
+extension TandemClient {
+    /// Longer than the interval at which a gateway measures its streams.
+    private static let measurementPause: Duration = .seconds(3)
+
+    /// Between two measurements, a gateway overestimates its use of space, so this retries a refusal once.
+    func storeCopies(_ batch: [OutgoingMessage]) async throws(TandemError) -> [UInt64] {
+        do throws(TandemError) {
+            return try await storeOnce(batch)
+        } catch {
+            guard error.problem?.name == "disk-full", (try? await Task.sleep(for: Self.measurementPause)) != nil else {
+                throw error
+            }
+            return try await storeOnce(batch)
+        }
+    }
+
+    private func storeOnce(_ batch: [OutgoingMessage]) async throws(TandemError) -> [UInt64] {
+        guard let deliver = batch[0].deliver else { return try await send(batch).map(\.id) }
+        return try await schedule(batch, deliver: deliver).map(\.id)
     }
 }

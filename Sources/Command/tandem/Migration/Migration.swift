@@ -1,4 +1,6 @@
+import FoundationEssentials
 import Messaging
+import Synchronization
 import TandemClient
 import TandemHTTPAPI
 
@@ -46,10 +48,10 @@ struct Migration {
     private var counts: [Count: Int] = [:]
     private var notes: [String] = []
 
-    init(plan: MigrationPlan, source: TandemClient, target: TandemClient) {
+    init(plan: MigrationPlan, source: TandemClient, store: @escaping MessageCopier.Store) {
         self.plan = plan
         self.source = source
-        copier = MessageCopier(target: target, usesBatches: plan.usesBatches)
+        copier = MessageCopier(usesBatches: plan.usesBatches, store: store)
         starts = plan.queues.map { _ in (0, false) }
         others = plan.queues.indices.filter { plan.queues[$0].settings.recipient == nil }
         byRecipient = Dictionary(grouping: plan.queues.indices.filter { plan.queues[$0].settings.recipient != nil }) {
@@ -61,7 +63,20 @@ struct Migration {
         Count.allCases.compactMap { kind in counts[kind].map { "\(kind.rawValue): \($0)" } } + notes
     }
 
-    mutating func run() async throws {
+    /// Reads the cluster as a real migration does, but only counts the copies.
+    static func measure(_ plan: MigrationPlan, from source: TandemClient, on gateway: GatewayStatus) async throws
+        -> MigrationSize
+    {
+        let size = Mutex(MigrationSize(on: gateway, at: Timestamp(Date())))
+        var trial = Migration(plan: plan, source: source) { batch in
+            size.withLock { $0.add(batch) }
+            return batch.map { _ in 0 }
+        }
+        try await trial.copyMessages()
+        return size.withLock { $0 }
+    }
+
+    mutating func copyMessages() async throws {
         let end = try await source.latestID()
         try await scan(after: 0, through: end) { try await $0.addHistory($1) }
         try await scan(after: 0, through: end) { $0.addUnhandled($1) }
@@ -71,9 +86,12 @@ struct Migration {
             guard message.scheduled.map(scheduled.contains) != true else { return }
             migration.add(message, kind: message.scheduled == nil ? .late : .schedules)
         }
+    }
+
+    mutating func createQueues(in target: TandemClient) async throws {
         var created = 0
         for (queue, start) in zip(plan.queues, starts) where queue.refusal == nil {
-            if let loss = try await queue.create(in: copier.target, after: start.after).loss {
+            if let loss = try await queue.create(in: target, after: start.after).loss {
                 notes.append("The queue \(queue.name) has neither keep nor removeHandled: \(loss)")
             }
             if queue.mayRepeatJobs {
@@ -167,7 +185,16 @@ struct Migration {
     ) async throws {
         var position = start
         while position < end {
-            let page = try await source.messages(after: position, limit: 1000, before: end + 1)
+            let page: MessagePage
+            do throws(TandemError) {
+                page = try await source.messages(after: position, limit: 1000, before: end + 1)
+            } catch {
+                // The cluster continues to remove messages, such as handled jobs.
+                guard error.problem?.name == "no-longer-kept", let first = error.problem?.firstId, first - 1 > position
+                else { throw error }
+                position = first - 1
+                continue
+            }
             for message in page.messages { try await visit(&self, message) }
             if isBufferFull { try await flush() }
             position = page.hasMore ? page.next : end

@@ -13,14 +13,8 @@ struct MigrationPlan {
     init(from source: TandemClient, to target: TandemClient, _ gateway: GatewayStatus) async throws {
         usesBatches = gateway.partitions.allSatisfy { $0.batches == true }
         movesSchedules = gateway.partitions.allSatisfy { $0.schedules == true }
-        for try await status in source.consumers() {
-            var queue = try await MigratingQueue(status, in: source)
-            queue.refusal = try await Self.refusal(of: queue, by: target)
-            if let refusal = queue.refusal {
-                obstacles.append("the queue \(queue.name), though its jobs and dead letters are copied: \(refusal)")
-            }
-            queues.append(queue)
-        }
+        for try await status in source.consumers() { queues.append(try await MigratingQueue(status, in: source)) }
+        try await tryQueues(on: target)
         if !movesSchedules {
             let count = try await source.scheduledMessages().reduce(0) { count, _ in count + 1 }
             if count > 0 {
@@ -39,12 +33,33 @@ struct MigrationPlan {
         }
     }
 
-    /// Asks the gateway itself, by creating the queue and removing it again.
-    private static func refusal(of queue: MigratingQueue, by target: TandemClient) async throws -> String? {
-        func conflict(_ thing: String) -> CommandFailure {
-            let message = "the gateway already has \(thing). Move into empty streams, without queues."
-            return CommandFailure(status: .refused, message: PlainText.line(message))
+    /// Asks the gateway itself, by creating the queues and removing them again. They exist together, because NATS
+    /// limits their number.
+    private mutating func tryQueues(on target: TandemClient) async throws {
+        var created: [TandemConsumer] = []
+        var failure: (any Error)?
+        do {
+            for (index, queue) in queues.enumerated() {
+                if let refusal = try await Self.create(queue, in: target) {
+                    queues[index].refusal = refusal
+                    obstacles.append("the queue \(queue.name), though its jobs and dead letters are copied: \(refusal)")
+                    continue
+                }
+                let consumer = target.consumer(queue.name)
+                created.append(consumer)
+                // The queue will start after the history that is copied, and so would skip these.
+                let backlog = try await consumer.status().unread
+                guard backlog == 0 else { throw Self.conflict("messages for the queue \(queue.name)") }
+            }
+        } catch {
+            failure = error
         }
+        for consumer in created { try await consumer.remove() }
+        if let failure { throw failure }
+    }
+
+    /// Returns why the gateway refuses the queue.
+    private static func create(_ queue: MigratingQueue, in target: TandemClient) async throws -> String? {
         let isNew: Bool
         do throws(TandemError) {
             isNew = try await queue.create(in: target, after: 0).isNew
@@ -53,10 +68,11 @@ struct MigrationPlan {
             return error.message
         }
         guard isNew else { throw conflict("the queue \(queue.name)") }
-        let backlog = try await target.consumer(queue.name).status().unread
-        try await target.consumer(queue.name).remove()
-        // The queue will start after the history that is copied, and so would skip these.
-        guard backlog == 0 else { throw conflict("messages for the queue \(queue.name)") }
         return nil
+    }
+
+    private static func conflict(_ thing: String) -> CommandFailure {
+        let message = "the gateway already has \(thing). Move into empty streams, without queues."
+        return CommandFailure(status: .refused, message: PlainText.line(message))
     }
 }

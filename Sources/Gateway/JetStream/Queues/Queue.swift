@@ -72,6 +72,8 @@ struct Queue: Sendable {
 struct ConsumerInfo: Decodable, Sendable {
     struct Position: Decodable, Sendable {
         let streamSeq: UInt64
+        /// Counts deliveries.
+        let consumerSeq: UInt64?
     }
 
     let name: String

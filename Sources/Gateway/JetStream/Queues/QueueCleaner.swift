@@ -66,11 +66,21 @@ struct QueueCleaner {
         let queues = consumers.compactMap { Queue($0, partitions: log.streams.count) }
         let cleaning = Dictionary(grouping: queues.filter { $0.settings.removeHandled != nil }, by: \.mailbox)
         let previous = waits.removeValue(forKey: partition) ?? [:]
+        var blockers: [RemovalBlockers.Blocker] = []
+        defer { log.blockers.record(blockers, in: partition) }
         guard !cleaning.isEmpty else { return }
         defer { due[partition] = .now + Self.interval }
         let info = try await stream.info()
         for (mailbox, queues) in cleaning {
-            let handled = consumers.filter { $0.config.mayInclude(mailbox) }.map(\.handledThrough).min() ?? 0
+            let readers = consumers.filter { $0.config.mayInclude(mailbox) }
+            let slowest = readers.min { $0.handledThrough < $1.handledThrough }
+            let handled = slowest?.handledThrough ?? 0
+            if let slowest, log.space.needsCleanup(partition) {
+                await attempt(in: partition) { cleaner throws(Problem) in
+                    let blocker = try await cleaner.log.removalBlocker(in: mailbox, of: queues, slowest: slowest)
+                    if let blocker { blockers.append(blocker) }
+                }
+            }
             waits[partition, default: [:]][mailbox] = previous[mailbox]
             switch previous[mailbox] {
             case .untilHandled(let sequence)? where handled <= sequence: continue

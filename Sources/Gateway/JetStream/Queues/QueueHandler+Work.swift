@@ -6,7 +6,7 @@ import TandemHTTPServer
 import TandemHTTPTransport
 import TandemThreads
 
-/// The actions on a consumer: lease, ack, nack, release and extend.
+/// The actions on a consumer: lease, ack, nack, release, extend and cancel.
 extension QueueHandler {
     private func queue(_ name: ExactText, for caller: Caller) async throws(Problem) -> Queue {
         try usable(await broker.directory.recent(name), by: caller)
@@ -61,6 +61,20 @@ extension QueueHandler {
             try serve(call) { [self] () throws(Problem) in
                 try await perform(operation, on: queue(name, for: call.caller))
             }
+        }
+    }
+
+    @Sendable func cancel(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.consumerName()
+        guard case .ids(let ids, let reason) = try messages.cancelRequest(in: call) else {
+            let advice = "Give ids. /status names each job that keeps a partition full."
+            throw .notOnThisEngine("Cancelling without ids", .init(field: "ids"), advice: advice)
+        }
+        try serve(call) { [self] () throws(Problem) in
+            let count = try await broker.cancel(ids, reason: reason) { () throws(Problem) in
+                try usable(await broker.directory.current(name), by: call.caller)
+            }
+            return .json(text: .object { $0.add("count", count) })
         }
     }
 

@@ -19,6 +19,7 @@ extension JetStreamLog {
             Route(.post, path + "/nack", needs: .receive, query: copies, handler.changeLeases(.nack)),
             Route(.post, path + "/release", needs: .receive, query: copies, handler.changeLeases(.release)),
             Route(.post, path + "/extend", needs: .receive, query: copies, handler.changeLeases(.extend)),
+            Route(.post, path + "/cancel", needs: .receive, query: copies, handler.cancel),
         ]
     }
 }

@@ -60,7 +60,7 @@ extension JetStreamLog {
         return try await oldestOpenJob(in: queue)
     }
 
-    private func oldestOpenJob(in queue: Queue) async throws(Problem) -> UInt64? {
+    func oldestOpenJob(in queue: Queue) async throws(Problem) -> UInt64? {
         let partition = queue.mailbox.partition
         let stream = streams[partition.number]
         let oldest = try await stream.message(queue.info.handledThrough + 1, orNextOf: queue.mailbox.subject)

@@ -1,3 +1,5 @@
+import TandemHTTPAPI
+
 /// Decides whether a write fits into its partition, the partition's servers and the account.
 ///
 /// NATS can't enforce a partition's size. With `max_bytes`, it deletes the oldest messages unless the stream has
@@ -56,9 +58,6 @@ struct SpaceBudget {
         }
     }
 
-    /// The rest of a server is for the stream of attempts, and for writes of other gateways that are not measured yet.
-    private static let usablePercent: Int = 95
-
     private var pools: [Pool] = []
     /// The indices in `pools` for each partition, from the widest scope to the narrowest.
     private var poolsOfPartition: [[Int]]
@@ -74,7 +73,7 @@ struct SpaceBudget {
             add(Pool(scope: .account, limit: account.limit, bytes: used, copies: account.replicas), for: all)
         }
         guard let serverBytes else { return }
-        let usable = serverBytes / 100 * Self.usablePercent
+        let usable = serverBytes / 100 * GatewayLayout.usablePercent
         var sizes = placements.map { _ in usable }
         for server in Set(placements.flatMap { $0?.servers ?? [] }).sorted() {
             // An unknown partition may be on any server.
@@ -101,6 +100,10 @@ struct SpaceBudget {
     func hasSpaceEverywhere(for purpose: Purpose) -> Bool { pools.allSatisfy { $0.fits(0, purpose) } }
 
     func size(of partition: Partition) -> Int? { pools.first { $0.scope == .partition(partition) }?.limit }
+
+    var account: GatewayStatus.Account? {
+        pools.first { $0.scope == .account }.map { GatewayStatus.Account(bytes: $0.bytes, maxBytes: $0.limit) }
+    }
 
     mutating func use(_ bytes: Int, in partition: Partition) {
         for index in poolsOfPartition[partition.number] { pools[index].bytes += bytes * pools[index].copies }

@@ -57,6 +57,9 @@ final class StorageSpace: Sendable {
 
     func size(of partition: Partition) -> Int? { state.withLock { $0.budget.size(of: partition) } }
 
+    /// Nil unless the account is known to have a limit.
+    var accountStatus: GatewayStatus.Account? { state.withLock { $0.budget.account } }
+
     func isFull(_ partition: Partition) -> Bool { shortage(in: partition) != nil }
 
     func needsCleanup(_ partition: Partition) -> Bool {
@@ -141,6 +144,6 @@ final class StorageSpace: Sendable {
                 ("The NATS account", "raise the account's max_file. A lost server counts until it is removed")
             }
         return "\(subject) is nearly full, and the rest is reserved for the results and dead letters of accepted jobs. "
-            + "Run workers, shorten removeHandled, or \(remedy)."
+            + "Check /status for a job that keeps handled ones, run workers, shorten removeHandled, or \(remedy)."
     }
 }

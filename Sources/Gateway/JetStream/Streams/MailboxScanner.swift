@@ -8,7 +8,7 @@ import TandemThreads
 /// Reads pages of a recipient's messages from the stream's leader.
 ///
 /// The leader returns one message per request: the recipient's first from a given sequence number. While those
-/// messages are close together, a round trip asks from several consecutive numbers at once.
+/// messages are close together, a round trip of an ascending page asks from several consecutive numbers at once.
 final class MailboxScanner: Sendable {
     private typealias Reply = Result<StoredMessage?, ReadFailure>
 
@@ -26,7 +26,7 @@ final class MailboxScanner: Sendable {
     init(logger: Logger) { self.logger = logger }
 
     /// Holds a page between round trips, so that adding a message does not copy the others.
-    private final class Scan: Sendable {
+    final class Scan: Sendable {
         let query: MessageQuery
         let mailbox: Mailbox
         let stream: StreamReader
@@ -46,6 +46,11 @@ final class MailboxScanner: Sendable {
             self.completion = completion
             page = Mutex((PageBuilder(query: query, now: .wallClock), 0))
         }
+
+        /// The ids that are not checked yet; nil once the page is complete.
+        var remainingIDs: ClosedRange<UInt64>? { page.withLock { $0.builder.isDone ? nil : $0.builder.remaining } }
+
+        func skip(to id: UInt64) { page.withLock { $0.builder.skip(to: id) } }
     }
 
     func scan(
@@ -58,7 +63,7 @@ final class MailboxScanner: Sendable {
     }
 
     /// - Parameter outcome: the stream's state after the last read, if it is known already.
-    private func finish(_ scan: Scan, _ outcome: Result<StreamInfo, ReadFailure>? = nil) {
+    func finish(_ scan: Scan, _ outcome: Result<StreamInfo, ReadFailure>? = nil) {
         let query = scan.query
         guard query.after < query.through else {
             return scan.completion(.success(scan.page.withLock { $0.builder.page }))
@@ -72,18 +77,18 @@ final class MailboxScanner: Sendable {
     }
 
     private func step(_ scan: Scan, width: Int = 1) {
-        guard let ids = scan.page.withLock({ $0.builder.isDone ? nil : $0.builder.remaining }) else {
-            return finish(scan)
-        }
+        guard let ids = scan.remainingIDs else { return finish(scan) }
         let partition = scan.mailbox.partition
         let next = partition.sequence(through: ids.lowerBound - 1) + 1
         guard partition.id(of: next) <= ids.upperBound else {
-            scan.page.withLock { $0.builder.skip(to: ids.upperBound) }
+            scan.skip(to: scan.query.order == .ascending ? ids.upperBound : ids.lowerBound)
             return finish(scan)
         }
+        let last = partition.sequence(through: ids.upperBound)
+        guard scan.query.order == .ascending else { return beginBackward(scan, in: next...last) }
         // One message beyond the limit tells whether there are more.
         let wanted = scan.query.limit - scan.page.withLock { $0.builder.ids.count }
-        let count = Int(min(UInt64(min(width - 1, wanted)), partition.sequence(through: ids.upperBound) - next)) + 1
+        let count = Int(min(UInt64(min(width - 1, wanted)), last - next)) + 1
         let before = scan.stream.knownInfo
         let replies = Collector<Reply>(count: count) { [self] replies in
             add((0..<count).compactMap { replies[$0] }, from: next, to: scan, before: before)
@@ -99,7 +104,7 @@ final class MailboxScanner: Sendable {
         var smallMessages = 0
         // Use a reply only if it continues exactly where the previous message ended. The others repeat a message.
         for (sequence, reply) in zip(first..., replies) where sequence == next {
-            guard let ids = scan.page.withLock({ $0.builder.isDone ? nil : $0.builder.remaining }) else { break }
+            guard let ids = scan.remainingIDs else { break }
             switch reply {
             case .failure(let failure): return finish(scan, .failure(failure))
             case .success(nil): return confirmEnd(of: scan, at: ids.upperBound, before: before)
@@ -114,29 +119,40 @@ final class MailboxScanner: Sendable {
     }
 
     private func proceed(_ scan: Scan, width: Int = 1) {
-        let mayContinue: Bool = .now < scan.end && heldBytes.load(ordering: .relaxed) < Self.heldBytesMax
-        if mayContinue { step(scan, width: width) } else { finish(scan) }
+        if mayContinue(scan) { step(scan, width: width) } else { finish(scan) }
     }
 
-    /// Confirms that no message follows. A new leader reports unapplied messages as missing, so "not found" is trusted
-    /// only from a leader that is known to have everything up to `id`.
+    func mayContinue(_ scan: Scan) -> Bool { .now < scan.end && heldBytes.load(ordering: .relaxed) < Self.heldBytesMax }
+
     private func confirmEnd(of scan: Scan, at id: UInt64, before: StreamInfo?) {
-        let last = scan.mailbox.partition.sequence(through: id)
+        confirmAbsence(through: scan.mailbox.partition.sequence(through: id), in: scan, before: before) { [self] in
+            scan.skip(to: id)
+            finish(scan, .success($0))
+        }
+    }
+
+    /// A new leader reports unapplied messages as missing, so "not found" is trusted only from a leader that is known
+    /// to have everything up to `last`. Otherwise, the scan reads its remaining ids again.
+    ///
+    /// - Parameter before: the stream's state before the request that found nothing.
+    func confirmAbsence(
+        through last: UInt64,
+        in scan: Scan,
+        before: StreamInfo?,
+        then confirmed: @escaping @Sendable (StreamInfo) -> Void
+    ) {
         scan.stream.info { [self] result in
             guard case .success(let after) = result else { return finish(scan, result) }
-            if let before, before.leader == after.leader, before.state.lastSeq >= last {
-                scan.page.withLock { $0.builder.skip(to: id) }
-                return finish(scan, .success(after))
-            }
+            if let before, before.leader == after.leader, before.state.lastSeq >= last { return confirmed(after) }
             let pause = after.state.lastSeq < last ? NATSClient.retryPause : .seconds(0)
             DispatchQueue.global().asyncAfter(deadline: .now() + pause) { [self] in proceed(scan) }
         }
     }
 
-    private func add(_ stored: StoredMessage, within ids: ClosedRange<UInt64>, to scan: Scan) {
+    func add(_ stored: StoredMessage, within ids: ClosedRange<UInt64>, to scan: Scan) {
         let partition = scan.mailbox.partition
         let id = partition.id(of: stored.sequence)
-        guard ids.contains(id) else { return scan.page.withLock { $0.builder.skip(to: ids.upperBound) } }
+        guard ids.contains(id) else { return scan.skip(to: ids.upperBound) }
         let message = stored.message(in: partition)
         if message == nil { logger.logInvalidMessage(stored.sequence, in: partition) }
         scan.page.withLock { page in
@@ -149,11 +165,16 @@ final class MailboxScanner: Sendable {
 }
 
 extension QueryResult {
-    /// If the query starts among deleted messages, the page reports the gap and starts after it.
+    /// If the query starts among deleted messages, the page reports the gap and starts after it. A descending
+    /// page ends there instead.
     fileprivate func reporting(deletedThrough deleted: UInt64, for query: MessageQuery) -> QueryResult {
         guard deleted > query.after else { return self }
-        let through = max(scannedThrough, min(deleted, query.through))
         let kept = messages.filter { $0.id > deleted }
+        guard query.order == .ascending else {
+            guard scannedThrough <= deleted + 1 else { return self }
+            return QueryResult(messages: kept, more: false, scannedThrough: query.after + 1, forgottenThrough: deleted)
+        }
+        let through = max(scannedThrough, min(deleted, query.through))
         return QueryResult(
             messages: kept,
             more: through < query.through,

@@ -1,4 +1,4 @@
-import TandemSecurity
+import TandemHTTPAPI
 
 /// One of the streams that hold the messages.
 struct Partition: Hashable, Sendable {
@@ -30,17 +30,14 @@ struct Partition: Hashable, Sendable {
 /// Where the messages of one recipient are.
 struct Mailbox: Hashable, Sendable {
     let partition: Partition
-    /// The recipient in base64url, because a subject can't contain every character.
     private let token: String
 
     init(of recipient: String, partitions: Int) {
-        token = JWT.base64URL(Array(recipient.utf8))
-        // FNV-1a, like partition() in the subject mappings of NATS.
-        let hash = token.utf8.reduce(UInt32(2_166_136_261)) { ($0 ^ UInt32($1)) &* 16_777_619 }
-        partition = Partition(number: Int(hash % UInt32(partitions)))
+        token = GatewayLayout.token(of: recipient)
+        partition = Partition(number: GatewayLayout.partition(ofToken: token, among: partitions))
     }
 
-    var subject: String { "tandem.\(partition.number).\(token)" }
+    var subject: String { GatewayLayout.subject(ofToken: token, in: partition.number) }
     /// Where a gateway announces the sequence number of each message that it has stored.
     var announcements: String { "tandem.stored.\(token)" }
 }

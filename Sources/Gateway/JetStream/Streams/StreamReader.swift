@@ -129,7 +129,7 @@ final class StreamReader: Sendable {
             {
                 return completion(.success(marked(mark.value)))
             }
-            leaderGet(1, orNextOf: partition.removalMark, until: .now + hold) { [self] result in
+            leaderGet(Self.selector(1, orNextOf: partition.removalMark), until: .now + hold) { [self] result in
                 let found = result.map { $0.flatMap { UInt64(String(decoding: $0.data, as: UTF8.self)) } }
                 if case .success(let value) = found { state.withLock { $0.mark = (current, value) } }
                 completion(found.map(marked))
@@ -167,11 +167,19 @@ final class StreamReader: Sendable {
     /// Gets the message with this sequence number or, with a subject, the first such message from there on.
     func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
     {
+        permittedGet(Self.selector(sequence, orNextOf: subject), completion: completion)
+    }
+
+    func lastMessage(of mailbox: Mailbox, completion: @escaping Completion<StoredMessage?>) {
+        permittedGet(Array(#"{"last_by_subj":"\#(mailbox.subject)"}"#.utf8), completion: completion)
+    }
+
+    private func permittedGet(_ selector: [UInt8], completion: @escaping Completion<StoredMessage?>) {
         // The wait for a permit counts, so that the read fails before its HTTP request times out.
         let deadline: MonotonicInstant = .now + hold
         acquirePermit { [self] release in
             guard let release else { return completion(.failure(.overloaded)) }
-            leaderGet(sequence, orNextOf: subject, until: deadline) { result in
+            leaderGet(selector, until: deadline) { result in
                 let bytes = (try? result.get())?.data.count ?? 0
                 // Release the permit asynchronously. Without a connection, each waiting read fails at once and releases
                 // its own permit, so the calls would recurse.
@@ -205,23 +213,25 @@ final class StreamReader: Sendable {
         directGet(sequence) { [self] copy in
             if copy?.data == data { return completion(.success(copy)) }
             // A small message needs no permit, so a send does not wait behind large reads.
-            leaderGet(sequence, until: .now + hold, completion: completion)
+            leaderGet(Self.selector(sequence), until: .now + hold, completion: completion)
         }
     }
 
+    private static func selector(_ sequence: UInt64, orNextOf subject: String? = nil) -> [UInt8] {
+        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
+        return Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
+    }
+
     private func leaderGet(
-        _ sequence: UInt64,
-        orNextOf subject: String? = nil,
+        _ selector: [UInt8],
         until deadline: MonotonicInstant,
         completion: @escaping Completion<StoredMessage?>
     ) {
-        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
-        let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
-        askLeader("MSG.GET", body, until: deadline, parse: \.stored, completion: completion)
+        askLeader("MSG.GET", selector, until: deadline, parse: \.stored, completion: completion)
     }
 
     private func directGet(_ sequence: UInt64, completion: @escaping @Sendable (StoredMessage?) -> Void) {
-        let body = Array(#"{"seq":\#(sequence)}"#.utf8)
+        let body = Self.selector(sequence)
         client.request("$JS.API.DIRECT.GET.\(partition.stream)", body, until: .now + Self.replyTimeout / 4) { [self] in
             completion((try? $0.get()).flatMap { StoredMessage(direct: $0, of: partition) })
         }

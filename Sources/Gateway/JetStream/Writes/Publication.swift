@@ -11,10 +11,6 @@ final class Publication: Sendable {
     static let positionHeader: String = "Nats-Batch-Sequence"
     static let scheduleHeader: String = "Nats-Schedule"
     private static let keyHeader: String = "Nats-Msg-Id"
-    /// The most that `outgoing()` adds to a message of a batch.
-    private static let batchHeaderBytes: Int = 96
-    /// What NATS stores for each message besides its subject, headers and data.
-    private static let recordBytes: Int = 34
 
     /// The last one has the key, so its position tells a retry how many there were.
     let messages: [NATSClient.Outgoing]
@@ -79,12 +75,15 @@ final class Publication: Sendable {
     var isBatch: Bool { messages.count > 1 }
     var isScheduled: Bool { !dueTimes.isEmpty }
 
+    /// The most that `outgoing()` adds to a message.
+    private var batchHeaderBytes: Int { isBatch ? GatewayLayout.batchHeaderBytes : 0 }
+
     /// The size of the largest message with its headers.
-    var largestBytes: Int { messages.reduce(0) { max($0, $1.bytes) } + (isBatch ? Self.batchHeaderBytes : 0) }
+    var largestBytes: Int { messages.reduce(0) { max($0, $1.bytes) } + batchHeaderBytes }
 
     /// About how much the messages add to each replica.
     var storedBytes: Int {
-        let overhead = Self.recordBytes + (isBatch ? Self.batchHeaderBytes : 0)
+        let overhead = GatewayLayout.recordBytes + batchHeaderBytes
         return messages.reduce(0) { $0 + $1.bytes + $1.subject.utf8.count + overhead }
     }
 

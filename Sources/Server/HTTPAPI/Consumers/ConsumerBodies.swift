@@ -13,6 +13,12 @@ package struct AckRequest: Sendable {
     package let send: ArraySlice<UInt8>?
 }
 
+package enum CancelRequest {
+    case ids([UInt64], reason: String?)
+    /// The fields select the jobs by their state.
+    case search(JSONFields)
+}
+
 package enum LeaseChange: Sendable {
     case nack, release, extend
 }
@@ -60,6 +66,16 @@ extension MessageHandler {
         }
         let isEmpty = source?.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) ?? true
         return AckRequest(leases: leases, through: through, from: from, next: next, send: isEmpty ? nil : source)
+    }
+
+    package func cancelRequest(in call: RoutedRequest) throws(Problem) -> CancelRequest {
+        let fields = try fields(of: call, ["ids", "state", "group", "reason"], example: #"{"ids":[7]}"#)
+        let ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
+        guard let ids else { return .search(fields) }
+        guard fields["state"] == nil, fields["group"] == nil else {
+            throw .invalidField("ids", "can't be combined with state or group; select jobs in one way")
+        }
+        return .ids(ids, reason: try fields.string("reason"))
     }
 
     package func operation(_ change: LeaseChange, in call: RoutedRequest) throws(Problem) -> ConsumerOperation {

@@ -24,6 +24,7 @@ struct EngineReports: Sendable {
             uptimeSeconds: UInt64(lifecycle.uptime.components.seconds),
             connected: status.isConnected,
             partitions: status.partitions,
+            account: status.account,
             problems: status.problems + credentials.problems.map(\.detail),
             warnings: warnings
         )

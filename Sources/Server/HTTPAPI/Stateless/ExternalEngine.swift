@@ -30,6 +30,7 @@ package struct EngineStatus: Sendable {
     /// Whether every partition lacks the space for new messages.
     let isFull: Bool
     let partitions: [GatewayStatus.Partition]
+    let account: GatewayStatus.Account?
     let problems: [String]
     let warnings: [String]
 
@@ -38,6 +39,7 @@ package struct EngineStatus: Sendable {
         unreadiness: String?,
         isFull: Bool,
         partitions: [GatewayStatus.Partition],
+        account: GatewayStatus.Account?,
         problems: [String],
         warnings: [String]
     ) {
@@ -45,6 +47,7 @@ package struct EngineStatus: Sendable {
         self.unreadiness = unreadiness
         self.isFull = isFull
         self.partitions = partitions
+        self.account = account
         self.problems = problems
         self.warnings = warnings
     }

@@ -14,6 +14,8 @@ package struct GatewayStatus: Codable, Sendable {
         package var full: Bool?
         /// Whether it has consumers, and limits that delete their unhandled jobs.
         package var deletesJobs: Bool?
+        /// Versions before 0.7.0 have none.
+        package var limits: StreamLimits?
         package var keyWindowSeconds: Int64?
         /// Whether it accepts batches.
         package var batches: Bool?
@@ -29,6 +31,33 @@ package struct GatewayStatus: Codable, Sendable {
         var hasQuorum: Bool { available && 2 * (lagging?.count ?? 0) < replicas?.count ?? 1 }
     }
 
+    package struct StreamLimits: Codable, Sendable {
+        /// The size of the largest message that fits, as JSON.
+        package let messageBytes: Int
+        /// The limits beyond which NATS deletes the oldest messages.
+        package let bytes: Int?
+        package let messages: Int?
+        package let ageSeconds: Int?
+
+        package init(messageBytes: Int, bytes: Int?, messages: Int?, ageSeconds: Int?) {
+            self.messageBytes = messageBytes
+            self.bytes = bytes
+            self.messages = messages
+            self.ageSeconds = ageSeconds
+        }
+    }
+
+    /// The storage of the NATS account. Both sizes count every replica.
+    package struct Account: Codable, Sendable {
+        package let bytes: Int
+        package let maxBytes: Int
+
+        package init(bytes: Int, maxBytes: Int) {
+            self.bytes = bytes
+            self.maxBytes = maxBytes
+        }
+    }
+
     /// The fields of the `HealthVerdict`, which a gateway encodes separately. Versions before 0.6.0 have none.
     package var health: String?
     package var summary: String?
@@ -37,6 +66,8 @@ package struct GatewayStatus: Codable, Sendable {
     package let uptimeSeconds: UInt64
     package let connected: Bool
     package let partitions: [Partition]
+    /// Nil unless the account has a limit.
+    package let account: Account?
     package let problems: [String]
     /// Risks that don't affect requests now. Version 0.2.0 has none.
     package let warnings: [String]?

@@ -21,7 +21,6 @@ enum UnsupportedFeatures {
     private static let consumerActions: [Substring: (feature: String, advice: String?)] = [
         "open": ("Listing open messages", "To see dead letters, read the recipient in deadTo."),
         "redrive": ("A redrive", "Read the recipient in deadTo, and send its messages again."),
-        "cancel": ("Cancelling a job", "Stop its worker."),
         "seek": ("A seek", "Remove the consumer, and create it with after."),
         "groups": ("Listing groups", nil), "activity": ("A consumer's activity", natsTools),
     ]
@@ -50,11 +49,11 @@ enum UnsupportedFeatures {
             throw .notOnThisEngine("The parameter \(name)", .init(parameter: name))
         }
         guard query.all("participant").isEmpty else {
-            let advice = "Read each direction with recipient and sender."
+            let advice = "Use one recipient for each conversation."
             throw .notOnThisEngine("The parameter participant", .init(parameter: "participant"), advice: advice)
         }
-        for (name, value) in [("order", "desc"), ("consistency", "linearizable")] where query.all(name) == [value] {
-            throw .notOnThisEngine("\(name)=\(value)", .init(parameter: name))
+        guard query.all("consistency") != ["linearizable"] else {
+            throw .notOnThisEngine("consistency=linearizable", .init(parameter: "consistency"))
         }
     }
 

@@ -18,14 +18,14 @@ struct JobHandler: RouteHandler {
     }
 
     func cancel(_ call: RoutedRequest) throws(Problem) {
-        let fields = try messages.fields(of: call, ["ids", "state", "group", "reason"], example: #"{"ids":[7]}"#)
-        let ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
-        guard let ids else { return try cancel(FailureSelection(fields, states: [.leased, .waiting]), call) }
-        guard fields["state"] == nil, fields["group"] == nil else {
-            throw .invalidField("ids", "can't be combined with state or group; select jobs in one way")
+        switch try messages.cancelRequest(in: call) {
+        case .ids(let ids, let reason): try cancel(ids, reason: reason, call)
+        case .search(let fields): try cancel(FailureSelection(fields, states: [.leased, .waiting]), call)
         }
+    }
+
+    private func cancel(_ ids: [UInt64], reason: String?, _ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        let reason = try fields.string("reason")
         try node.serve(call) { step in
             let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
             let operation = TypedOperation.cancel(ids: current, reason: reason)

@@ -58,7 +58,9 @@ final class GatewayContractTests: CommandTestCase {
             if reply.status != 422 || !reply.text.contains("not-on-this-engine") { served.append(operation.name) }
         }
         let reads = "/ /livez /messages /messages/{id} /metrics /openapi.yaml /problems/{name} /readyz /status /version"
-        let actions: [String] = ["lease", "ack", "nack", "release", "extend"].map { "POST /consumers/{name}/\($0)" }
+        let actions: [String] = ["lease", "ack", "nack", "release", "extend", "cancel"].map {
+            "POST /consumers/{name}/\($0)"
+        }
         let settings: [String] = ["GET", "PUT", "PATCH", "DELETE"].map { "\($0) /consumers/{name}" }
         let others: [String] = ["OPTIONS /readyz", "POST /messages", "GET /consumers"]
         XCTAssertEqual(Set(served), Set(reads.split(separator: " ").map { "GET \($0)" } + actions + settings + others))
@@ -69,7 +71,7 @@ final class GatewayContractTests: CommandTestCase {
         let spread = [message("1")] + (1...8).map { #"{"sender":"a","recipient":"r\#($0)","content":1}"# }
         for (request, body, name) in [
             ("POST /messages", "[\(spread.joined(separator: ","))]", "spans partitions"),
-            (read + "order=desc", "", "order=desc"), (read + "min_id=1", "", "min_id"),
+            ("POST /consumers/a/cancel", #"{"state":"waiting"}"#, "without ids"), (read + "min_id=1", "", "min_id"),
             (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
             ("GET /messages?follow=true", "", "recipient=NAME"), (read + "recipient=b", "", "several recipients"),
             ("GET /messages?participant=a", "", "participant"),
@@ -233,7 +235,12 @@ final class GatewayContractTests: CommandTestCase {
     func testTheCommandSendsAndReceives() throws {
         XCTAssertEqual(try tandem("send", "--from", "a", "--to", party, "hello").errors, "")
         XCTAssertEqual(try contents(tandem("receive", "--to", party, "--json", "--since", "1h").output), ["hello"])
-        for arguments in ["usage", "receive --to \(party) --last 1", "member list"] {
+        for content in ["second", "third"] { _ = try tandem("send", "--from", "a", "--to", party, content) }
+        XCTAssertEqual(
+            try contents(tandem("receive", "--to", party, "--json", "--last", "2").output),
+            ["second", "third"]
+        )
+        for arguments in ["usage", "receive --last 1", "member list"] {
             let result = try shell(#""$TANDEM" \#(arguments)"#)
             XCTAssertNotEqual(result.status, 0)
             XCTAssertTrue((result.output + result.errors).contains("NATS JetStream"), result.output + result.errors)

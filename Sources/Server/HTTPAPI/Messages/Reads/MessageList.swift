@@ -43,7 +43,7 @@ struct MessageList: Sendable {
             .vary: "Accept",
             .consistency: consistency.fieldValue,
         ]
-        let link = self.link(consistency)
+        let link = self.link
         let reservedBytes = Self.otherHeaderBytes + (request.isForwarded ? Self.unforwardedBytes : 0)
         if link.count + reservedBytes <= request.responseHeaderBytesMax {
             headers[.link] = String(decoding: link, as: UTF8.self)
@@ -57,14 +57,13 @@ struct MessageList: Sendable {
         return Response(status: .ok, headers: headers, body: body ?? self.body, reservation: reservation)
     }
 
-    private func link(_ consistency: ConsistencyReport) -> [UInt8] {
-        // Omit the link to the previous page for an engine with prefix consistency, which can't read backwards.
+    private var link: [UInt8] {
         var link: [UInt8] = []
         link.reserveCapacity(256)
         link.append("<")
         link.append(next)
         link.append(">; rel=\"next\"")
-        if let previous, consistency != .prefix {
+        if let previous {
             link.append(", <")
             link.append(previous)
             link.append(">; rel=\"prev\"")
