@@ -13,6 +13,7 @@ import pytest
 from harness import CLOSE, TANDEM, TIMEOUT, Node, kill, recipe, wait_for_http, wait_until
 
 GATEWAY = f"{TANDEM}-gateway"
+REPLICAS_MAX = 5
 
 
 def documented_accounts(limits: str = "") -> str:
@@ -49,18 +50,21 @@ class Nats:
             if launch:
                 self.launch(server)
 
-    def write_settings(self, name: str, route: str, extra: str = "") -> None:
+    def write_settings(self, name: str, route: str) -> None:
         cluster = (
             f'cluster {{ name: test, listen: "{route}", routes: {self.routes} }}' if len(self.addresses) > 1 else ""
         )
         own = f'server_name: {name}, listen: "{self.addresses[name]}", jetstream {{ store_dir: {name}{self.storage} }}'
-        self.sandbox.write(f"{name}.conf", f"{own}\n{cluster}\n{self.settings}\n{extra}")
+        self.sandbox.write(f"{name}.conf", f"{own}\n{cluster}\n{self.settings}\nserver_tags: [{name}]")
 
     def add(self, name: str) -> None:
         """Starts another server, and waits until NATS can place a stream on it."""
         self.addresses[name] = f"127.0.0.1:{self.sandbox.port()}"
-        self.write_settings(name, f"127.0.0.1:{self.sandbox.port()}", f"server_tags: [{name}]")
+        self.write_settings(name, f"127.0.0.1:{self.sandbox.port()}")
         self.launch(name)
+        self.wait_for(name)
+
+    def wait_for(self, name: str) -> None:
         self.retry(f"$JS.API.STREAM.CREATE.{name}", {"name": name, "placement": {"tags": [name]}})
 
     def launch(self, name):
@@ -69,7 +73,11 @@ class Nats:
 
     def wait_for_all(self):
         """Waits until NATS can place a stream on every server."""
-        self.retry("$JS.API.STREAM.CREATE.PROBE", {"name": "PROBE", "num_replicas": len(self.addresses)})
+        if len(self.addresses) <= REPLICAS_MAX:
+            self.retry("$JS.API.STREAM.CREATE.PROBE", {"name": "PROBE", "num_replicas": len(self.addresses)})
+            return
+        for name in self.addresses:
+            self.wait_for(name)
 
     def retry(self, subject: str, body: object, **credentials: str) -> None:
         def succeeds():
