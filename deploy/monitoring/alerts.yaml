@@ -396,7 +396,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The partition {{ $labels.stream }} refuses senders"
-          description: Add workers, or add space to NATS.
+          description: Cancel any job that tandem status names, add workers, or add space to NATS.
           runbook_url: docs/operate/alerts.md#tandempartitionfull
         #| See [When NATS is full](gateway.md#when-nats-is-full).
 
