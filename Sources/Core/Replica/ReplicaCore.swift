@@ -277,7 +277,6 @@ package final class ReplicaCore: ReplicaComponent {
         case .usageUpdated(let result):
             retention.usageUpdated(result, applier.broker)
             applier.publishLimits()
-        case .excess(let last, let unhandled): retention.forget(through: last, applier.state, losing: unhandled)
         case .trimmed:
             retention.logTrimmed()
             disk.renewReserve()

@@ -144,7 +144,7 @@ final class AppliedEntriesTests: XCTestCase {
         XCTAssertNotNil(replica.directory.log.possibleBeginning(through: 400), "there must be something to remove")
         replica.turn(after: .seconds(2))
         XCTAssertNil(trimmed(replica))
-        replica.core.retention.forget(through: 300, replica.core.applier.state)
+        replica.core.retention.propose(.forget(through: 300), for: ReplicaContext.ownTicket)
         replica.turn()
         try replica.writeAll()
         replica.turn(after: .seconds(2))

@@ -231,8 +231,10 @@ final class ConsumerDecisionTests: XCTestCase {
         XCTAssertEqual(queue.consumer?.gap, false)
     }
 
-    func testKeepConsumerHoldsTheLogAtItsFirstUnreadMessageInFormat3() throws {
-        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1), format: .third) { $0.keep = true }
+    func testKeepConsumerHoldsTheLogAtItsFirstUnreadMessage() throws {
+        let policy = RetentionPolicy(maxMessages: 1)
+        let queue = try ConsumerFixture(retention: policy) { $0.keep = true }
+        queue.replica.turn(.retain(.policy(policy, RetentionOptions(keepsPerMessage: false))) { _ in })
         let ids = try sendOneJobAmongOtherMessages(to: queue)
         XCTAssertEqual(queue.replica.core.applier.broker.firstID, ids[0])
         XCTAssertEqual(try queue.lease().map(\.id), ids)

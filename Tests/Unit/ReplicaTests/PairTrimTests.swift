@@ -63,7 +63,18 @@ final class PairTrimTests: XCTestCase {
         replica.turn(.transfer(to: "b", completion: { _ in }))
         try run(until: broker.retention != nil)
         let last = replica.core.node.lastIndex
-        replica.core.retention.forget(through: broker.excess(over: 5), replica.core.applier.state)
+        var hasRejectedCarry = false
+        for _ in 1...100 where !hasRejectedCarry {
+            // The transfer blocks proposals only until it times out, so keep one in progress.
+            replica.turn(after: .milliseconds(50), .transfer(to: "b", completion: { _ in }))
+            while !replica.shell.work.isEmpty, !hasRejectedCarry {
+                let outcome = replica.shell.work.removeFirst().run(in: replica.directory) {}
+                if case .cleaned(let result?) = outcome { hasRejectedCarry = !result.carries.isEmpty }
+                replica.turn(.transfer(to: "b", completion: { _ in }), .diskWork(outcome))
+            }
+            if !hasRejectedCarry { answerRPCs() }
+        }
+        XCTAssertTrue(hasRejectedCarry)
         XCTAssertEqual(replica.core.node.lastIndex, last)
         try run(until: broker.messageCount == 5)
     }
@@ -97,6 +108,10 @@ final class PairTrimTests: XCTestCase {
         while !replica.shell.work.isEmpty {
             replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory) {}))
         }
+        answerRPCs()
+    }
+
+    private func answerRPCs() {
         let sent = replica.shell.sent
         replica.shell.sent = []
         for message in sent {

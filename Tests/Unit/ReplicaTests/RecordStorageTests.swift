@@ -16,8 +16,8 @@ final class RecordStorageTests: XCTestCase {
         return .create("keeper", settings)
     }
 
-    private func primary() throws -> TestReplica {
-        var replica = try TestReplica(["a"], format: .third, segmentBytes: 4096)
+    private func primary(format: Format = .third) throws -> TestReplica {
+        var replica = try TestReplica(["a"], format: format, segmentBytes: 4096)
         replica.core.campaign()
         try replica.settle()
         return replica
@@ -29,7 +29,7 @@ final class RecordStorageTests: XCTestCase {
         for number in 1...120 {
             let next = replica.applied.broker.appliedIndex + 1
             if number % 20 == 0 {
-                replica.core.retention.forget(through: next - 9, replica.applied)
+                replica.core.retention.propose(.forget(through: next - 9), for: ReplicaContext.ownTicket)
             } else {
                 replica.append([draft], [.create(ExactText("c\(number)"), ConsumerSettings()), .deleteMessage(next)])
             }
@@ -76,7 +76,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testKeepConsumerOverridesAgeAndCountLimitsButNotTheSizeLimit() throws {
-        var replica = try primary()
+        var replica = try primary(format: .fourth)
         replica.append([], [keeper, .ackThrough(ExactText("keeper"), 6)])
         for _ in 1...10 { replica.append([draft], []) }
         try replica.enforce(RetentionPolicy(maxAge: 1, maxMessages: 1))
@@ -92,7 +92,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testMessagesRemovedByTheSizeLimitAreReportedOnlyIfUnhandled() throws {
-        var replica = try primary()
+        var replica = try primary(format: .fourth)
         replica.append([], ["b", "idle", "expired", "deleted"].map { keeper(for: $0) })
         try replica.settle()
         let first = replica.applied.broker.appliedIndex + 1
@@ -115,17 +115,13 @@ final class RecordStorageTests: XCTestCase {
         XCTAssertEqual(replica.core.metrics.unhandledRemovals.total, 4)
     }
 
-    func testALongScanForUnhandledMessagesStopsAtTheEndOfABatch() throws {
-        var replica = try primary()
-        replica.append([], [keeper])
-        try replica.settle()
-        let start = replica.applied.broker.appliedIndex
-        for _ in 1...2 { replica.append([draft, draft], []) }
-        try replica.settle()
-        let scan = UnhandledScan(consumers: replica.applied.consumers, after: start, now: .latest, bytesMax: 1)
-        let unhandled = try UnhandledMessages(scan, in: replica.directory.log, through: start + 4)
-        XCTAssertEqual(unhandled.stoppedAt, start + 2)
-        XCTAssertEqual(unhandled.counts, ["keeper": 2])
+    func testPolicyRemovesNothingUntilTheClusterCanReadCarries() throws {
+        var replica = try primary(format: .third)
+        for _ in 1...10 { replica.append([draft], []) }
+        replica.turn(.retain(.policy(RetentionPolicy(maxMessages: 1))) { _ in })
+        try replica.enforce(nil)
+        XCTAssertEqual(replica.applied.broker.retention?.maxMessages, 1)
+        XCTAssertEqual(replica.applied.broker.messageCount, 10)
     }
 
     func testRetentionRespectsAConsumerCreatedDuringItsCheck() throws {
@@ -133,7 +129,8 @@ final class RecordStorageTests: XCTestCase {
         for _ in 1...2 { try queue.send(1) }
         queue.replica.turn(after: .seconds(1))
         let outcome = try XCTUnwrap(queue.replica.shell.work.popLast()).run(in: queue.replica.directory) {}
-        guard case .excess(.some, _) = outcome else { return XCTFail("the check found \(outcome)") }
+        guard case .cleaned(let result?) = outcome else { return XCTFail("the run found \(outcome)") }
+        XCTAssertFalse(result.carries.isEmpty)
         var settings = ConsumerSettings(recipient: "q")
         settings.keep = true
         _ = queue.start(.put(settings))
@@ -143,7 +140,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testLogWithOnlyConsumerRecordsIsTrimmedAndStopsGrowing() throws {
-        var replica = try primary()
+        var replica = try primary(format: .fourth)
         for _ in 1...100 {
             replica.append([], [.create("mailbox", ConsumerSettings())])
             try replica.settle()
@@ -157,18 +154,14 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testExpiredMessageIsDeletedTogetherWithTheConsumerRecordInItsBatch() throws {
-        var replica = try primary()
+        var replica = try primary(format: .fourth)
         var draft = draft
         draft.expires = .after(.seconds(1))
         replica.append([draft], [keeper])
         try replica.settle()
-        let check = RetentionCheck(
-            log: replica.directory.log,
-            broker: replica.applied.broker,
-            policy: RetentionPolicy(),
-            now: .latest
-        )
-        XCTAssertEqual(try check.excess(), 4)
+        for _ in 1...12 { try replica.enforce(nil) }
+        XCTAssertEqual(replica.applied.broker.messageCount, 0)
+        XCTAssertGreaterThanOrEqual(replica.applied.broker.floor, 4)
     }
 
     func testDiskSpaceIsReservedForAcksIfAConsumerHasKeep() throws {
@@ -234,8 +227,9 @@ extension TestReplica {
     }
 
     fileprivate mutating func enforce(_ policy: RetentionPolicy?) throws {
-        if let policy { turn(.retain(.policy(policy)) { _ in }) }
-        for _ in 1...4 {
+        // As after an upgrade from 0.2.0, a `keep` consumer holds the whole log.
+        if let policy { turn(.retain(.policy(policy, RetentionOptions(keepsPerMessage: false))) { _ in }) }
+        for _ in 1...8 {
             turn(after: .seconds(2))
             runDiskWork()
             try settle()

@@ -43,10 +43,7 @@ final class RetentionScheduleTests: XCTestCase {
         XCTAssertFalse(isDue(10, bytesMax: 8000, stored: 5999))
         XCTAssertTrue(isDue(20, bytesMax: 8000, stored: 6000))
         XCTAssertFalse(isDue(30, bytesMax: 8000, stored: 6999))
-        pace.isChecking = true
-        XCTAssertFalse(isDue(40, bytesMax: 8000, stored: 9000))
-        pace.isChecking = false
-        XCTAssertTrue(isDue(50, bytesMax: 8000, stored: 9000), "the postponed check is still due")
+        XCTAssertTrue(isDue(50, bytesMax: 8000, stored: 9000))
         pace.recordTrimmed(storedBytes: 6000)
         XCTAssertFalse(isDue(60, bytesMax: 8000, stored: 6999))
         XCTAssertTrue(isDue(70, bytesMax: 8000, stored: 7000))

@@ -166,9 +166,7 @@ final class Cleaner: ReplicaComponent {
     // MARK: Starting a run
 
     /// Begins the next task. Returns whether it proposed an entry.
-    ///
-    /// - Parameter enforcesPolicy: false if the policy has no limits, or if `PrefixRetention` enforces them.
-    func start(_ state: ReplicatedState, enforcesPolicy: Bool) -> Bool {
+    func start(_ state: ReplicatedState) -> Bool {
         assert(!isRunning, "only one run may be in flight")
         let broker = state.broker
         guard isAwake, fence.isCurrent(broker.appliedIndex) else { return false }
@@ -177,9 +175,9 @@ final class Cleaner: ReplicaComponent {
         self.wakeups = []
         let recoveryTarget = term.recovery.nextTarget(for: state, appended: term.measurements.appended, on: disk)
         updatePass(broker, recoveryTarget: recoveryTarget)
-        let situation = observe(broker, after: wakeups, enforcesPolicy: enforcesPolicy)
+        let situation = observe(broker, after: wakeups)
         if !wakeups.isDisjoint(with: [.tick, .growth]) { term.reviewedGrowth = term.measurements.appended }
-        if pass == nil, !enforcesPolicy { term.obstacle = nil }
+        if pass == nil, !broker.hasPolicyLimits { term.obstacle = nil }
 
         switch CleanerTask.next(in: situation) {
         case .rest: return false
@@ -198,9 +196,7 @@ final class Cleaner: ReplicaComponent {
         return true
     }
 
-    private func observe(_ broker: Broker, after wakeups: Set<CleanerTask.Wakeup>, enforcesPolicy: Bool)
-        -> CleanerTask.Situation
-    {
+    private func observe(_ broker: Broker, after wakeups: Set<CleanerTask.Wakeup>) -> CleanerTask.Situation {
         let measurements = term.measurements
         let hasTime = clock.retentionTime != nil
         var due: Set<CleanerTask.Step> = []
@@ -208,7 +204,7 @@ final class Cleaner: ReplicaComponent {
         if measurements.isScanDue(broker, on: disk) { due.insert(.scan) }
         let isBusy = measurements.appended > term.reviewedGrowth
         if measurements.isSampleDue(broker, isBusy: isBusy, hasTime: hasTime, on: disk) { due.insert(.sample) }
-        if enforcesPolicy, term.isPolicyDue { due.insert(.enforcePolicy) }
+        if broker.hasPolicyLimits, term.isPolicyDue { due.insert(.enforcePolicy) }
         if pass != nil { due.insert(.compact) }
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(in: broker, hasTime: hasTime)

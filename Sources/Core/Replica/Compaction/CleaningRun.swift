@@ -91,6 +91,9 @@ package struct CleaningRun: Sendable {
     private static let urgentShare: Double = 1.0 / 8
     private static let lastShare: Double = 1.0 / 64
 
+    /// Space for the entries that a removal appends. Without it, each removal could cause the next.
+    static let removalBytes = 256
+
     private var state: ReplicatedState { judge.state }
     private var policyCursor: UInt64 { position.policyCursor }
     private var broker: Broker { state.broker }
@@ -109,7 +112,7 @@ package struct CleaningRun: Sendable {
         result.isScanComplete =
             try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.readBytes) ?? false
         judge.isOverBudget = log.uncutBytes(of: broker) > (broker.retention?.maxBytes ?? .max)
-        if steps.contains(.sample) || (enforcesPolicy && judge.isOverBudget) {
+        if try steps.contains(.sample) || (enforcesPolicy && mayRemoveForSize(in: log)) {
             let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
             result.estimate = estimate
             let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? fullDiskTarget(estimate, in: log)
@@ -223,10 +226,25 @@ package struct CleaningRun: Sendable {
         // A consumer that holds the log suspends these limits, but not `maxBytes`.
         var last = min(try cutoff.last(under: policy, now: judge.now), heldAfter)
         if let most = policy.maxBytes, let estimate = result.estimate {
-            let plan = plan(toFit: sizeBudget(maxBytes: Int(clamping: most), estimate), estimate, in: log)
+            let plan = try plan(toFit: sizeBudget(maxBytes: Int(clamping: most), estimate), estimate, in: log)
             last = max(last, plan.removeThrough)
             result.target = max(result.target, plan.compactThrough)
         }
+        guard last > contents.floor else { return last }
+        return try log.endOfBatch(atOrBefore: LogIndex(last), after: LogIndex(contents.floor)).rawValue
+    }
+
+    /// Whether the log exceeds `maxBytes` by more than a part of its oldest batch.
+    private func mayRemoveForSize(in log: SegmentedLog) throws -> Bool {
+        guard let maxBytes = broker.retention?.maxBytes else { return false }
+        let excess = log.uncutBytes(of: broker) - Int(clamping: maxBytes)
+        return try excess > 0 && endOfPrefix(freeing: excess, in: log) > contents.cutThrough
+    }
+
+    /// The last entry to remove so that the log shrinks by `excess` bytes. A batch that crosses the limit stays.
+    private func endOfPrefix(freeing excess: Int, in log: SegmentedLog) throws -> UInt64 {
+        let bytes = excess + Self.removalBytes
+        let last = log.index(beyond: bytes - 1, after: contents.cutThrough, through: broker.appliedIndex)
         guard last > contents.floor else { return last }
         return try log.endOfBatch(atOrBefore: LogIndex(last), after: LogIndex(contents.floor)).rawValue
     }
@@ -241,7 +259,7 @@ package struct CleaningRun: Sendable {
     }
 
     /// How to shrink the log to a budget: the last id that the policy removes, and the target of a pass. 0 means none.
-    private func plan(toFit budget: Int, _ estimate: GarbageEstimate, in log: SegmentedLog)
+    private func plan(toFit budget: Int, _ estimate: GarbageEstimate, in log: SegmentedLog) throws
         -> (removeThrough: UInt64, compactThrough: UInt64)
     {
         let excess = estimate.storedBytes - budget
@@ -252,7 +270,7 @@ package struct CleaningRun: Sendable {
         // The oldest messages are still in their own entries, so removing and compacting one prefix frees the excess.
         if blocksAfterCursor.isEmpty, hasLittleGarbage {
             let wouldCopyNearlyAll = (estimate.exemptBytes + estimate.protectedBytes) * 8 > estimate.storedBytes * 7
-            let last = log.index(beyond: excess - 1, after: contents.cutThrough, through: broker.appliedIndex)
+            let last = try endOfPrefix(freeing: excess, in: log)
             return wouldCopyNearlyAll ? (0, 0) : (last, last)
         }
         // Otherwise compact the garbage, and remove the oldest blocks until the live data is 7/8 of the budget. Their

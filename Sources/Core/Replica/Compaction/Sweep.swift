@@ -290,7 +290,7 @@ struct Sweep {
 
     private mutating func add(_ carry: Carry) {
         var carry = carry
-        // The cluster's first carries inherit the gap and the residue that `PrefixRetention` has left.
+        // The cluster's first carries inherit the gap and the residue that `forget` directives have left.
         if !contents.isCompacted {
             // Without a policy, only expired messages were removed, and those are not reported as a gap.
             carry.prefixGap = judge.state.broker.retention == nil ? 0 : contents.lastRemoved(for: nil)

@@ -16,8 +16,6 @@ package enum DiskWork: Sendable {
     case findKey(IdempotencyKey, id: UInt64, LogContents)
     case clean(CleaningRun)
     case updateUsage(UsageUpdate)
-    /// Finds the messages that have expired or exceed the retention policy.
-    case findExcess(RetentionCheck)
     /// Compacts the log through this applied entry.
     case trim(to: LogIndex, of: ClusterID, Membership, ReplicatedState)
     /// Reserves the disk space that a trim needs for its snapshot.
@@ -38,8 +36,6 @@ package enum DiskWork: Sendable {
         case cleaned(CleaningRun.Result?)
         /// Nil if the log could not be read.
         indirect case usageUpdated(UsageUpdate.Result?)
-        /// The last entry to delete; nil if there is nothing to delete.
-        case excess(UInt64?, unhandled: UnhandledMessages = UnhandledMessages())
         /// The trim has finished or was postponed.
         case trimmed
         /// The work met a storage error that is not fatal. It is logged, and the work ends with this outcome.
@@ -86,7 +82,6 @@ extension DiskWork {
     /// What the work does, if its outcome does not report an error.
     private var retriedTask: String? {
         switch self {
-        case .findExcess: "check retention"
         case .clean: "compact the log"
         case .updateUsage: "count the stored messages"
         case .trim: "trim the log"
@@ -118,7 +113,6 @@ extension DiskWork {
             else { return .key(key, id: id, .absent) }
             return .key(key, id: id, .present(block: block.index))
         case .clean(let run): return .cleaned(try run.run(in: directory.log))
-        case .findExcess(let check): return try check.run()
         case .trim(let index, let cluster, let membership, let state):
             let isUrgent = directory.log.holdsErasedEntries(of: state.broker)
             let stateBytes = isUrgent ? 0 : state.trimBytes
@@ -167,7 +161,6 @@ extension DiskWork {
             return isCorruption
                 ? .keysMissing(through: last) : .failed("can't read idempotency keys up to entry \(last): \(error)")
         // The log was trimmed meanwhile, or is corrupt and will be repaired. The next check retries.
-        case .findExcess: return .excess(nil)
         case .clean: return storage == nil ? .failed("log compaction failed: \(error)") : .cleaned(nil)
         case .updateUsage: return .usageUpdated(nil)
         case .findKey(let key, let id, _): return .key(key, id: id, storage?.code == .outOfRange ? .moved : .unreadable)

@@ -1,7 +1,7 @@
 import Messaging
 import TandemStorage
 
-/// Finds the last id that the policy's `maxMessages` and `maxAge` remove, for `PrefixRetention` and for the `Cleaner`.
+/// Finds the last id that the policy's `maxMessages` and `maxAge` remove.
 struct PolicyCutoff {
     let broker: Broker
     let log: SegmentedLog

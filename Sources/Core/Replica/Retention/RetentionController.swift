@@ -3,15 +3,13 @@ import TandemConsumers
 import TandemRaft
 import TandemStorage
 
-/// Enforces retention. The primary proposes removals, through `PrefixRetention` or the `Cleaner`. Every node then trims
-/// its log.
+/// Enforces retention. The primary proposes removals, through the `Cleaner`. Every node then trims its log.
 final class RetentionController: ReplicaComponent {
     let context: ReplicaContext
     private let disk: DiskSpaceMonitor
     let fence: RemovalFence
     let usage: UsageTracker
     let quotas: Quotas
-    let prefix: PrefixRetention
     let cleaner: Cleaner
     private(set) var schedule = RetentionSchedule()
     /// The cluster policy that was last logged as differing from this node's options.
@@ -24,7 +22,6 @@ final class RetentionController: ReplicaComponent {
         fence = RemovalFence(context)
         usage = UsageTracker(clock: clock, disk: disk)
         quotas = Quotas(usage: usage, fence: fence)
-        prefix = PrefixRetention(clock: clock, fence: fence)
         cleaner = Cleaner(clock: clock, disk: disk, keys: keys, fence: fence, usage: usage, quotas: quotas)
     }
 
@@ -89,9 +86,8 @@ final class RetentionController: ReplicaComponent {
     func check(_ applier: LogApplier) -> Bool {
         // Entries of earlier terms may change the policy or add a consumer with `keep`.
         let isLeading = fence.leads(since: applier.appliedIndex) && node.membership.format.allows(.retention)
-        // Both engines remove messages, so each waits until the other has finished and its removals are applied.
-        let isRemoving = isLeading && (cleaner.isRunning || fence.lastRemoval > applier.appliedIndex)
-        let isBusy = isRemoving || schedule.isChecking
+        // A run must see the removals of the previous one.
+        let isBusy = isLeading && (cleaner.isRunning || fence.lastRemoval > applier.appliedIndex)
         let isTick = !isBusy && isTickDue(applier, isLeading: isLeading)
         if isTick || schedule.mayTrim, !applier.isInstallingSnapshot { trimLog(applier.state) }
         if isTick {
@@ -122,25 +118,13 @@ final class RetentionController: ReplicaComponent {
         )
     }
 
-    /// Chooses the engine. If both have work, the prefix goes first, and the cleaner stays awake until that check ends.
     private func enforce(_ state: ReplicatedState, isTick: Bool) -> Bool {
         if isTick, let policy = policyToPropose(state) {
             // Until the policy is applied, it may be proposed more than once.
             propose(directive(setting: policy, RetentionOptions(), in: state), for: ReplicaContext.ownTicket)
             return true
         }
-        let keepsTotals = cleaner.isEnabled && node.membership.format.allows(.safeQueues)
-        let scope = PrefixRetention.Scope(state, keepsTotals: keepsTotals)
-        // An idle node reads nothing, so it does not look for expired messages if there are none.
-        let mayFindPrefix = usage.mayHaveExpired || (scope == .policyAndExpiry && state.broker.hasPolicyLimits)
-        switch scope {
-        case .policyAndExpiry where isTick && mayFindPrefix, .expiry where isTick && mayFindPrefix:
-            schedule.isChecking = true
-            prefix.beginCheck(state, scope: scope)
-            return false
-        case .policyAndExpiry: return cleaner.start(state, enforcesPolicy: false)
-        case .expiry, .nothing: return cleaner.start(state, enforcesPolicy: state.broker.hasPolicyLimits)
-        }
+        return cleaner.start(state)
     }
 
     private func policyToPropose(_ state: ReplicatedState) -> RetentionPolicy? {
@@ -156,15 +140,6 @@ final class RetentionController: ReplicaComponent {
     }
 
     private func hasAppliedEverything(_ broker: Broker) -> Bool { broker.appliedIndex >= node.commit.rawValue }
-
-    /// Finishes a check of `PrefixRetention`.
-    func forget(through last: UInt64?, _ state: ReplicatedState, losing unhandled: UnhandledMessages = .init()) {
-        schedule.isChecking = false
-        // Report unhandled messages only if the proposal was accepted. Otherwise the next check counts them again.
-        guard let last, prefix.forget(through: last, state) else { return }
-        if unhandled.stoppedAt != nil { schedule.recordUnfinishedCheck() }
-        reportLosses(unhandled.counts)
-    }
 
     func reportLosses(_ counts: [ExactText: Int]) {
         for (name, count) in counts.sorted(by: { $0.key < $1.key }) {

@@ -8,7 +8,6 @@ extension ReplicaCore {
         guard LogContents(broker).isOrdered(appliedIndex: broker.appliedIndex) else {
             return "the positions in the log are out of order"
         }
-        if retention.cleaner.isRunning, retention.schedule.isChecking { return "both engines are running" }
         if let entry = lastUnappliedRetentionEntry, retention.fence.isCurrent(entry.index.previous.rawValue) {
             return "entry \(entry.index) has bypassed the removal fence"
         }

@@ -9,8 +9,6 @@ struct RetentionSchedule {
     private var (lastBytesMax, wasLeading): (UInt64?, Bool) = (nil, false)
     /// When retention last deleted messages.
     private var lastRemovalAt: Instant?
-    /// Whether a check is in progress on the primary.
-    var isChecking = false
     /// Whether the log is being trimmed.
     var isTrimming = false
     /// Whether messages were deleted since the last trim, so that a trim may free disk space.
@@ -22,9 +20,6 @@ struct RetentionSchedule {
     /// How long after the last deletion a node may still be trimming its log.
     private static let removalTime = Duration.seconds(5)
 
-    /// Makes the next check due at once.
-    mutating func recordUnfinishedCheck() { nextCheck = .zero }
-
     mutating func recordForgotten(now: Instant) {
         lastRemovalAt = now
         mayTrim = true
@@ -33,7 +28,7 @@ struct RetentionSchedule {
     /// Whether messages were deleted recently, so that nodes may still be freeing disk space.
     func isRemoving(now: Instant) -> Bool { lastRemovalAt.map { now.since($0) < Self.removalTime } ?? false }
 
-    /// Whether a check is due and none is in progress.
+    /// Whether a check is due.
     ///
     /// - Parameters:
     ///   - isLeading: whether this node is the leader and may propose deletions.
@@ -46,8 +41,6 @@ struct RetentionSchedule {
         bytesMax: UInt64?,
         storedBytes: () -> Int
     ) -> Bool {
-        // A check that becomes due in the meantime runs after the current one.
-        guard !isChecking else { return false }
         let bytes = bytesMax.map { _ in storedBytes() }
         // Check immediately, because a log may be far beyond a new limit and growing fast.
         let isNew = bytesMax != lastBytesMax || isLeading != wasLeading

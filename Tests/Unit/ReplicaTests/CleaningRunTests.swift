@@ -8,7 +8,7 @@ import XCTest
 @testable import TandemReplica
 
 /// Which messages retention deletes, and the snapshot that a trimmed log starts from.
-final class RetentionCheckTests: XCTestCase {
+final class CleaningRunTests: XCTestCase {
     private let cluster = ClusterID(high: 7, low: 9)
     private let membership = Membership([])
     /// The base time of the messages. Each entry is one second later than the previous one.
@@ -25,6 +25,7 @@ final class RetentionCheckTests: XCTestCase {
     /// A log of messages, some in batches, with no-ops between them.
     private func fill(
         entries count: Int,
+        policy: RetentionPolicy? = nil,
         isOneBatch: Bool = false,
         expiry: (UInt64) -> Expiry? = { _ in nil }
     ) throws -> Kept {
@@ -49,7 +50,9 @@ final class RetentionCheckTests: XCTestCase {
         for index in 1...UInt64(count) {
             var broker = kept.broker
             var payload: [UInt8] = []
-            if index % 5 == 0 {
+            if index == 5, let policy {
+                broker.apply(.retain(policy), at: index)
+            } else if index % 5 == 0 {
                 broker.advance(to: index)
             } else {
                 let hlc = HybridTimestamp(millisecondsSinceEpoch: start + index * 1000)
@@ -77,97 +80,89 @@ final class RetentionCheckTests: XCTestCase {
         return kept
     }
 
-    private func excess(_ kept: Kept, _ policy: RetentionPolicy, seconds: UInt64 = 1000) throws -> UInt64? {
-        let now = Timestamp(millisecondsSinceEpoch: start + seconds * 1000)
-        return try RetentionCheck(log: kept.directory.log, broker: kept.broker, policy: policy, now: now).excess()
+    /// - Parameter seconds: the time after `start`; nil if the clock may be wrong.
+    private func carries(_ kept: Kept, seconds: UInt64?, target: UInt64 = 0) throws -> [Carry] {
+        let now = seconds.map { Timestamp(millisecondsSinceEpoch: start + $0 * 1000) }
+        let run = CleaningRun(
+            steps: [.enforcePolicy],
+            judge: RetentionJudge(ReplicatedState(kept.broker), now: now, cutoffs: Cutoffs(), tuning: .init()),
+            tuning: CleaningTuning(),
+            position: .init(target: target),
+            allowance: .init(mayCarry: true, writeBudget: 1 << 20)
+        )
+        return try run.run(in: kept.directory.log).carries
+    }
+
+    /// The last entry that a policy removes from a log of 100 entries, of which 80 are messages.
+    private func excess(_ policy: RetentionPolicy, seconds: UInt64? = 1000) throws -> UInt64? {
+        let carries = try carries(fill(entries: 100, policy: policy), seconds: seconds)
+        XCTAssertEqual(carries.flatMap(\.items).count, 0)
+        return carries.last?.ids.upperBound
+    }
+
+    /// The ids that a pass over the whole log keeps.
+    private func survivors(_ kept: Kept, seconds: UInt64?) throws -> [UInt64] {
+        let carries = try carries(kept, seconds: seconds, target: kept.broker.appliedIndex)
+        XCTAssertEqual(carries.last?.ids.upperBound, kept.broker.appliedIndex)
+        return carries.flatMap(\.items).map(\.id)
     }
 
     func testOldestBatchesAreDeletedWhenALimitIsExceeded() throws {
-        let kept = try fill(entries: 100)
-        XCTAssertEqual(kept.broker.messageCount, 80)
-        XCTAssertNil(try excess(kept, RetentionPolicy()))
-        XCTAssertNil(try excess(kept, RetentionPolicy(maxAge: 10_000_000, maxMessages: 80, maxBytes: 1 << 30)))
+        XCTAssertNil(try excess(RetentionPolicy()))
+        XCTAssertNil(try excess(RetentionPolicy(maxAge: 10_000_000, maxMessages: 80, maxBytes: 1 << 30)))
 
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxMessages: 8)), 90)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxMessages: 7)), 90, "91 was sent with 92, which stays")
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxMessages: 6)), 92)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxMessages: 1)), 98)
+        XCTAssertEqual(try excess(RetentionPolicy(maxMessages: 8)), 90)
+        XCTAssertEqual(try excess(RetentionPolicy(maxMessages: 7)), 90, "91 was sent with 92, which stays")
+        XCTAssertEqual(try excess(RetentionPolicy(maxMessages: 6)), 92)
+        XCTAssertEqual(try excess(RetentionPolicy(maxMessages: 1)), 98)
 
         // Messages sent at second 93 or later are kept.
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxAge: 7000), seconds: 100), 92)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxAge: 7000), seconds: 2000), 100)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxAge: 7000, maxMessages: 6), seconds: 90), 92)
+        XCTAssertEqual(try excess(RetentionPolicy(maxAge: 7000), seconds: 100), 92)
+        XCTAssertEqual(try excess(RetentionPolicy(maxAge: 7000), seconds: 2000), 100)
+        XCTAssertEqual(try excess(RetentionPolicy(maxAge: 7000, maxMessages: 6), seconds: 90), 92)
 
-        let log = kept.directory.log
-        let most = log.bytes(of: 51...100)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxBytes: UInt64(most))), 50)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxBytes: UInt64(most) - 1)), 50, "51 was sent with 52")
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxBytes: 0)), 100)
+        let most = try UInt64(fill(entries: 100).directory.log.bytes(of: 51...100) + CleaningRun.removalBytes)
+        XCTAssertEqual(try excess(RetentionPolicy(maxBytes: most)), 50)
+        XCTAssertEqual(try excess(RetentionPolicy(maxBytes: most - 1)), 50, "51 was sent with 52")
+        XCTAssertEqual(try excess(RetentionPolicy(maxBytes: 0)), 100)
     }
 
-    /// An expired message uses disk space until all earlier messages are deleted too.
-    func testOnlyAPrefixOfExpiredMessagesIsDeleted() throws {
-        let hour = Expiry.after(.seconds(3600))
-        let kept = try fill(entries: 40) { $0 <= 13 ? hour : $0 == 14 ? nil : hour }
-        XCTAssertNil(try excess(kept, RetentionPolicy(), seconds: 3600))
-        XCTAssertEqual(try excess(kept, RetentionPolicy(), seconds: 3604), 4)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(), seconds: 9000), 13)
-        XCTAssertEqual(try excess(kept, RetentionPolicy(maxMessages: 20), seconds: 9000), 39, "the rest expired")
+    func testOnlyExpiredMessagesAreRemovedAndOnlyAfterTheGracePeriod() throws {
+        // Message 1 expires at second 2, and so on. The grace period is a minute.
+        let kept = try fill(entries: 10) { $0 == 2 ? nil : .after(.seconds(1)) }
+        XCTAssertEqual(try survivors(kept, seconds: 61), [1, 2, 3, 4, 6, 7, 8, 9])
+        XCTAssertEqual(try survivors(kept, seconds: 65), [2, 6, 7, 8, 9])
+        XCTAssertEqual(try survivors(kept, seconds: 600), [2])
     }
 
-    func testExpiredMessagesAreKeptForTheGracePeriod() throws {
-        let kept = try fill(entries: 20) { $0 < 9 ? .after(.seconds(1)) : nil }
-        func excess(at second: UInt64) throws -> UInt64? {
-            let now = Timestamp(millisecondsSinceEpoch: start + second * 1000)
-            let policy = RetentionPolicy()
-            let log = kept.directory.log
-            return try RetentionCheck(
-                log: log,
-                broker: kept.broker,
-                policy: policy,
-                now: now,
-                expiredGracePeriod: .seconds(60)
-            )
-            .excess()
-        }
-        XCTAssertNil(try excess(at: 61))
-        XCTAssertEqual(try excess(at: 65), 4)
-        XCTAssertEqual(try excess(at: 600), 8)
-    }
-
-    /// Otherwise an idle cluster would keep writing deletion entries forever.
+    /// Otherwise an idle cluster would keep writing carries forever.
     func testLogWithoutMessagesTriggersNoDeletion() throws {
-        let kept = try fill(entries: 25)
-        var broker = kept.brokers[24]
-        broker.apply(.forget(through: 24), at: 25)
-        XCTAssertNil(broker.firstID)
-        let now = Timestamp(millisecondsSinceEpoch: start + 1_000_000)
-        let policy = RetentionPolicy(maxAge: 1000)
-        XCTAssertNil(try RetentionCheck(log: kept.directory.log, broker: broker, policy: policy, now: now).excess())
+        var kept = try fill(entries: 25, policy: RetentionPolicy(maxAge: 1000))
+        kept.brokers[25] = kept.brokers[24]
+        kept.brokers[25].apply(.forget(through: 24), at: 25)
+        XCTAssertNil(kept.broker.firstID)
+        XCTAssertEqual(try carries(kept, seconds: 1000).count, 0)
     }
 
-    /// A batch is deleted atomically, so the check must scan all of it.
+    /// A batch is deleted atomically, so the sweep must read all of it.
     func testLargeBatchOfExpiredMessagesIsDeleted() throws {
         try skipUnlessExhaustive()
         let kept = try fill(entries: 66_001, isOneBatch: true) { _ in .after(.seconds(1)) }
-        XCTAssertEqual(try excess(kept, RetentionPolicy(), seconds: 90_000), 66_001)
+        XCTAssertEqual(try survivors(kept, seconds: 90_000), [])
     }
 
     func testWrongClockSuspendsAgeRetention() throws {
-        let kept = try fill(entries: 40) { _ in .after(.seconds(1)) }
-        func excess(_ policy: RetentionPolicy) throws -> UInt64? {
-            try RetentionCheck(log: kept.directory.log, broker: kept.broker, policy: policy, now: nil).excess()
-        }
-        XCTAssertNil(try excess(RetentionPolicy(maxAge: 1)))
-        XCTAssertEqual(try excess(RetentionPolicy(maxMessages: 8)), 30, "the count limit needs no clock")
+        XCTAssertNil(try excess(RetentionPolicy(maxAge: 1), seconds: nil))
+        XCTAssertEqual(try excess(RetentionPolicy(maxMessages: 8), seconds: nil), 90, "the count limit needs no clock")
+        XCTAssertEqual(try survivors(fill(entries: 4) { _ in .after(.seconds(1)) }, seconds: nil), [1, 2, 3, 4])
     }
 
     func testDeletedMessagesDoNotCountTowardsTheLimit() throws {
-        var kept = try fill(entries: 100)
+        var kept = try fill(entries: 100, policy: RetentionPolicy(maxMessages: 32))
         kept.brokers[100] = kept.brokers[99]
         kept.brokers[100].apply(.forget(through: 60), at: 100)
         XCTAssertEqual(kept.broker.messageCount, 32)
-        XCTAssertNil(try excess(kept, RetentionPolicy(maxMessages: 32)))
+        XCTAssertEqual(try carries(kept, seconds: 1000).count, 0)
     }
 
     /// The snapshot must equal the result of applying exactly the trimmed entries.
