@@ -42,8 +42,22 @@ let package = Package(
         library("Sources/Core/Coding"),
         library("Sources/Core/Storage", ["CTandemSystem", "TandemCoding", "TandemRaft"]),
         library(
+            "Sources/Core/StateMachine",
+            ["Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemStorage"]
+        ),
+        library(
+            "Sources/Core/Retention",
+            [
+                "Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemStateMachine", "TandemStorage",
+                deque,
+            ]
+        ),
+        library(
             "Sources/Core/Replica",
-            ["Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemStorage", deque, heap]
+            [
+                "Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemRetention", "TandemStateMachine",
+                "TandemStorage", deque, heap,
+            ]
         ),
 
         library("Sources/Server/MessageQueries", ["Messaging"]),
@@ -57,7 +71,8 @@ let package = Package(
             [
                 "CTandemSystem", "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers", "TandemHTTPClient",
                 "TandemHTTPTransport", "TandemMessageIndex", "TandemMessageQueries", "TandemRaft", "TandemReplica",
-                "TandemSecurity", "TandemStorage", "TandemThreads", deque, httpTypes, logging,
+                "TandemRetention", "TandemSecurity", "TandemStateMachine", "TandemStorage", "TandemThreads", deque,
+                httpTypes, logging,
             ]
         ),
         cTarget("Sources/Server/COpenAPI", name: "CTandemOpenAPI"),
@@ -75,7 +90,8 @@ let package = Package(
             [
                 "CTandemConsole", "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers", "TandemHTTPAPI",
                 "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNode",
-                "TandemRaft", "TandemReplica", "TandemSecurity", "TandemThreads", httpTypes, logging,
+                "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemStateMachine",
+                "TandemThreads", httpTypes, logging,
             ]
         ),
         library(
@@ -143,8 +159,8 @@ let package = Package(
         library(
             "Sources/Simulator/Simulation",
             [
-                "Messaging", "TandemConsumers", "TandemRaft", "TandemReplica", "TandemSimulatedDisk", "TandemStorage",
-                deque, heap,
+                "Messaging", "TandemConsumers", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSimulatedDisk",
+                "TandemStateMachine", "TandemStorage", deque, heap,
             ]
         ),
         program("Sources/Simulator/simulate", ["TandemRaft", "TandemSimulation", argumentParser]),
@@ -168,8 +184,8 @@ let package = Package(
         tests(
             "Tests/Unit/ReplicaTests",
             [
-                "Messaging", "TandemConsumers", "TandemNode", "TandemRaft", "TandemReplica", "TandemSimulatedDisk",
-                "TandemStorage",
+                "Messaging", "TandemConsumers", "TandemNode", "TandemRaft", "TandemReplica", "TandemRetention",
+                "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage",
             ]
         ),
         tests("Tests/Unit/StorageTests", ["TandemRaft", "TandemSimulatedDisk", "TandemStorage"]),
@@ -203,7 +219,8 @@ let package = Package(
             [
                 "Messaging", "TandemAPI", "TandemCoding", "TandemConsumers", "TandemHTTPClient", "TandemHTTPServer",
                 "TandemHTTPTransport", "TandemMessageIndex", "TandemMessageQueries", "TandemNode", "TandemRaft",
-                "TandemReplica", "TandemSimulatedDisk", "TandemStorage", "TandemThreads", httpTypes, logging,
+                "TandemReplica", "TandemRetention", "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage",
+                "TandemThreads", httpTypes, logging,
             ]
         ),
         tests(
@@ -211,8 +228,8 @@ let package = Package(
             [
                 "APITestSupport", "Messaging", "OpenAPITestSupport", "SocketTestSupport", "TandemAPI", "TandemCoding",
                 "TandemConsumers", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport",
-                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemSecurity",
-                "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
+                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemRetention",
+                "TandemSecurity", "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
             ]
         ),
         tests("Tests/Unit/SQSTests", ["Messaging", "TandemHTTPServer", "TandemSQS", "TandemSecurity", httpTypes]),
@@ -229,7 +246,7 @@ let package = Package(
             [
                 "APITestSupport", "Messaging", "OpenAPITestSupport", "TandemAPI", "TandemConsumers", "TandemHTTPAPI",
                 "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNode", "TandemNodeAPI",
-                "TandemRaft", "TandemReplica", "TandemSecurity", httpTypes, logging,
+                "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", httpTypes, logging,
             ]
         ),
         tests(
@@ -262,7 +279,7 @@ let package = Package(
             name: "ReleasedTests",
             [
                 "Messaging", "OpenAPITestSupport", "ProcessTestSupport", "TandemClient", "TandemConsumers",
-                "TandemRaft", "TandemReplica", "TandemSecurity", "TandemTesting",
+                "TandemRaft", "TandemReplica", "TandemSecurity", "TandemStateMachine", "TandemTesting",
             ],
             exclude: ["API", "Directories", "Encodings.txt", "Interface.txt", "Packages", "releases.txt"]
         ),
@@ -284,8 +301,8 @@ let package = Package(
             "Tests/Support/APITestSupport",
             [
                 "Messaging", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer", "TandemHTTPTransport",
-                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", httpTypes,
-                logging,
+                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemRetention",
+                httpTypes, logging,
             ]
         ),
         testSupport("Tests/Support/OpenAPITestSupport", ["TandemYAML", httpTypes]),
@@ -321,7 +338,7 @@ if Context.environment["WITH_LIBNATS"] != nil {
 // keep them. The client libraries must not depend on these modules.
 let serverModules: Set<String> = [
     "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer", "TandemMessageIndex", "TandemMessageQueries", "TandemNode",
-    "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemStorage",
+    "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemRetention", "TandemStateMachine", "TandemStorage",
 ]
 for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
@@ -331,8 +348,8 @@ for target in package.targets where serverModules.contains(target.name) {
 // most of their time in these modules. A frontend flag takes precedence over the -Onone of the command line.
 if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
     let core = [
-        "Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemReplica", "TandemSimulatedDisk",
-        "TandemSimulation", "TandemStorage",
+        "Messaging", "TandemCoding", "TandemConsumers", "TandemRaft", "TandemReplica", "TandemRetention",
+        "TandemSimulatedDisk", "TandemSimulation", "TandemStateMachine", "TandemStorage",
     ]
     for target in package.targets where core.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"]))
@@ -355,7 +372,7 @@ if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let fuzzer = program(
         "Tests/Fuzz",
         name: "fuzz",
-        (parsers + ["TandemReplica", "TandemStorage"]).map { .target(name: $0) } + [httpTypes]
+        (parsers + ["TandemReplica", "TandemStateMachine", "TandemStorage"]).map { .target(name: $0) } + [httpTypes]
     )
     fuzzer.linkerSettings = [.unsafeFlags(["-sanitize=fuzzer,address"])]
     package.targets.append(fuzzer)

@@ -3,6 +3,7 @@ import TandemCoding
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 
 @testable import TandemNode
 

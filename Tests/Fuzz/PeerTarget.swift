@@ -4,6 +4,7 @@ import TandemAPI
 import TandemCoding
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import TandemStorage
 
 @testable import TandemNode

@@ -1,6 +1,7 @@
 import Messaging
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import XCTest
 
 @testable import TandemConsumers

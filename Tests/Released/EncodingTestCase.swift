@@ -3,6 +3,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import XCTest
 
 /// Compares encodings with the bytes that a released version produced, which are in Encodings.txt.

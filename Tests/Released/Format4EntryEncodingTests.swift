@@ -1,5 +1,6 @@
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import XCTest
 
 @testable import Messaging
@@ -27,7 +28,7 @@ final class Format4EntryEncodingTests: EncodingTestCase {
         var carry = Carry(ids: 1...4)
         carry.items = [Carry.Item(id: 2, payload: message)]
         carry.stubs = [KeyStub(StoredKey(key: key, count: 2), at: 3, payloads: write)]
-        carry.residue = 4
+        carry.lastEntryToErase = 4
         carry.prefixGap = 1
         carry.gaps = ["inboxes": 3, "": 4]
         carry.losses = ["jobs": 2]

@@ -1,5 +1,7 @@
 import Messaging
 package import TandemRaft
+package import TandemRetention
+import TandemStateMachine
 package import TandemStorage
 
 /// One replica: routes inputs to its components, and carries out what its `RaftNode` asks for. The server and the
@@ -13,7 +15,7 @@ package final class ReplicaCore: ReplicaComponent {
     package let peers: RPCSender
     package let disk: DiskSpaceMonitor
     package let keys: KeyTracker
-    let retention: RetentionController
+    package let retention: RetentionController
     package let applier: LogApplier
     package let requests: RequestCoordinator
     package let consumers: ConsumerCoordinator
@@ -76,8 +78,18 @@ package final class ReplicaCore: ReplicaComponent {
         peers = RPCSender(context, clock: clock)
         disk = DiskSpaceMonitor(peers: peers)
         keys = KeyTracker(context, applied: restored.applied)
-        retention = RetentionController(clock: clock, disk: disk, keys: keys)
-        applier = LogApplier(state, clock: clock, keys: keys, retention: retention)
+        let applied = AppliedState(state)
+        retention = RetentionController(
+            node: node,
+            directory: directory,
+            applied: applied,
+            policy: settings.retention,
+            isNewCluster: settings.isNewCluster,
+            tuning: settings.tuning.retention,
+            host: RetentionAdapter(clock: clock, disk: disk, keys: keys),
+            disk: disk
+        )
+        applier = LogApplier(applied, clock: clock, keys: keys, retention: retention)
         requests = RequestCoordinator(applier: applier, peers: peers, disk: disk)
         consumers = ConsumerCoordinator(requests)
         members = MembershipMonitor(requests)
@@ -104,9 +116,9 @@ package final class ReplicaCore: ReplicaComponent {
     }
 
     /// Whether clients write faster than compaction frees the log.
-    package var isCleanerBehind: Bool { retention.cleaner.isBehind }
+    package var isCleanerBehind: Bool { retention.isCleanerBehind }
 
-    package var cleaning: CleaningStatus { retention.cleaner.status }
+    package var cleaning: CleaningStatus { retention.status }
 
     /// Starts a turn at these readings of the monotonic clock and the wall clock (microseconds since 1970).
     package func beginTurn(now: Instant, wall: Int64) { context.setTime(now: now, wall: wall) }
@@ -137,7 +149,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .persisted(let token): persisted(token)
         case .diskSpace(let diskSpace):
             disk.update(diskSpace)
-            retention.cleaner.wake(for: .space)
+            retention.diskSpaceChanged()
         case .health(let health): receive(health)
         case .diskWork(let outcome): receive(outcome)
         case .failed(let reason): context.fail(reason)
@@ -160,7 +172,7 @@ package final class ReplicaCore: ReplicaComponent {
         if clock.check() { drainReady() }
         if slowDisk.check(disk: disk, clock: clock) { drainReady() }
         if members.check() { drainReady() }
-        if retention.check(applier) { drainReady() }
+        if retention.check(isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
         begin(.writes)
         if requests.retryHeld() { advance() }
         begin(.consumers)
@@ -269,13 +281,9 @@ package final class ReplicaCore: ReplicaComponent {
         case .keys(let earlier): keys.loaded(earlier)
         case .keysMissing(let last): keys.retryLoad(through: last)
         case .key(let key, let id, let presence): requests.hold(keys.found(key, at: id, presence))
-        case .cleaned(let result):
-            retention.cleaner.finish(result, applier.state, latest: consumers.latestState) { carry in
-                consumers.remove(carry)
-                retention.reportLosses(carry.losses.mapValues { Int($0) })
-            }
+        case .cleaned(let result): retention.cleaned(result, latest: consumers.latestState) { consumers.remove($0) }
         case .usageUpdated(let result):
-            retention.usageUpdated(result, applier.broker)
+            retention.usageUpdated(result)
             applier.publishLimits()
         case .trimmed:
             retention.logTrimmed()

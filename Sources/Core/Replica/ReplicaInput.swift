@@ -1,5 +1,6 @@
 package import Messaging
 package import TandemRaft
+package import TandemRetention
 package import TandemStorage
 
 /// Everything that a replica reacts to. Large cases are indirect, so that queueing a write copies little.

@@ -1,5 +1,6 @@
 package import TandemCoding
 package import TandemConsumers
+package import TandemRetention
 
 /// A replica's metrics. Counters start at zero on each boot.
 package struct ReplicaMetrics: Hashable, Sendable {

@@ -1,6 +1,7 @@
 package import Messaging
 package import TandemConsumers
 package import TandemRaft
+package import TandemRetention
 
 /// The settings of one replica.
 package struct ReplicaSettings: Sendable {
@@ -59,11 +60,7 @@ package struct ReplicaSettings: Sendable {
         package var clockTransfer = Duration.seconds(10)
         /// The minimum interval between leadership transfers caused by a full disk.
         package var diskFullTransfer = Duration.seconds(10)
-        package var retentionCheck = Duration.seconds(1)
-        /// How long expired messages stay in the log. Deleting one also deletes its idempotency key, which a client may
-        /// still need for a retry.
-        package var expiredGracePeriod = Duration.seconds(60)
-        package var cleaning = CleaningTuning()
+        package var retention = RetentionTuning()
         package var detailedDeadLetters = ConsumerLimits.detailedDeadLetters
         package var leasing = LeasingTuning()
         package var bootstrapRetry = Duration.milliseconds(100)

@@ -1,6 +1,7 @@
 package import Messaging
 package import TandemConsumers
 package import TandemRaft
+package import TandemRetention
 package import TandemStorage
 
 /// The importance of a log line.

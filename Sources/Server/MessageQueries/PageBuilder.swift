@@ -2,11 +2,6 @@ package import Messaging
 
 /// Collects one page of messages.
 package struct PageBuilder: Sendable {
-    /// What the limits of retention rules make of a matching message.
-    package enum Visibility {
-        case visible, hidden, gap
-    }
-
     package let query: MessageQuery
     package let now: Timestamp
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
@@ -25,8 +20,8 @@ package struct PageBuilder: Sendable {
     package var lastRemoved: UInt64 = 0
     /// Whether messages before `lastRemoved` may still be stored.
     package var hasSurvivors: Bool = false
-    /// Nil if no limit concerns the query.
-    package var visibility: (@Sendable (Message) -> Visibility)?
+    /// Applies the limits of retention rules; nil if none concerns the query.
+    package var limits: (@Sendable (Message) -> Visibility)?
     /// The last hidden message so far that is reported as a gap.
     package var lastHidden: UInt64 = 0
 
@@ -36,9 +31,16 @@ package struct PageBuilder: Sendable {
         remaining = query.after < query.through ? query.after + 1...query.through : nil
     }
 
-    package func wants(_ message: Message) -> Bool {
-        guard query.filter.matches(message), query.lane == nil || query.lane == message.lane else { return false }
-        return (query.withExpired || !message.hasExpired(at: now)) && !isDeleted(message.id)
+    /// Whether the message matches the query, and its reader may see it.
+    package func wants(_ message: Message) -> Bool { matches(message) && visibility(of: message).isVisible }
+
+    private func matches(_ message: Message) -> Bool {
+        query.filter.matches(message) && (query.lane == nil || query.lane == message.lane)
+    }
+
+    private func visibility(of message: Message) -> Visibility {
+        let time = query.withExpired ? nil : now
+        return Visibility(isDeleted: isDeleted(message.id), expires: message.expires, now: time) { limits?(message) }
     }
 
     /// Adds a matching message. If the page is already full, marks it as done instead.
@@ -53,20 +55,23 @@ package struct PageBuilder: Sendable {
         let needsOnlyNames =
             query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.match.isEmpty
         let contentBytes: Int
+        let visibility: Visibility
         var message: Message?
         if needsOnlyNames, let plain = try EncodedMessage.parties(ofPlain: payload) {
-            guard query.filter.includes(sender: plain.sender, recipient: plain.recipient), !isDeleted(id)
-            else { return false }
+            guard query.filter.includes(sender: plain.sender, recipient: plain.recipient) else { return false }
+            // A plain message never expires, and is decoded only if a limit needs it.
+            let withinLimits = try limits.flatMap { try Message(payload, id: id).map($0) }
+            visibility = Visibility(isDeleted: isDeleted(id), expires: nil, now: nil) { withinLimits }
             contentBytes = plain.contentBytes
         } else {
             message = try Message(payload, id: id)
-            guard let message, wants(message) else { return false }
+            guard let message, matches(message) else { return false }
+            visibility = self.visibility(of: message)
             contentBytes = message.contentBytes
         }
-        if let visibility, let decoded = try message ?? Message(payload, id: id) {
-            let result = visibility(decoded)
-            if result == .gap { lastHidden = max(lastHidden, id) }
-            guard result == .visible else { return false }
+        guard case .visible = visibility else {
+            if visibility.isGap { lastHidden = max(lastHidden, id) }
+            return false
         }
         guard makeRoom(for: id, contentBytes: contentBytes) else { return true }
         if let message, !needsOnlyNames {

@@ -6,6 +6,7 @@ package import TandemMessageQueries
 package import TandemNode
 package import TandemRaft
 package import TandemReplica
+package import TandemRetention
 
 /// What the HTTP API needs from a node's replica. `NodeRuntime` documents each of these.
 package protocol ReplicaService: MessageSource, ConsumerService, TokenAuthority {

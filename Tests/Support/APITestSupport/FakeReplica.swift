@@ -4,6 +4,7 @@ package import TandemMessageQueries
 import TandemNodeAPI
 package import TandemRaft
 package import TandemReplica
+package import TandemRetention
 
 @testable package import Messaging
 @testable package import TandemNode

@@ -12,6 +12,7 @@ import XCTest
 @testable import TandemHTTPAPI
 @testable import TandemNodeAPI
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// What operators see of consumers that fall behind: in `/consumers`, `/metrics` and `/status`.
 final class BacklogTests: APITestCase {

@@ -5,6 +5,7 @@ import TandemAPI
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import XCTest
 
 @testable import TandemNode

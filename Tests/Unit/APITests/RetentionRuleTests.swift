@@ -5,6 +5,7 @@ import TandemConsumers
 import TandemNode
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import XCTest
 
 /// `/retention/rules`.

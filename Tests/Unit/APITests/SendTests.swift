@@ -5,6 +5,7 @@ import TandemAPI
 import TandemHTTPServer
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import XCTest
 
 @testable import TandemHTTPAPI

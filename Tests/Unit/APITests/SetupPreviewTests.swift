@@ -4,6 +4,7 @@ import Messaging
 import TandemMessageQueries
 import TandemNode
 import TandemReplica
+import TandemRetention
 import XCTest
 
 @testable import TandemConsumers

@@ -5,6 +5,7 @@ import OpenAPITestSupport
 import TandemConsumers
 import TandemNode
 import TandemReplica
+import TandemRetention
 
 /// How to get each status of the routes under `/retention`.
 extension StatusContractTests {

@@ -3,6 +3,7 @@ import TandemConsumers
 import TandemRaft
 import TandemReplica
 import TandemSimulatedDisk
+import TandemStateMachine
 import TandemStorage
 import XCTest
 

@@ -5,6 +5,8 @@ import TandemMessageIndex
 import TandemMessageQueries
 import TandemRaft
 import TandemReplica
+import TandemRetention
+import TandemStateMachine
 import TandemStorage
 import TestSelection
 import XCTest

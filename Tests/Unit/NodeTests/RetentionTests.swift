@@ -3,6 +3,7 @@ import TandemMessageIndex
 import TandemMessageQueries
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import TandemStorage
 import TestSelection
 import XCTest

@@ -1,10 +1,12 @@
 import Messaging
 import TandemRaft
+import TandemStateMachine
 import TandemStorage
 import XCTest
 
 @testable import TandemNode
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// Effects that must wait until an entry is applied or durable.
 final class AppliedEntriesTests: XCTestCase {

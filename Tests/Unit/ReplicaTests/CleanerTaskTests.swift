@@ -1,6 +1,7 @@
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 final class CleanerTaskTests: XCTestCase {
     private typealias Situation = CleanerTask.Situation

@@ -1,11 +1,13 @@
 import Messaging
 import TandemRaft
 import TandemSimulatedDisk
+import TandemStateMachine
 import TandemStorage
 import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// Which messages retention deletes, and the snapshot that a trimmed log starts from.
 final class CleaningRunTests: XCTestCase {
@@ -86,7 +88,7 @@ final class CleaningRunTests: XCTestCase {
         let run = CleaningRun(
             steps: [.enforcePolicy],
             judge: RetentionJudge(ReplicatedState(kept.broker), now: now, cutoffs: Cutoffs(), tuning: .init()),
-            tuning: CleaningTuning(),
+            tuning: RetentionTuning(),
             position: .init(target: target),
             allowance: .init(mayCarry: true, writeBudget: 1 << 20)
         )

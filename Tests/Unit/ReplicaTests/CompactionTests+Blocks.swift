@@ -2,9 +2,11 @@ import Messaging
 import Synchronization
 import TandemRaft
 import TandemSimulatedDisk
+import TandemStateMachine
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 @testable import TandemStorage
 
 extension CompactionTests {

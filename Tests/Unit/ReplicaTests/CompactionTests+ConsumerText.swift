@@ -6,6 +6,7 @@ import TandemStorage
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// Erasure of the groups, reasons and settings in the consumer state.
 extension CompactionTests {

@@ -7,6 +7,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 extension CompactionTests {
     func testErasureLeavesNoCopyOfADeletedMessageInTheLog() throws {
@@ -96,12 +97,14 @@ extension CompactionTests {
 
     func testCutoffOutlastsOnlyChangesOfOtherRules() throws {
         try setRule("chat") { $0.limits.maxMessages = 5 }
-        let cutoffs = Cutoffs(settings: RetentionSettings(broker), ruled: ["chat": 7], unruled: 3)
+        var cutoffs = Cutoffs(settings: RetentionSettings(broker))
+        cutoffs[.rule("chat")] = 7
+        cutoffs[.policy] = 3
         try setRule("other")
-        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker)).ruled, ["chat": 7])
-        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker)).unruled, 0)
+        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker))[.rule("chat")], 7)
+        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker))[.policy], 0)
         try setRule("chat") { $0.limits.maxMessages = 50 }
-        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker)).ruled, [:])
+        XCTAssertEqual(cutoffs.valid(under: RetentionSettings(broker))[.rule("chat")], 0)
     }
 
     func testErasureRemovesASingleMessageBeyondALargeLimit() throws {

@@ -8,6 +8,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 extension CompactionTests {
     /// Preallocated space that the log can still use does not count.
@@ -74,7 +75,7 @@ extension CompactionTests {
             let segmentBytes = 65536 << Int(random.next(below: 4))
             let largest = [600, segmentBytes / 8, segmentBytes * 2 / 3, segmentBytes * 3 / 2][Int(seed % 4)]
             let batch = 1 + Int(random.next(below: 8))
-            try start(format: .latest, segmentBytes: segmentBytes) { $0 = CleaningTuning() }
+            try start(format: .latest, segmentBytes: segmentBytes) { $0 = RetentionTuning() }
             for number in 0..<min(300, 16 * segmentBytes / largest) {
                 let size = largest - Int(random.next(below: UInt64(largest / 3)))
                 let draft = Draft(sender: "alice", recipient: "audit", content: String(repeating: "x", count: size))
@@ -250,7 +251,7 @@ extension CompactionTests {
             let step = CleaningRun(
                 steps: [.enforcePolicy],
                 judge: RetentionJudge(replica.core.applier.state, now: later, cutoffs: Cutoffs(), tuning: .init()),
-                tuning: CleaningTuning(),
+                tuning: RetentionTuning(),
                 allowance: .init(mayCarry: mayCarry, writeBudget: 1 << 20)
             )
             let result = try step.run(in: replica.directory.log)

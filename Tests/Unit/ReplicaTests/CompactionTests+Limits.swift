@@ -6,6 +6,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// Limits that hold before compaction, and the size limits of queues.
 extension CompactionTests {
@@ -15,7 +16,7 @@ extension CompactionTests {
     private func visible(_ recipient: String) throws -> [UInt64] {
         let limits = replica.core.applier.limits
         let live = try stored(recipient).filter { !replica.core.applier.consumers.deleted.contains($0.id) }
-        return live.filter { (limits?.fate(of: $0, at: replica.core.clock.time) ?? .kept) == .kept }.map(\.id)
+        return live.filter { limits?.visibility(of: $0, at: replica.core.clock.time).isVisible ?? true }.map(\.id)
     }
 
     private func departures(of name: ExactText) -> Departures { replica.core.consumers.snapshot.departures(of: name) }

@@ -1,11 +1,13 @@
 import Messaging
 import TandemRaft
+import TandemStateMachine
 import TandemStorage
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
-/// The cluster's policy on a log without consumers or rules.
+/// The cluster's policy.
 extension CompactionTests {
     /// A carry is larger than these messages, so each removal could make the log exceed its limit again.
     func testIdleLogAtItsSizeLimitStopsShrinking() throws {
@@ -33,5 +35,20 @@ extension CompactionTests {
         XCTAssertTrue(LogContents(broker).isCompacted)
         XCTAssertEqual(try stored("audit").map(\.id), Array(ids[2...]))
         XCTAssertEqual(LogContents(broker).lastRemoved(for: "audit"), ids[1])
+    }
+
+    /// `retain` is how version 0.2.0 has stored the policy.
+    func testUnhandledJobRetainsAllLaterMessagesAfterUpgradeUntilTheOperatorOptsIn() throws {
+        try createQueue("jobs")
+        try send(to: "jobs")
+        let policy = RetentionPolicy(maxMessages: 5)
+        replica.core.retention.propose(.retain(policy), for: ReplicaContext.ownTicket)
+        try send(30, to: "chat")
+        try change(.policy(policy))
+        try run(for: 24)
+        XCTAssertEqual(try stored().count, 31)
+        try change(.policy(policy, RetentionOptions(keepsPerMessage: true)))
+        try run(for: 2)
+        XCTAssertEqual(try stored().map(\.recipient), ["jobs"] + Array(repeating: "chat", count: 5))
     }
 }

@@ -7,6 +7,7 @@ import TandemStorage
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// The usage ledger with more recipients than tallies, and the cost of keeping it.
 extension CompactionTests {
@@ -78,8 +79,8 @@ extension CompactionTests {
         try setQuota("user.8", 1)
         let later = try advanced(earlier)
         XCTAssertTrue(later.recount.isIdle)
-        XCTAssertEqual(later.tallies["user.7"]?[.unhandled].messages, 1)
-        XCTAssertEqual(later.tallies["user.8"]?[.unclaimed].messages, 1)
+        XCTAssertEqual(later.tally(of: "user.7")?[.unhandled].messages, 1)
+        XCTAssertEqual(later.tally(of: "user.8")?[.unclaimed].messages, 1)
         try assertLedgerIsExact()
     }
 
@@ -91,9 +92,9 @@ extension CompactionTests {
         let earlier = try ledger
         try setRule("user.") { ($0.isPrefix, $0.limits.maxMessages) = (true, 5) }
         let later = try advanced(earlier)
-        XCTAssertTrue(later.recount.covers("user.7"))
-        XCTAssertFalse(later.recount.covers("jobs"))
-        XCTAssertEqual(later.tallies["jobs"]?[.unclaimed].messages, 2)
+        XCTAssertTrue(later.recount.covers(.recipient("user.7")))
+        XCTAssertFalse(later.recount.covers(.recipient("jobs")))
+        XCTAssertEqual(later.tally(of: "jobs")?[.unclaimed].messages, 2)
         try assertLedgerIsExact()
     }
 
@@ -103,7 +104,7 @@ extension CompactionTests {
         var earlier = try ledger
         earlier.reset(["chat"])
         try perform(.deleteMessage(stored("chat")[0].id))
-        XCTAssertNil(try advanced(earlier).tallies["chat"])
+        XCTAssertNil(try advanced(earlier).tally(of: "chat"))
     }
 
     func testUsageFollowsALongMaxAgeWithinSeconds() throws {
@@ -238,11 +239,11 @@ extension CompactionTests {
             """
         let bytes = try XCTUnwrap(Data(base64Encoded: saved, options: .ignoreUnknownCharacters))
         let ledger = try UsageLedger(decoding: Array(bytes))
-        XCTAssertEqual(ledger.rule(of: "jobs")?.limits.maxMessages, 5)
-        XCTAssertEqual(ledger.tallies["jobs"]?[.unhandled].messages, 5)
-        XCTAssertEqual(ledger.deadlines.map(\.key.key), ["jobs"])
-        XCTAssertFalse(ledger.recount.covers("jobs"))
-        XCTAssertTrue(ledger.recount.covers("chat"))
+        XCTAssertEqual(ledger.rule(for: "jobs")?.limits.maxMessages, 5)
+        XCTAssertEqual(ledger.tally(of: "jobs")?[.unhandled].messages, 5)
+        XCTAssertEqual(ledger.deadlines.map(\.key.key), [.recipient("jobs")])
+        XCTAssertFalse(ledger.recount.covers(.recipient("jobs")))
+        XCTAssertTrue(ledger.recount.covers(.recipient("chat")))
     }
 
     func testSampleSkipsTheContentOfLargeMessages() throws {

@@ -5,6 +5,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// `removeHandled`, and the consumers that the removal of handled messages waits for.
 extension CompactionTests {

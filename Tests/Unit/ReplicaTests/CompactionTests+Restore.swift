@@ -8,6 +8,7 @@ import XCTest
 
 @testable import TandemNode
 @testable import TandemReplica
+@testable import TandemRetention
 
 extension CompactionTests {
     func testLedgerEqualsAFullScanAfterARestore() throws {
@@ -29,7 +30,7 @@ extension CompactionTests {
                 try run(for: 8, step: 4)
                 XCTAssertEqual(try ledger.basis, broker.appliedIndex, "seed \(seed), round \(round)")
                 XCTAssertTrue(try ledger.recount.isIdle)
-                XCTAssertNotNil(try ledger.tallies["chat"])
+                XCTAssertNotNil(try ledger.tally(of: "chat"))
                 XCTAssertNil(try ledger.differenceFromScan(of: replica.directory.log), "seed \(seed), round \(round)")
                 for _ in 0..<5 { try changeAtRandom(&random) }
             }

@@ -3,6 +3,7 @@ import TandemRaft
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 extension CompactionTests {
     func testRetentionRuleIsRefusedIfItConflictsOrTheClusterFormatIsTooOld() throws {

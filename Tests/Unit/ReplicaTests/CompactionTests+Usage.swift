@@ -7,6 +7,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// The usage ledger and the quotas that rest on it.
 extension CompactionTests {
@@ -77,10 +78,10 @@ extension CompactionTests {
         try replica.writeAll()
         // This ledger's time never reaches the expiry, as on a node whose retention does not trust the clock.
         let earlier = try advanced(ledger)
-        XCTAssertEqual(earlier.tallies["jobs"]?[.unhandled].messages, 4)
+        XCTAssertEqual(earlier.tally(of: "jobs")?[.unhandled].messages, 4)
         try run(for: 4)
         XCTAssertEqual(try lease(5, from: "jobs").count, 1)
-        XCTAssertEqual(try advanced(earlier).tallies["jobs"]?[.unhandled].messages, 1)
+        XCTAssertEqual(try advanced(earlier).tally(of: "jobs")?[.unhandled].messages, 1)
     }
 
     func testLedgerFollowsMessagesThatAreStoredAndRemovedInOneAdvance() throws {
@@ -103,7 +104,7 @@ extension CompactionTests {
             to: state,
             in: log,
             search: search,
-            tuning: replica.core.settings.tuning.cleaning
+            tuning: replica.core.settings.tuning.retention
         ).ledger
     }
 
@@ -170,12 +171,12 @@ extension CompactionTests {
         replica.turn(after: .milliseconds(1200))
         XCTAssertNil(replica.core.clock.retentionTime)
         try assertAccepts("chat")
-        XCTAssertEqual(try ledger.tallies["chat"]?[.finished].messages, 0)
+        XCTAssertEqual(try ledger.tally(of: "chat")?[.finished].messages, 0)
     }
 
     func testIdleNodeTakesNoSampleUntilItsClockIsTrusted() throws {
         var tuning = ReplicaSettings.Tuning()
-        tuning.cleaning.sampleCount = 4
+        tuning.retention.sampleCount = 4
         replica = try TestReplica(["a"], format: .latest, tuning: tuning, isNewCluster: false)
         replica.shell.isClockSynchronized = false
         replica.core.campaign()
@@ -219,8 +220,8 @@ extension CompactionTests {
         replica.turn(after: .seconds(2))
         for case .updateUsage(let update) in replica.shell.work {
             let ledger = try update.run(in: replica.directory).snapshot.ledger
-            XCTAssertEqual(ledger.tallies["audit"]?.version, try self.ledger.tallies["audit"]?.version)
-            return XCTAssertEqual(ledger.tallies["jobs"]?[.unhandled].messages, 1)
+            XCTAssertEqual(ledger.tally(of: "audit")?.version, try self.ledger.tally(of: "audit")?.version)
+            return XCTAssertEqual(ledger.tally(of: "jobs")?[.unhandled].messages, 1)
         }
         XCTFail("the write was not counted")
     }
@@ -231,7 +232,7 @@ extension CompactionTests {
             snapshot: nil,
             state: replica.core.applier.state,
             now: nil,
-            tuning: replica.core.settings.tuning.cleaning,
+            tuning: replica.core.settings.tuning.retention,
             mayBeginRecount: true,
             maySave: false
         )
@@ -254,7 +255,7 @@ extension CompactionTests {
         try perform(.consumer("jobs", .ack(lease(1, from: "jobs"))))
         let restarted = try ledgerAfterRestart()
         XCTAssertTrue(restarted.recount.isIdle)
-        XCTAssertEqual(restarted.tallies["jobs"]?[.unhandled].messages, 3)
+        XCTAssertEqual(restarted.tally(of: "jobs")?[.unhandled].messages, 3)
         XCTAssertNil(try restarted.differenceFromScan(of: replica.directory.log))
 
         replica.disk.flip(bit: 0, ofByte: 100, in: "usage")
@@ -280,7 +281,7 @@ extension CompactionTests {
         try start(format: .latest) { $0.talliesMax = 2 }
         for recipient in ["a", "b", "c", "d", "d"] { try send(to: recipient) }
         try run(for: 4)
-        XCTAssertEqual(try ledger.tallies.map(\.key), [Pool.key(of: "c", under: nil), "a", "b"])
+        XCTAssertEqual(try ledger.tallies.map(\.key), [.pool(rule: ""), .recipient("a"), .recipient("b")])
         XCTAssertEqual(replica.core.cleaning.usage?.total.messages, 5)
         try setQuota("d", 2)
         try assertRefuses("d", .unclaimed(2))

@@ -2,10 +2,12 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemSimulatedDisk
+import TandemStateMachine
 import TandemStorage
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// The cleaner on a single node, with the disk work run by hand.
 final class CompactionTests: XCTestCase {
@@ -20,12 +22,12 @@ final class CompactionTests: XCTestCase {
 
     override func setUpWithError() throws { try start(format: .latest) }
 
-    func start(format: Format, segmentBytes: Int = 8192, _ configure: (inout CleaningTuning) -> Void = { _ in }) throws
+    func start(format: Format, segmentBytes: Int = 8192, _ configure: (inout RetentionTuning) -> Void = { _ in }) throws
     {
         var tuning = ReplicaSettings.Tuning()
-        tuning.cleaning.blockBytes = 2000
-        tuning.cleaning.sampleCount = 32
-        configure(&tuning.cleaning)
+        tuning.retention.blockBytes = 2000
+        tuning.retention.sampleCount = 32
+        configure(&tuning.retention)
         replica = try TestReplica(["a"], format: format, tuning: tuning, segmentBytes: segmentBytes)
         replica.core.campaign()
         try run(for: 1)
@@ -45,7 +47,7 @@ final class CompactionTests: XCTestCase {
             }
             guard !replica.shell.work.isEmpty else { continue }
             replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory, search: search) {}))
-            XCTAssertNil(replica.core.brokenRetentionInvariant)
+            XCTAssertNil(replica.core.retention.brokenInvariant)
             reportSpace()
         }
     }
@@ -374,27 +376,12 @@ final class CompactionTests: XCTestCase {
     func testInvariantsDetectADirectiveThatBypassesTheRemovalFence() throws {
         let directive = Directive.retain(RetentionPolicy(maxMessages: 5))
         replica.core.retention.propose(directive, for: ReplicaContext.ownTicket)
-        XCTAssertNil(replica.core.brokenRetentionInvariant)
+        XCTAssertNil(replica.core.retention.brokenInvariant)
         let proposal = Proposal(ticket: ReplicaContext.ownTicket, payloads: [directive.payload], kind: .directive)
         replica.core.context.step(.propose(proposal))
         XCTAssertEqual(
-            replica.core.brokenRetentionInvariant,
+            replica.core.retention.brokenInvariant,
             "entry \(replica.core.node.lastIndex) has bypassed the removal fence"
         )
-    }
-
-    /// `retain` is how version 0.2.0 has stored the policy.
-    func testUnhandledJobRetainsAllLaterMessagesAfterUpgradeUntilTheOperatorOptsIn() throws {
-        try createQueue("jobs")
-        try send(to: "jobs")
-        let policy = RetentionPolicy(maxMessages: 5)
-        replica.core.retention.propose(.retain(policy), for: ReplicaContext.ownTicket)
-        try send(30, to: "chat")
-        try change(.policy(policy))
-        try run(for: 24)
-        XCTAssertEqual(try stored().count, 31)
-        try change(.policy(policy, RetentionOptions(keepsPerMessage: true)))
-        try run(for: 2)
-        XCTAssertEqual(try stored().map(\.recipient), ["jobs"] + Array(repeating: "chat", count: 5))
     }
 }

@@ -5,6 +5,7 @@ import TandemStorage
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 final class ConsumerDecisionTests: XCTestCase {
     private let result = Draft(sender: "worker", recipient: "out", content: "done")

@@ -1,6 +1,7 @@
 import Messaging
 import TandemConsumers
 import TandemRaft
+import TandemStateMachine
 import TandemStorage
 import XCTest
 

@@ -6,6 +6,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 final class ConsumerRetentionTests: XCTestCase {
     /// Only consumers that hold the whole log must release it.

@@ -5,6 +5,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// The totals of messages that leave a consumer without an ack, and changes of its filter.
 final class DepartureTests: XCTestCase {
@@ -53,7 +54,7 @@ final class DepartureTests: XCTestCase {
             XCTAssertEqual(totals(fixture).expired, 32)
 
             try fixture.send(Array(repeating: draft, count: 200))
-            try fixture.settle(after: fixture.replica.core.settings.tuning.expiredGracePeriod + .seconds(80))
+            try fixture.settle(after: fixture.replica.core.settings.tuning.retention.expiredGracePeriod + .seconds(80))
             XCTAssertEqual(totals(fixture), Departures(expired: 232, expiredDead: 1))
         }
     }
@@ -88,7 +89,7 @@ final class DepartureTests: XCTestCase {
         // The block of the two lasting messages spans the id between them.
         let lasting = Draft(sender: "s", recipient: "q", content: "job")
         let ids = try fixture.send([lasting, draft, lasting] + Array(repeating: draft, count: 199))
-        try fixture.settle(after: fixture.replica.core.settings.tuning.expiredGracePeriod + .seconds(80))
+        try fixture.settle(after: fixture.replica.core.settings.tuning.retention.expiredGracePeriod + .seconds(80))
         let deletion = ConsumerRequest.deleteMessage(ids[1], draft.envelope, readAt: ids[2])
         XCTAssertEqual(try fixture.request(deletion), .failure(.outdatedRead))
         XCTAssertEqual(totals(fixture), Departures(expired: 200))

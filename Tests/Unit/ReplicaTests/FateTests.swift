@@ -2,6 +2,7 @@ import Messaging
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 final class FateTests: XCTestCase {
     private struct Case {

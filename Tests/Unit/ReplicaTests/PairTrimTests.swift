@@ -6,6 +6,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// The primary of a pair or of three voters, whose peers are played by the test.
 final class PairTrimTests: XCTestCase {

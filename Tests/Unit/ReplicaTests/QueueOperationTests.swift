@@ -4,6 +4,7 @@ import XCTest
 
 @testable import TandemConsumers
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// The operations that only the SQS API uses: deduplication and move tasks.
 final class QueueOperationTests: XCTestCase {

@@ -2,9 +2,11 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemSimulatedDisk
+import TandemStateMachine
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 @testable import TandemStorage
 
 /// The consumer state in checkpoints and snapshots, and its effect on retention and disk space.
@@ -155,8 +157,13 @@ final class RecordStorageTests: XCTestCase {
 
     func testExpiredMessageIsDeletedTogetherWithTheConsumerRecordInItsBatch() throws {
         var replica = try primary(format: .fourth)
-        var draft = draft
-        draft.expires = .after(.seconds(1))
+        // The cleaner does not sample a log of less than 256 bytes.
+        let draft = Draft(
+            sender: "a",
+            recipient: "b",
+            content: String(repeating: "x", count: 500),
+            expires: .after(.seconds(1))
+        )
         replica.append([draft], [keeper])
         try replica.settle()
         for _ in 1...12 { try replica.enforce(nil) }

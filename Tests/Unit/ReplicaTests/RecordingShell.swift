@@ -6,6 +6,7 @@ import TandemSimulatedDisk
 import TandemStorage
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// Records a replica's requests to its shell, without performing them.
 final class RecordingShell: ReplicaShell {

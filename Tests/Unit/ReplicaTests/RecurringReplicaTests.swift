@@ -4,6 +4,7 @@ import XCTest
 
 @testable import TandemConsumers
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// Recurring messages, and acks that schedule messages, on a whole replica.
 final class RecurringReplicaTests: XCTestCase {

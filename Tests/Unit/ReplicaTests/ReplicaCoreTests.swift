@@ -4,6 +4,7 @@ import TandemStorage
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 /// How a replica handles its inputs, turn by turn.
 final class ReplicaCoreTests: XCTestCase {

@@ -2,6 +2,7 @@ import TandemRaft
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemRetention
 
 final class RetentionScheduleTests: XCTestCase {
     private var pace = RetentionSchedule()
@@ -33,7 +34,7 @@ final class RetentionScheduleTests: XCTestCase {
 
     func testRetentionCountsAsInProgressForAFewSecondsAfterItRemovesMessages() {
         XCTAssertFalse(pace.isRemoving(now: Instant(nanoseconds: 9_000_000_000)))
-        pace.recordForgotten(now: Instant(nanoseconds: 9_000_000_000))
+        pace.recordRemoval(now: Instant(nanoseconds: 9_000_000_000))
         XCTAssertTrue(pace.isRemoving(now: Instant(nanoseconds: 10_000_000_000)), "another node may be late")
         XCTAssertFalse(pace.isRemoving(now: Instant(nanoseconds: 14_000_000_000)))
     }

@@ -1,10 +1,12 @@
 import Messaging
 import TandemRaft
+import TandemStateMachine
 import TandemStorage
 import XCTest
 
 @testable import TandemConsumers
 @testable import TandemReplica
+@testable import TandemRetention
 
 extension ConsumerFixture {
     fileprivate var applied: ConsumerSnapshot { replica.core.consumers.snapshot }

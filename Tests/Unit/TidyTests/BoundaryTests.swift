@@ -12,13 +12,18 @@ final class BoundaryTests: XCTestCase {
             "Messaging": ["TandemCoding"],
             "TandemCoding": [],
             "TandemConsumers": ["TandemCoding", "DequeModule", "Messaging"],
+            "TandemStateMachine": ["TandemCoding", "TandemConsumers", "Messaging", "TandemRaft", "TandemStorage"],
+            "TandemRetention": [
+                "TandemCoding", "TandemConsumers", "DequeModule", "Messaging", "TandemRaft", "TandemStateMachine",
+                "TandemStorage",
+            ],
             "TandemReplica": [
                 "TandemCoding", "TandemConsumers", "DequeModule", "HeapModule", "Messaging", "TandemRaft",
-                "TandemStorage",
+                "TandemRetention", "TandemStateMachine", "TandemStorage",
             ],
             "TandemSimulation": [
                 "TandemConsumers", "DequeModule", "HeapModule", "Messaging", "TandemRaft", "TandemReplica",
-                "TandemSimulatedDisk", "TandemStorage",
+                "TandemRetention", "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage",
                 "Synchronization",
             ],
         ]
@@ -42,13 +47,14 @@ final class BoundaryTests: XCTestCase {
         XCTAssertTrue(modules.contains("TandemHTTPAPI"))
         let cluster: Set = [
             "CTandemConsole", "TandemMessageIndex", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica",
-            "TandemStorage",
+            "TandemRetention", "TandemStateMachine", "TandemStorage",
         ]
         XCTAssertEqual(modules.intersection(cluster), [])
     }
 
     private static let pure = [
-        "TandemCoding", "TandemConsumers", "TandemRaft", "Messaging", "TandemReplica", "TandemSimulation",
+        "TandemCoding", "TandemConsumers", "TandemRaft", "Messaging", "TandemReplica", "TandemRetention",
+        "TandemSimulation", "TandemStateMachine",
     ]
 
     func testPureCoreUsesNoSystemClockOrRandomness() throws {

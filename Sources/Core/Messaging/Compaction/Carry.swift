@@ -47,7 +47,7 @@ package struct Carry: Equatable, Sendable {
     /// If `ids` ends inside an existing block, the rest of that block, which this carry does not replace.
     package var remainder: Block.Summary?
     /// The index of the last log entry whose content this carry removes; 0 if it removes none.
-    package var residue: UInt64 = 0
+    package var lastEntryToErase: UInt64 = 0
     /// The last message that the policy removed before the cluster's first carry.
     package var prefixGap: UInt64 = 0
     /// For each rule, the id of the last message that this carry removes because of the rule's limits. The empty name
@@ -90,7 +90,7 @@ package struct Carry: Equatable, Sendable {
         joined.items = items + next.items
         joined.stubs = stubs + next.stubs
         joined.remainder = next.remainder
-        joined.residue = max(residue, next.residue)
+        joined.lastEntryToErase = max(lastEntryToErase, next.lastEntryToErase)
         joined.prefixGap = max(prefixGap, next.prefixGap)
         joined.gaps = gaps.merging(next.gaps) { max($0, $1) }
         joined.losses = losses.merging(next.losses) { $0 + $1 }
@@ -102,7 +102,7 @@ package struct Carry: Equatable, Sendable {
 /// bytes. The entry's kind is `record`, so a witness does not store it.
 ///
 /// ```
-/// 3 (1 byte) │ hlc (8) │ first id (8) │ last id (8) │ residue (8) │ prefixGap (8)
+/// 3 (1 byte) │ hlc (8) │ first id (8) │ last id (8) │ lastEntryToErase (8) │ prefixGap (8)
 /// remainder   a list of at most one block summary
 /// gaps        a list of: rule (2 bytes length, UTF-8), id (8)
 /// losses      a list of: consumer (2 bytes length, UTF-8), count (8)
@@ -121,7 +121,9 @@ extension Carry {
     package var payload: [UInt8] {
         var bytes = [Self.kind]
         bytes.reserveCapacity(128 + Int(summary?.byteCount ?? 0))
-        for number in [0, ids.lowerBound, ids.upperBound, residue, prefixGap] { bytes.append(littleEndian: number) }
+        for number in [0, ids.lowerBound, ids.upperBound, lastEntryToErase, prefixGap] {
+            bytes.append(littleEndian: number)
+        }
         bytes.append(littleEndian: UInt32(remainder == nil ? 0 : 1))
         remainder?.encode(into: &bytes)
         bytes.append(numbers: gaps)
@@ -148,7 +150,7 @@ extension Carry {
         var reader = ByteReader(payload[...])
         _ = try reader.take(9)
         ids = try reader.indexRange()
-        residue = try reader.index()
+        lastEntryToErase = try reader.index()
         prefixGap = try reader.index()
         for _ in 0..<(try reader.number(bytes: 4)) { remainder = try Block.Summary(from: &reader) }
         gaps = try reader.numbers()

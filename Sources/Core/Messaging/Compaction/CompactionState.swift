@@ -13,7 +13,7 @@ package struct CompactionState: Hashable, Sendable {
     /// Nil until the cluster first compacts its log.
     package private(set) var lastCarry: Position?
     /// The last log entry that holds removed content.
-    package private(set) var residue: UInt64 = 0
+    package private(set) var lastEntryToErase: UInt64 = 0
     /// The log index of the directive that began the latest erasure. Every earlier entry must be deleted by the
     /// erasure's deadline.
     package private(set) var erasureIndex: UInt64 = 0
@@ -55,7 +55,7 @@ package struct CompactionState: Hashable, Sendable {
 
     mutating func apply(_ carry: Carry, at position: Position) {
         lastCarry = position
-        residue = max(residue, carry.residue)
+        lastEntryToErase = max(lastEntryToErase, carry.lastEntryToErase)
         prefixGap = max(prefixGap, carry.prefixGap)
         for (rule, id) in carry.gaps { raiseGap(of: rule, to: id) }
     }
@@ -82,7 +82,7 @@ package struct CompactionState: Hashable, Sendable {
         rules.remove(name)
         raiseGap(of: rules.parent(of: rule)?.name ?? "", to: gaps.removeValue(forKey: name) ?? 0)
         // The rule's directives contain its name and recipient, so erasure must remove them too.
-        residue = index
+        lastEntryToErase = index
     }
 
     private mutating func raiseGap(of rule: ExactText, to id: UInt64) {
@@ -93,14 +93,14 @@ package struct CompactionState: Hashable, Sendable {
 }
 
 /// ```
-/// last carry: index (8), term (8); 0 for none │ residue (8) │ erasure: index (8), deadline (8) │ prefixGap (8)
-/// options │ gaps, as in a carry │ rules: count (4), each rule
+/// last carry: index (8), term (8); 0 for none │ lastEntryToErase (8) │ erasure: index (8), deadline (8)
+/// prefixGap (8) │ options │ gaps, as in a carry │ rules: count (4), each rule
 /// ```
 extension CompactionState {
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         lastCarry.encode(into: &bytes)
-        for number in [residue, erasureIndex, erasureDeadline.millisecondsSinceEpoch, prefixGap] {
+        for number in [lastEntryToErase, erasureIndex, erasureDeadline.millisecondsSinceEpoch, prefixGap] {
             bytes.append(littleEndian: number)
         }
         options.encode(into: &bytes)
@@ -112,7 +112,7 @@ extension CompactionState {
 
     init(from reader: inout ByteReader) throws(ByteCodingError) {
         lastCarry = try reader.logPosition()
-        residue = try reader.index()
+        lastEntryToErase = try reader.index()
         erasureIndex = try reader.index()
         erasureDeadline = min(Timestamp(millisecondsSinceEpoch: try reader.number(bytes: 8)), .latest)
         prefixGap = try reader.index()

@@ -1,5 +1,6 @@
 import Messaging
 import TandemRaft
+import TandemRetention
 import TandemStorage
 
 /// A client's request that adds entries to the log: a `ClientWrite` or a `ConsumerCall`.
@@ -50,8 +51,8 @@ struct Admission {
             return .refuse(.notKnownToAll(feature))
         }
         let hasTime = requests.now < write.holdUntil
-        let mayAwaitUsage = mayWait && (hasTime || !write.hasAwaitedUsage || requests.retention.usage.isLoading)
-        switch requests.retention.quotas.check(write.payloadsUnderQuota, requests.applier, mayWait: mayAwaitUsage) {
+        let mayAwaitUsage = mayWait && (hasTime || !write.hasAwaitedUsage || requests.retention.isLoadingUsage)
+        switch requests.retention.checkQuotas(write.payloadsUnderQuota, mayWait: mayAwaitUsage) {
         case .fits: break
         case .unknown: return .awaitUsage
         case .full(let recipient, let filling): return .refuse(.recipientFull(recipient.text, filling))
@@ -68,18 +69,13 @@ struct Admission {
         case .messages: return disk.hasSpace(forMessages: bytes)
         case .followUp: return disk.hasSpace(forFollowUps: bytes)
         case .record:
-            return disk.hasCarryReserve || (requests.retention.cleaner.lendsReserve && disk.hasSpace(usingReserve: 0))
+            return disk.hasCarryReserve || (requests.retention.lendsReserve && disk.hasSpace(usingReserve: 0))
         // A release may use all remaining space, which the proposal itself checks.
         case .release: return true
         }
     }
 
-    private var isFreeingSpace: Bool {
-        guard requests.disk.diskSpace.lacking == nil else { return false }
-        let retention = requests.retention
-        let limitsBytes = requests.applier.broker.retention?.maxBytes != nil
-        return retention.cleaner.isFreeingSpace || (limitsBytes && retention.schedule.isRemoving(now: requests.now))
-    }
+    private var isFreeingSpace: Bool { requests.disk.diskSpace.lacking == nil && requests.retention.isFreeingSpace }
 
     /// Handles a full disk: transfers leadership if another voter has space, and returns the error for the client.
     func recordLackOfSpace(bytes: Int) -> NotAccepted {

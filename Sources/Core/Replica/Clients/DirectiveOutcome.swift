@@ -1,3 +1,5 @@
+package import TandemRetention
+
 /// The outcome of a retention change or a revocation.
 package enum DirectiveOutcome: Hashable, Sendable {
     /// The change is in effect.

@@ -2,6 +2,7 @@ import DequeModule
 package import Messaging
 import TandemCoding
 package import TandemRaft
+import TandemStateMachine
 package import TandemStorage
 
 /// Maps the idempotency keys of stored messages to their ids. Keeps at least the latest `capacity` keys.

@@ -1,5 +1,6 @@
 import Messaging
 import TandemRaft
+import TandemRetention
 
 // Operator requests: leadership transfer, membership changes, retention and forced promotion.
 extension RequestCoordinator {

@@ -2,6 +2,7 @@ import DequeModule
 import Messaging
 import TandemCoding
 import TandemRaft
+import TandemRetention
 
 /// Owns client and operator requests from arrival to completion: proposes, holds or rejects them.
 package final class RequestCoordinator: ReplicaComponent {
@@ -75,7 +76,7 @@ package final class RequestCoordinator: ReplicaComponent {
         let ticket = register(.write(write, firstStamp: firstStamp, proposedAt: now))
         let previous = node.lastIndex
         context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
-        if node.lastIndex > previous { retention.recordProposed(stamped, changesProtection: false, applier) }
+        if node.lastIndex > previous { retention.recordProposed(stamped, changesProtection: false) }
     }
 
     /// Whether to propose the write. If not, this method has already queued or completed it.

@@ -1,5 +1,6 @@
 package import Messaging
 package import TandemRaft
+package import TandemRetention
 
 /// The outcome of a client's write.
 package enum WriteOutcome: Sendable {

@@ -1,6 +1,7 @@
 import Messaging
 package import TandemConsumers
 import TandemRaft
+import TandemRetention
 
 /// Routes consumer requests: to a `ConsumerSession` while this node is the primary, and back to the client otherwise.
 package final class ConsumerCoordinator: ReplicaComponent {
@@ -131,7 +132,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
     private func startSession() {
         guard let since = node.leadingSince, node.membership.format.allows(.consumers) else { return }
         let earlier = previous?.leadership.since == since ? previous : nil
-        guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.fence.lastRemoval) else {
+        guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.lastRemoval) else {
             return
         }
         session = ConsumerSession(

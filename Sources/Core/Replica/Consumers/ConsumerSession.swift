@@ -3,6 +3,7 @@ import HeapModule
 import Messaging
 import TandemConsumers
 import TandemRaft
+import TandemRetention
 
 /// Connects a `ConsumerDispatcher` to Raft and the shell, until the leadership ends or a proposal is rejected.
 final class ConsumerSession: ReplicaComponent {
@@ -82,14 +83,14 @@ final class ConsumerSession: ReplicaComponent {
             lastInheritedStamp: leadership.lastInheritedStamp,
             // The cluster was available at least until the timestamp of its last entry.
             lastAvailable: max(Timestamp(millisecondsSinceEpoch: seen), applier.broker.latestStamp.timestamp),
-            sweepInterval: requests.context.settings.tuning.retentionCheck
+            sweepInterval: requests.context.settings.tuning.retention.tickInterval
         )
         environment.detailedDeadLetters = requests.context.settings.tuning.detailedDeadLetters
         environment.tuning = requests.context.settings.tuning.leasing
         environment.zone = requests.context.settings.timeZone
         environment.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
-        environment.exceedsQuota = { [quotas = requests.retention.quotas] in
-            if case .full = quotas.check($0, applier, mayWait: false) { true } else { false }
+        environment.exceedsQuota = { [retention = requests.retention] in
+            if case .full = retention.checkQuotas($0, mayWait: false) { true } else { false }
         }
         dispatcher = ConsumerDispatcher(applier.consumers, environment: environment)
         replies = ConsumerReplies(requests, leases: LeaseReplies(context, dispatcher: dispatcher, outbox: outbox))
@@ -126,7 +127,7 @@ final class ConsumerSession: ReplicaComponent {
         guard !wasRejected else { return pausedUntil }
         // Wake for the next sweep at the latest, so that a wall clock change can't delay a long timer.
         let idleTime = replies.leases.hasLateReply ? .zero : dispatcher.idleTime
-        let work = idleTime.map { max(now + min($0, settings.tuning.retentionCheck), pausedUntil) }
+        let work = idleTime.map { max(now + min($0, settings.tuning.retention.tickInterval), pausedUntil) }
         return min(work ?? .never, waits.min?.at ?? .never, nextSweep)
     }
 
@@ -137,7 +138,7 @@ final class ConsumerSession: ReplicaComponent {
         updateDispatcher()
         dispatcher.readsHaveSeen(reads.values.reduce(observed) { min($0, $1.applied) })
         if now >= nextSweep {
-            nextSweep = now + settings.tuning.retentionCheck
+            nextSweep = now + settings.tuning.retention.tickInterval
             if observed >= lastProposed { dispatcher.share(applier.consumers) }
             dispatcher.sweep()
             replies.leases.refuseOverdue()
@@ -221,7 +222,7 @@ final class ConsumerSession: ReplicaComponent {
     private func take(_ transaction: SetupTransaction, of call: ConsumerCall) -> ConsumerCall? {
         propose()
         guard !wasRejected else { return call }
-        guard transaction.retentionBasis.map(requests.retention.fence.hasSameRules(since:)) ?? true else {
+        guard transaction.retentionBasis.map(requests.retention.hasSameRules(since:)) ?? true else {
             replies.hold([(call, .failure(.outdatedRead))], until: node.lastIndex.rawValue)
             return nil
         }
@@ -229,7 +230,7 @@ final class ConsumerSession: ReplicaComponent {
         guard decide(call, check(call, mayWait: false)) else { return nil }
         let directives = transaction.directives.map { directive in
             guard case .configure(let policy, let options) = directive else { return directive }
-            return requests.retention.directive(setting: policy, options, in: applier.state)
+            return requests.retention.directive(setting: policy, options)
         }
         propose(after: directives)
         dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
@@ -303,7 +304,7 @@ final class ConsumerSession: ReplicaComponent {
         proposed.append((lastProposed, callCount))
         if !directives.isEmpty { requests.retention.recordRuleChange() }
         for case (let call, .success(let result)) in decided { recordRoute(of: result, for: call) }
-        requests.retention.recordProposed(batch.payloads, changesProtection: batch.changesProtection, applier)
+        requests.retention.recordProposed(batch.payloads, changesProtection: batch.changesProtection)
         requests.retention.reportLosses(dispatcher.takeDropped())
     }
 

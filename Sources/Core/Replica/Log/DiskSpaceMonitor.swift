@@ -1,6 +1,8 @@
 import Messaging
 import TandemConsumers
 import TandemRaft
+import TandemRetention
+import TandemStateMachine
 package import TandemStorage
 
 /// Decides whether this node and its peers have enough disk space for a write.
@@ -16,7 +18,7 @@ package import TandemStorage
 ///
 /// Leases and nacks are garbage once they are applied, so `ReserveRecovery` can always reclaim their space. Sizes are
 /// compared with `DiskSpace.proposalBytes`, so each headroom takes twice its size on disk.
-package final class DiskSpaceMonitor: ReplicaComponent {
+package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     let context: ReplicaContext
     private let peers: RPCSender
     /// This node's disk space, as last reported by the log writer.
@@ -34,11 +36,11 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     var passGrowth: Int { logBytes / 64 + segmentOverhead + keysWithoutStub * KeyStub.byteCount }
     private var keysWithoutStub = 0
     private var segmentOverhead = 0
-    var recordHeadroom: Int { ackHeadroom + segmentBytes / 4 + logBytes / 512 }
+    package var recordHeadroom: Int { ackHeadroom + segmentBytes / 4 + logBytes / 512 }
     /// It does not depend on retention rules, because an operator may add the first one when the disk is full.
     private var headroom: Int { carryHeadroom + recordHeadroom }
     /// The size of the largest segment.
-    private(set) var segmentBytes = 0
+    package private(set) var segmentBytes = 0
     private var logBytes = 0
     /// The largest snapshot that space was reserved for.
     private var reservedStateBytes = 0
@@ -94,7 +96,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     }
 
     /// Whether any member needs the erasure at this index to be repeated.
-    func isErasureMissed(at index: UInt64) -> Bool {
+    package func isErasureMissed(at index: UInt64) -> Bool {
         context.missedErasure == index
             || node.membership.members.contains { peers.reachability.missedErasures[$0.id] == index }
     }
@@ -105,17 +107,19 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         segmentOverhead = log.overheadOfRewriting(logBytes)
     }
 
+    package var hasPlenty: Bool { diskSpace.hasPlenty }
+
     /// Whether fewer than two segments are free for messages.
-    var isShortOfSpace: Bool { !hasSpace(for: headroom + segmentBytes) }
+    package var isShortOfSpace: Bool { !hasSpace(for: headroom + segmentBytes) }
 
     /// Whether a quarter of the space for records is used.
-    var isReserveLow: Bool { !hasSpace(for: carryHeadroom + recordHeadroom / 4 * 3) }
+    package var isReserveLow: Bool { !hasSpace(for: carryHeadroom + recordHeadroom / 4 * 3) }
 
     /// Whether the space for carries is untouched.
-    var hasCarryReserve: Bool { hasSpace(usingReserve: carryHeadroom) }
+    package var hasCarryReserve: Bool { hasSpace(usingReserve: carryHeadroom) }
 
     /// How much this node's log can still grow.
-    var spareBytes: Int { 2 * diskSpace.proposalBytes }
+    package var spareBytes: Int { 2 * diskSpace.proposalBytes }
 
     /// Restores the disk space reserve. Also called after a trim, which may have used it up.
     func renewReserve() { if reservedStateBytes > 0 { shell.begin(.reserveSpace(stateBytes: reservedStateBytes)) } }
@@ -136,7 +140,9 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     func hasSpace(forFollowUps bytes: Int) -> Bool { hasSpace(usingReserve: bytes + headroom - recordHeadroom / 2) }
 
     /// Whether a proposal fits if it may use all remaining space.
-    func hasSpace(usingReserve bytes: Int) -> Bool { hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead) }
+    package func hasSpace(usingReserve bytes: Int) -> Bool {
+        hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead)
+    }
 
     private func hasLocalSpace(for bytes: Int) -> Bool {
         diskSpace.acceptsProposals && bytes <= diskSpace.proposalBytes

@@ -1,5 +1,7 @@
 package import Messaging
 package import TandemRaft
+package import TandemRetention
+package import TandemStateMachine
 package import TandemStorage
 
 /// Slow disk work, which runs outside the replica's turns.

@@ -1,6 +1,8 @@
 package import Messaging
 package import TandemConsumers
 import TandemRaft
+import TandemRetention
+package import TandemStateMachine
 import TandemStorage
 
 /// Owns the state machine: applies committed entries, restores snapshots, and saves checkpoints for the next boot.
@@ -9,7 +11,7 @@ package final class LogApplier: ReplicaComponent {
     let clock: ClockMonitor
     let keys: KeyTracker
     let retention: RetentionController
-    package private(set) var state: ReplicatedState
+    private let applied: AppliedState
     /// As last published.
     private(set) var limits: RuleLimits?
     private var cutoverVersion = 0
@@ -26,19 +28,23 @@ package final class LogApplier: ReplicaComponent {
     /// The index of the log's snapshot, as last reported to the Raft node.
     private var logStart: LogIndex
 
-    init(_ state: ReplicatedState, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
+    init(_ applied: AppliedState, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
         context = clock.context
-        self.state = state
+        self.applied = applied
         self.clock = clock
         self.keys = keys
         self.retention = retention
-        applicable = LogIndex(state.broker.appliedIndex)
+        applicable = LogIndex(applied.state.broker.appliedIndex)
         logStart = context.directory.log.summary.base.index
         checkpoints = CheckpointSchedule(entriesMax: context.settings.tuning.checkpointEntriesMax)
         enforceRetention()
         publish(nil)
     }
 
+    package private(set) var state: ReplicatedState {
+        @inline(__always) _read { yield applied.state }
+        @inline(__always) _modify { yield &applied.state }
+    }
     package var broker: Broker { @inline(__always) _read { yield state.broker } }
     package var consumers: ConsumerState { @inline(__always) _read { yield state.consumers } }
     package var appliedIndex: UInt64 { state.broker.appliedIndex }
@@ -75,7 +81,7 @@ package final class LogApplier: ReplicaComponent {
 
     /// Not called for every entry, because the next change after each publication copies parts of the state.
     func publishLimits() {
-        limits = RuleLimits(state, retention.usage.ledger)
+        limits = retention.makeRuleLimits()
         shell.hide(beyond: limits)
     }
 
@@ -104,7 +110,7 @@ package final class LogApplier: ReplicaComponent {
                 }
                 context.observer?.applied(entry)
             }
-            retention.usage.offer(entries)
+            retention.entriesApplied(entries)
             checkpoints.stateBytes = state.checkpointBytes
             if checkpoints.isDue { saveCheckpoint() }
         } catch let error as StorageError where error.isCorruption {
@@ -166,7 +172,7 @@ package final class LogApplier: ReplicaComponent {
         log.expectToKeep(broker.retention?.maxBytes)
         shell.publish(contents, releasing: LogIndex(contents.cutThrough))
         publishLimits()
-        retention.warnIfOptionsDiffer(broker)
+        retention.warnIfOptionsDiffer()
     }
 
     func saveCheckpoint() {
@@ -212,7 +218,7 @@ package final class LogApplier: ReplicaComponent {
         // The snapshot covers any corrupt entries that blocked applying.
         awaitsRepair = false
         checkpoints.restart()
-        retention.usage.discardOffered()
+        retention.snapshotRestored()
         clock.merge(broker.latestStamp)
         enforceRetention()
         // The new state counts its cutovers from zero.

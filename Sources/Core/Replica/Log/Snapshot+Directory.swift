@@ -1,5 +1,6 @@
 import TandemCoding
 package import TandemRaft
+import TandemStateMachine
 package import TandemStorage
 
 extension Snapshot {

@@ -3,6 +3,7 @@ import TandemCoding
 import TandemConsumers
 package import TandemRaft
 import TandemReplica
+import TandemStateMachine
 package import TandemStorage
 
 /// What a backup contains.

@@ -1,7 +1,7 @@
 import Messaging
 import TandemMessageQueries
 import TandemRaft
-import TandemReplica
+import TandemRetention
 
 /// Finds the messages of some recipients in the message index, for the usage ledger. After any failure the ledger scans
 /// the log instead, which also reports corruption, or retries with its next update.

@@ -219,7 +219,9 @@ final class MessageFeed: Sendable {
                 return 0
             }
             var matched: [Group] = []
-            for message in messages where !message.hasExpired(at: now) {
+            for message in messages {
+                // The replica has omitted the deleted messages, and no limit hides a message this new.
+                guard Visibility(isDeleted: false, expires: message.expires, now: now).isVisible else { continue }
                 index.forEach(matching: message.envelope, id: message.id) { group in
                     if group.wanted.isEmpty { matched.append(group) }
                     group.wanted.append(message)

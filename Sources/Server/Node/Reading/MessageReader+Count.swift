@@ -80,7 +80,8 @@ extension MessageReader {
         if after < min(snapshot.floor, last.rawValue) {
             let ids = after + 1...min(snapshot.floor, last.rawValue)
             let stop = try visitCarried(ids, query, in: snapshot, bytesMax: carriedBytesMax) { item in
-                if (try Command.expiry(of: item.payload) ?? .latest) > now, !isDeleted(item.id) { count += 1 }
+                let expires = try Command.expiry(of: item.payload)
+                if Visibility(isDeleted: isDeleted(item.id), expires: expires, now: now).isVisible { count += 1 }
                 return count < limit
             }
             if let stop { return stopping(at: stop) }

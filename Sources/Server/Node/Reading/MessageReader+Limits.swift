@@ -2,7 +2,8 @@ import Messaging
 import Synchronization
 import TandemMessageQueries
 import TandemRaft
-import TandemReplica
+import TandemRetention
+import TandemStateMachine
 import TandemStorage
 
 // Reads that omit the messages beyond the limits of retention rules.
@@ -38,11 +39,8 @@ extension MessageReader {
         var result = try page(visible, snapshots: snapshot) { page in
             if query.order == .ascending { page.skip(to: extent.allThrough) }
             page.lastHidden = lastHidden
-            page.visibility = { message in
-                let fate = limits.fate(of: message, at: now)
-                guard fate != .kept else { return .visible }
-                return query.excess == .reportedAsGap && limits.isGap(fate, for: query.filter) ? .gap : .hidden
-            }
+            let gapFilter = query.excess == .reportedAsGap ? query.filter : nil
+            page.limits = { limits.visibility(of: $0, at: now, reportingGapsTo: gapFilter) }
         }
         if query.order == .ascending, result.scannedThrough < extent.someThrough { result.precedesGap = true }
         return result
@@ -56,7 +54,7 @@ extension MessageReader {
         stored.excess = .included
         stored.through = try extent(of: query, limits, at: now).someThrough
         var result = try page(stored)
-        result.messages.removeAll { limits.fate(of: $0, at: now) == .kept }
+        result.messages.removeAll { limits.visibility(of: $0, at: now).isVisible }
         return result
     }
 
@@ -84,7 +82,7 @@ extension MessageReader {
         for limit in [1, 1000] {
             hidden.limit = limit
             let found = try page(hidden)
-            let lost = found.messages.first { limits.isGap(limits.fate(of: $0, at: now), for: query.filter) }
+            let lost = found.messages.first { limits.visibility(of: $0, at: now, reportingGapsTo: query.filter).isGap }
             if let lost { return lost.id }
             guard found.more else { return 0 }
         }

@@ -1,7 +1,7 @@
 package import Messaging
 package import TandemMessageQueries
 import TandemRaft
-import TandemReplica
+import TandemStateMachine
 import TandemStorage
 
 extension MessageReader {

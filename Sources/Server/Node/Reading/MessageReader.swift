@@ -4,7 +4,8 @@ import TandemConsumers
 import TandemMessageIndex
 package import TandemMessageQueries
 import TandemRaft
-import TandemReplica
+import TandemRetention
+import TandemStateMachine
 import TandemStorage
 
 /// Reads messages for clients from the log, using the message index if the query names recipients, a sender or a lane.
@@ -93,13 +94,16 @@ package final class MessageReader: Sendable {
             let message = try payloads(of: [id], in: snapshot).first.flatMap {
                 try Message($0.payload, id: id)
             }
-            if let message, message.hasExpired(at: time.now) || snapshot.isDeleted(id) {
-                throw ReadFailure.expired(sender: message.sender, recipient: message.recipient)
+            guard let message else { return nil }
+            let now = time.now
+            let visibility = Visibility(isDeleted: snapshot.isDeleted(id), expires: message.expires, now: now) {
+                limits?.visibility(of: message, at: now)
             }
-            if let message, let limits, limits.fate(of: message, at: time.now) != .kept {
-                throw ReadFailure.beyondLimit(message)
+            switch visibility {
+            case .visible: return message
+            case .deleted, .expired: throw ReadFailure.expired(sender: message.sender, recipient: message.recipient)
+            case .beyondLimit: throw ReadFailure.beyondLimit(message)
             }
-            return message
         }
     }
 

@@ -3,6 +3,7 @@ import TandemAPI
 package import TandemMessageQueries
 package import TandemRaft
 package import TandemReplica
+package import TandemRetention
 
 // Client requests.
 extension NodeRuntime {

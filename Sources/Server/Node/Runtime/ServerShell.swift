@@ -5,6 +5,7 @@ import TandemConsumers
 import TandemMessageQueries
 import TandemRaft
 import TandemReplica
+import TandemRetention
 
 /// The production `ReplicaShell`: connects a replica to the disk, the network and the message readers.
 final class ServerShell: ReplicaShell, ReplicaReporter {

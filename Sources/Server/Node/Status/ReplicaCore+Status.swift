@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import TandemStorage
 
 /// The parts of the status that rarely change. A change to any of them requires rebuilding the full status.

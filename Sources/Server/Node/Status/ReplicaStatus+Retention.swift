@@ -1,7 +1,8 @@
 import Messaging
 import TandemAPI
 import TandemRaft
-package import TandemReplica
+import TandemReplica
+package import TandemRetention
 
 // What `/status` reports about compaction, erasure and quotas.
 extension ReplicaStatus {

@@ -3,6 +3,7 @@ package import TandemAPI
 package import TandemCoding
 package import TandemRaft
 package import TandemReplica
+package import TandemRetention
 
 /// A snapshot of a node's view of itself and its cluster.
 package struct ReplicaStatus: Sendable {

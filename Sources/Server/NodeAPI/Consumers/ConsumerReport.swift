@@ -5,6 +5,7 @@ import TandemHTTPAPI
 import TandemNode
 import TandemRaft
 import TandemReplica
+import TandemRetention
 
 /// The consumers in `/status`.
 struct ConsumerSummary: Sendable {

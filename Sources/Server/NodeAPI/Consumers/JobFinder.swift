@@ -77,15 +77,19 @@ struct JobFinder: Sendable {
         guard open != nil || snapshot.isUnread(message, by: consumer) else {
             return try await finished(id, isLive ? message : nil)
         }
-        // A job beyond a limit stays pending until a lease or compaction drops it.
-        guard !isLive, message.hasExpired(at: step.now) || snapshot.state.deleted.contains(id) else {
+        // A job beyond a limit stays pending until a lease or compaction drops it, so the limits are not applied.
+        let visibility = Visibility(
+            isDeleted: snapshot.state.deleted.contains(id),
+            expires: message.expires,
+            now: step.now
+        )
+        if isLive || visibility.isVisible {
             if let open { return FoundJob(id: id, stage: .open(open), message: message) }
             return FoundJob(id: id, stage: .unread, message: message, isHidden: !isLive)
         }
         // The worker of an expired message can still acknowledge it.
         if let open, open.state == .leased { return FoundJob(id: id, stage: .open(open)) }
-        let hasExpired = message.hasExpired(at: step.now) && !snapshot.state.deleted.contains(id)
-        return FoundJob(id: id, stage: .done(hasExpired ? .expired : .deleted))
+        return FoundJob(id: id, stage: .done(visibility == .expired ? .expired : .deleted))
     }
 
     /// The scopes for a consumer's current filter don't reveal what it has handled under an earlier one.

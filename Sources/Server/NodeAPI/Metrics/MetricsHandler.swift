@@ -6,6 +6,7 @@ import TandemHTTPServer
 import TandemNode
 import TandemRaft
 import TandemReplica
+import TandemRetention
 
 /// `GET /metrics` for Prometheus and similar tools.
 struct MetricsHandler: RouteHandler {

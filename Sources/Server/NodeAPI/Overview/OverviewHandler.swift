@@ -4,6 +4,7 @@ import TandemConsumers
 import TandemHTTPAPI
 import TandemNode
 import TandemReplica
+import TandemRetention
 import TandemThreads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.

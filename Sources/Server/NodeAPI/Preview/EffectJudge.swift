@@ -3,6 +3,7 @@ import TandemAPI
 import TandemConsumers
 import TandemHTTPAPI
 import TandemReplica
+import TandemRetention
 import TandemSecurity
 
 /// One way in which changes affect a message.
@@ -33,7 +34,7 @@ enum MessageEffect: Hashable {
 struct EffectJudge {
     /// What can remove a message.
     private struct Exposure {
-        let scope: NewerMessages.Scope
+        let scope: LimitScope
         let terms: RemovalTerms
         /// `maxAge` includes the age at which it is cleaned.
         let limits: RetentionPolicy
@@ -44,7 +45,7 @@ struct EffectJudge {
 
         func isStricter(than other: Exposure) -> Bool {
             // However high a shared size limit is, other recipients can use it up.
-            let beginsToShare = scope.isShared && !other.scope.isShared && limits.limitsSize
+            let beginsToShare = terms.followsPolicy && !other.terms.followsPolicy && limits.limitsSize
             return beginsToShare || !limits.tightened(from: other.limits).isUnlimited
         }
     }
@@ -56,8 +57,8 @@ struct EffectJudge {
     private let difference: SetupDifference
     private let caller: Caller
     private let now: Timestamp
-    private let before: RemovalRule
-    private let after: RemovalRule
+    private let before: MessageClassifier
+    private let after: MessageClassifier
     private let changes: [ExactText: QueueChange]
     /// The consumers of the latest recipient, before and after the changes.
     private var receivers: (recipient: ExactText, before: [Consumer], after: [Consumer]) = ("", [], [])
@@ -72,8 +73,8 @@ struct EffectJudge {
         self.difference = difference
         self.caller = caller
         self.now = now
-        before = RemovalRule(difference.before.consumers.state, difference.before.rules)
-        after = RemovalRule(difference.after.consumers.state, difference.after.rules)
+        before = MessageClassifier(difference.before.consumers.state, difference.before.rules)
+        after = MessageClassifier(difference.after.consumers.state, difference.after.rules)
         changes = Dictionary(uniqueKeysWithValues: difference.queues.map { ($0.name, $0) })
     }
 
@@ -226,13 +227,13 @@ struct EffectJudge {
         of message: Message,
         _ envelope: Envelope,
         _ setup: Setup,
-        _ removal: RemovalRule,
+        _ classifier: MessageClassifier,
         onceHandled: Bool
     ) -> Exposure {
-        var terms = removal.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
-        let scope = NewerMessages.Scope(of: message, terms)
+        var terms = classifier.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
+        let scope = terms.scope(for: ExactText(message.recipient))
         let isKept = !onceHandled && terms.category == .unhandled
-        let configured = setup.limits(of: terms.rule, isKept: isKept, yieldsSpace: terms.category.yieldsSpace)
+        let configured = setup.limits(of: terms.rule, isKept: isKept, isExpendable: terms.category.isExpendable)
         var limits = terms.cleanupAge == nil ? configured : RetentionPolicy()
         if onceHandled, terms.category == .unhandled || terms.category == .held { terms.category = .handled }
         if terms.category == .handled, let age = terms.releaseAge { limits.maxAge = UInt64(age / .milliseconds(1)) }
@@ -241,13 +242,13 @@ struct EffectJudge {
 
     private func exceeds(_ message: Message, _ exposure: Exposure, _ newer: NewerMessages?) -> Bool {
         let age = now.millisecondsSinceEpoch - min(message.timestamp, now).millisecondsSinceEpoch
-        let isOlderThanPolicy = exposure.scope.isShared && age >= exposure.limits.maxAge ?? .max
+        let isOlderThanPolicy = exposure.terms.followsPolicy && age >= exposure.limits.maxAge ?? .max
         let isDisplaced = isOlderThanPolicy || newer?.fill(exposure.limits, in: exposure.scope) == true
         return exposure.terms.fate(at: now, isDisplaced: isDisplaced) != .kept
     }
 
     private mutating func subtractFromExcess(_ message: Message, _ exposure: Exposure) -> Bool {
-        guard let rest = excessBytes, rest > 0, exposure.scope.isShared else { return false }
+        guard let rest = excessBytes, rest > 0, exposure.terms.followsPolicy else { return false }
         guard !exposure.isKept || difference.after.dropsUnhandled else { return false }
         excessBytes = max(0, rest - message.payloadBytes - Self.recordOverhead)
         return true

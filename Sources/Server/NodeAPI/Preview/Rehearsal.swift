@@ -3,6 +3,7 @@ import TandemAPI
 import TandemConsumers
 import TandemHTTPAPI
 import TandemReplica
+import TandemRetention
 import TandemSecurity
 
 /// Applies requests to a copy of the set-up, with the parsers, scopes and decisions of the real routes.

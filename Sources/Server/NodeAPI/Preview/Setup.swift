@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemNode
 import TandemReplica
+import TandemRetention
 
 /// Everything that decides who gets a message, and how long it stays.
 struct Setup: Sendable {
@@ -32,12 +33,12 @@ struct Setup: Sendable {
     ///
     /// - Parameters:
     ///   - isKept: whether a `keep` consumer has yet to handle the messages.
-    ///   - yieldsSpace: see `RetentionCategory.yieldsSpace`. Even a quota removes such messages.
-    func limits(of rule: RetentionRule?, isKept: Bool, yieldsSpace: Bool = false) -> RetentionPolicy {
+    ///   - isExpendable: see `RetentionCategory.isExpendable`. Even a quota removes such messages.
+    func limits(of rule: RetentionRule?, isKept: Bool, isExpendable: Bool = false) -> RetentionPolicy {
         guard let rule else {
             return isKept ? RetentionPolicy(maxBytes: options.refusesWhenFull == true ? nil : policy.maxBytes) : policy
         }
-        return rule.limits(removing: isKept ? .unhandled : yieldsSpace ? .held : .unclaimed)
+        return rule.limits(removing: isKept ? .unhandled : isExpendable ? .held : .unclaimed)
     }
 }
 

@@ -132,7 +132,7 @@ struct SetupNotices {
             let rule = setup.rules.rule(for: recipient.text)
             guard rule != nil || !setup.consumers.state.hasCleanup(for: recipient) else { continue }
             if let rule, settings.removeHandled != nil, !rule.untilHandled { risks.insert(.uncleaned(rule: rule.name)) }
-            let limits = setup.limits(of: rule, isKept: settings.keep, yieldsSpace: rule?.untilHandled == true)
+            let limits = setup.limits(of: rule, isKept: settings.keep, isExpendable: rule?.untilHandled == true)
             guard !limits.isUnlimited else { continue }
             risks.insert(settings.keep ? .dropping(rule: rule?.name, limits) : .unkept(rule: rule?.name, limits))
         }

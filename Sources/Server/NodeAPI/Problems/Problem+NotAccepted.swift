@@ -6,6 +6,7 @@ import TandemHTTPServer
 import TandemNode
 import TandemRaft
 import TandemReplica
+import TandemRetention
 
 extension NotAccepted {
     /// The same reason, with the primary's URL as the request's client must use it.

@@ -8,6 +8,7 @@ import TandemHTTPServer
 import TandemNode
 import TandemRaft
 import TandemReplica
+import TandemRetention
 
 /// `/retention`: the cluster's policy, its rules, and the disk usage of recipients.
 struct RetentionHandler: RouteHandler {

@@ -2,6 +2,7 @@ import Messaging
 import TandemAPI
 import TandemNode
 import TandemReplica
+import TandemRetention
 
 // Builds the responses of `/retention` from a node's status.
 

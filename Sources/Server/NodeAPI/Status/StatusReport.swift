@@ -2,6 +2,7 @@ import TandemAPI
 import TandemNode
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import TandemSecurity
 
 /// The body of `/status`: a `ClusterStatus`, and the fields that the client library does not have. Every field is

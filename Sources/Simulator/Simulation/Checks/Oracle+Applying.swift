@@ -1,6 +1,7 @@
 import Messaging
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 
 // Checks the entries that nodes apply, and their responses to clients.
 extension Oracle {

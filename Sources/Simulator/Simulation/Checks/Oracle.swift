@@ -1,6 +1,8 @@
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemRetention
+import TandemStateMachine
 import TandemStorage
 
 /// Checks a cluster for invariant violations. It sees everything that any node sends or stores.
@@ -160,7 +162,7 @@ final class Oracle {
         recordCommit(by: replica)
         judgePair(of: replica)
         checkMembership(of: replica)
-        if let broken = replica.core.brokenRetentionInvariant {
+        if let broken = replica.core.retention.brokenInvariant {
             violation(.retentionInconsistent, "\(replica.machine.id): \(broken)")
         }
         if let broken = replica.core.consumers.brokenInvariant {

@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 
 /// Workers that consume the simulated clients' messages. After the faults, they drain every queue.
 final class ConsumerWorkload {

@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 
 /// A client that keeps changing a few recurring messages. After the faults, it removes each once it has caught up.
 final class RecurringWorkload {

@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import TandemStorage
 
 extension SimulatedShell {

@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 
 /// Replays a committed log, and checks that the totals of each `keep` consumer count every message exactly once that
 /// has left it without an ack, and that none of those appears as acknowledged. Other queues must count none twice.

@@ -1,6 +1,7 @@
 import Messaging
 import TandemRaft
 import TandemReplica
+import TandemStateMachine
 import TandemStorage
 
 // Passes clients' requests to the replica, and returns its responses.

@@ -2,7 +2,9 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import TandemSimulatedDisk
+import TandemStateMachine
 import TandemStorage
 
 /// One process: the server's replica on a simulated machine, with every step observed.
@@ -190,11 +192,11 @@ extension ReplicaSettings {
         tuning.leasing.discoveryWait = .milliseconds(1)
         tuning.leasing.checksPlans = true
         tuning.clockTransfer = .seconds(1)
-        if knobs.compacts { tuning.retentionCheck = .milliseconds(50) }
-        tuning.cleaning = CleaningTuning(world.scenario)
+        tuning.retention = RetentionTuning(world.scenario)
+        if knobs.compacts { tuning.retention.tickInterval = .milliseconds(50) }
         tuning.joinRetry = .microseconds(knobs.joinRetry)
         tuning.bootstrapRetry = tuning.joinRetry / 5
-        tuning.expiredGracePeriod = .zero
+        tuning.retention.expiredGracePeriod = .zero
         // Allow more time, because the simulator replays a former process's messages later than a real network could.
         if world.scenario.knobs.echoPermille > 0 { tuning.duplicateProcessMax += .microseconds(knobs.echoMax) }
     }

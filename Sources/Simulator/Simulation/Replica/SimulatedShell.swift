@@ -2,6 +2,7 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import TandemSimulatedDisk
 import TandemStorage
 

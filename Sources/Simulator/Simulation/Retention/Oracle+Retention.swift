@@ -1,6 +1,8 @@
 import Messaging
 import TandemRaft
 import TandemReplica
+import TandemRetention
+import TandemStateMachine
 import TandemStorage
 
 // Checks what nodes still store after retention.

@@ -2,6 +2,8 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemRetention
+import TandemStateMachine
 
 /// An operator who keeps changing the retention rules, the policy and a queue until the faults end.
 final class RetentionWorkload {
@@ -80,7 +82,7 @@ final class RetentionWorkload {
     }
 }
 
-extension CleaningTuning {
+extension RetentionTuning {
     /// Uses sizes small enough that a short run has many blocks and passes.
     init(_ scenario: Scenario) {
         var random = Seeds(seed: scenario.seed).random(.swarm, 41)

@@ -2,7 +2,9 @@ import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import TandemSimulatedDisk
+import TandemStateMachine
 import TandemStorage
 
 // Checks that after the faults, disk usage is proportional to the live data and no content is overdue for erasure.
@@ -29,19 +31,19 @@ extension World {
         }
         // Recurring messages and needless passes keep a cluster busy.
         guard knobs.recurring == 0, knobs.compaction < 2 else { return nil }
-        let busy = members.first { $0.replica?.core.isCleanerAtRest == false }
+        let busy = members.first { $0.replica?.core.retention.isCleanerAtRest == false }
         return busy.map { (.noRest, "the cleaner of \($0.id) keeps working in an idle cluster") }
     }
 
     /// An upper bound on the size of the live data: everything still stored that is neither deleted nor handled.
     private func liveBytes(_ state: ReplicatedState) -> Int {
-        let removal = RemovalRule(state.consumers, state.broker.compaction.rules)
+        let classifier = MessageClassifier(state.consumers, state.broker.compaction.rules)
         return prevailing.applied.reduce(0) { bytes, entry in
             let id = entry.index.rawValue
             let stub = entry.kind.holdsClientData && (try? Command.key(of: entry.payload)) != nil ? 200 : 0
             var isLive = state.consumers.needsRecord(id)
             if let message = Message(entry), prevailing.removedAt[id] == nil, !state.consumers.deleted.contains(id) {
-                let terms = removal.terms(of: id, message.envelope, stamp: message.hlc, expires: message.expires)
+                let terms = classifier.terms(of: id, message.envelope, stamp: message.hlc, expires: message.expires)
                 isLive = terms.fate(at: .latest, isDisplaced: false) != .finished
             }
             return bytes + stub + (isLive ? entry.payload.count + 200 : 0)

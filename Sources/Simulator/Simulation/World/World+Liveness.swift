@@ -2,6 +2,7 @@ import Messaging
 import TandemRaft
 import TandemReplica
 import TandemSimulatedDisk
+import TandemStateMachine
 import TandemStorage
 
 /// The state of the liveness check that runs after the faults have ended.

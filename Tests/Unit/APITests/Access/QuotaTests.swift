@@ -4,6 +4,7 @@ import Messaging
 import TandemAPI
 import TandemMessageQueries
 import TandemReplica
+import TandemRetention
 import TandemSecurity
 import XCTest
 

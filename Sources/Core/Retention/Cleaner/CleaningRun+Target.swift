@@ -1,0 +1,49 @@
+import Messaging
+import TandemRaft
+import TandemStateMachine
+import TandemStorage
+
+// Decides from a `GarbageEstimate` whether a pass is worthwhile, and how far it goes.
+extension CleaningRun {
+    /// The minimum fractions of garbage at which a part of the log is compacted. `cheapShare` always applies,
+    /// `usualShare` once the log exceeds 1.5 times its live size, `urgentShare` when disk space is short, and
+    /// `lastShare` when the disk is full. Freeing one byte then writes at most 1/7, 2, 7 and 63 bytes.
+    private static let cheapShare: Double = 7.0 / 8
+    private static let usualShare: Double = 1.0 / 3
+    static let urgentShare: Double = 1.0 / 8
+    private static let lastShare: Double = 1.0 / 64
+
+    /// The log index through which to compact; nil if compaction is not worthwhile.
+    func passTarget(_ estimate: GarbageEstimate, slack: Int) -> UInt64? {
+        // The index is hashed, because passes of equal length would otherwise trigger each other for ever.
+        let isChosen = ((broker.appliedIndex &* 0x9E37_79B9_7F4A_7C15) >> 32).isMultiple(of: 3)
+        // A log beyond `maxBytes` is also estimated during a pass, which must not extend it for ever.
+        if tuning.carriesNeedlessly, steps.contains(.sample), isChosen { return broker.appliedIndex }
+        let isWasteful = estimate.garbageBytes > estimate.liveBytes / 2 + slack
+        if allowance.isDiskFull, estimate.garbageBytes > slack {
+            return estimate.longestPrefix(withGarbageShare: Self.urgentShare, atLeast: slack)
+                ?? estimate.longestPrefix(withGarbageShare: Self.lastShare)
+        }
+        if judge.isShortOfSpace, estimate.hasRemovableContent || estimate.garbageBytes > slack {
+            return estimate.longestPrefix(withGarbageShare: Self.urgentShare)
+        }
+        // Messages that are past their retention must also disappear from a log that is too small to free a segment.
+        let isVisible = estimate.hasRemovableContent && estimate.storedBytes < slack
+        if isWasteful || isVisible { return estimate.longestPrefix(withGarbageShare: Self.usualShare) }
+        return estimate.longestPrefix(
+            withGarbageShare: Self.cheapShare,
+            atLeast: estimate.hasRemovableContent ? 0 : slack
+        )
+    }
+
+    /// Frees any space at any cost while the disk is full. Otherwise a small queue beside much live data would drain,
+    /// but never accept a job again. Each such pass removes messages or finishes a segment, so the passes end.
+    func fullDiskTarget(_ estimate: GarbageEstimate, in log: SegmentedLog) -> UInt64? {
+        guard allowance.isDiskFull, steps.contains(.sample), !awaitsTrim(log) else { return nil }
+        // The entries that are cut take space until the rest of their segment is cut too.
+        let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
+        let isPartlyCut = log.bytes(after: 0, through: contents.cutThrough) > log.largestSegmentBytes / 64
+        if isPartlyCut, end < broker.appliedIndex { return end }
+        return estimate.hasRemovableContent ? estimate.longestPrefix(withGarbageShare: 0) : nil
+    }
+}

@@ -1,0 +1,171 @@
+import Messaging
+import TandemCoding
+import TandemConsumers
+import TandemRaft
+import TandemStateMachine
+package import TandemStorage
+
+/// One bounded step of the `Cleaner`, on the disk thread. It only reads, and returns the carries to propose.
+package struct CleaningRun: Sendable {
+    package struct Result: Sendable {
+        /// The applied index of the state that the run used.
+        let basis: UInt64
+        /// The `Position` after these carries.
+        var policyCursor: UInt64
+        var target: UInt64
+        var carries: [Carry] = []
+        /// The unhandled jobs that the carries remove, in id order.
+        var casualties: [Casualty] = []
+        var removedMessages: Int = 0
+        /// Whether the policy's cursor has yet to reach its cutoff.
+        var isPolicyUnfinished: Bool = false
+        /// Whether the sweep stopped at a survivor that it may not copy.
+        var isBlocked: Bool = false
+        /// Whether the survivors of the oldest segment don't fit on the disk.
+        var lacksSpace: Bool = false
+        var estimate: GarbageEstimate?
+        var survey: Survey?
+        /// The progress of the scan after this run.
+        var scan: LimitScan?
+        var isScanComplete = false
+    }
+
+    /// The cleaner's progress and targets.
+    struct Position {
+        /// The last id for which the retention policy has been enforced.
+        var policyCursor: UInt64 = 0
+        /// The log index through which the current pass compacts.
+        var target: UInt64 = 0
+        /// Like `target`, but only for this run. See `ReserveRecovery`.
+        var recoveryTarget: UInt64 = 0
+    }
+
+    /// What the run may write.
+    struct Allowance {
+        /// False if `Cleaner` has an obstacle to copying survivors.
+        let mayCarry: Bool
+        /// How many bytes it may copy.
+        let writeBudget: Int
+        /// How much the log can still grow; nil unless the reserve of a full disk is low.
+        var spareBytes: Int?
+        var isDiskFull = false
+    }
+
+    let steps: Set<CleanerTask.Step>
+    let judge: RetentionJudge
+    let tuning: RetentionTuning
+    var position = Position()
+    let allowance: Allowance
+    /// What the steps `survey` and `scan` work on.
+    var ledger: UsageLedger?
+    var scan: LimitScan?
+
+    var state: ReplicatedState { judge.state }
+    var policyCursor: UInt64 { position.policyCursor }
+    var broker: Broker { state.broker }
+    var contents: LogContents { LogContents(broker) }
+
+    package func run(in log: SegmentedLog) throws -> Result {
+        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: position.target, scan: scan)
+        let enforcesPolicy = steps.contains(.enforcePolicy)
+        var judge = judge
+        judge.cutoffs = judge.cutoffs.valid(under: RetentionSettings(broker))
+        // A consumer that retains the whole log may have rewound to before the policy's cursor.
+        judge.policyThrough = withinHold(policyCursor)
+
+        // 1. Measure, and choose a target if there is enough garbage.
+        result.survey = ledger.map { Survey(of: $0, at: judge.reportTime, isTimeTrusted: judge.now != nil) }
+        result.isScanComplete =
+            try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.readBytes) ?? false
+        if let maxBytes = broker.retention?.maxBytes { judge.isOverBudget = log.uncutBytes(of: broker) > maxBytes }
+        if try steps.contains(.sample) || (enforcesPolicy && mayRemoveForSize(in: log)) {
+            let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
+            result.estimate = estimate
+            let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? fullDiskTarget(estimate, in: log)
+            result.target = max(result.target, target ?? 0)
+        }
+
+        // 2. Remove the oldest messages if they fall outside the policy's limits.
+        var sweepTarget = position.recoveryTarget
+        if enforcesPolicy {
+            var policyJudge = judge
+            policyJudge.policyThrough = try policyLimit(in: log, judge.cutoffs, &result)
+            if policyJudge.policyThrough > policyCursor { try enforcePolicy(with: policyJudge, in: log, &result) }
+            // Blocked although it may carry, so the disk is full. Let a sweep in log order enforce the policy instead,
+            // because that frees segments as it goes.
+            if result.isBlocked, allowance.mayCarry {
+                judge = policyJudge
+                sweepTarget = broker.appliedIndex
+            }
+        }
+
+        // 3. Continue the pass. A sweep does not see the carries of another, so only one of them may produce any.
+        sweepTarget = max(sweepTarget, result.target)
+        if result.carries.isEmpty, sweepTarget > contents.cutThrough {
+            try compact(through: sweepTarget, judge, in: log, &result)
+        }
+        return result
+    }
+
+    private func enforcePolicy(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
+        var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
+        // Copies in id order free no segment, so they are not allowed on a full disk.
+        sweep.mayCarry = allowance.mayCarry && allowance.spareBytes == nil
+        result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
+        try sweep.absorbSmallBlocks()
+        result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
+        result.add(sweep)
+    }
+
+    private func compact(through target: UInt64, _ judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result)
+        throws
+    {
+        var last = target
+        var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
+        sweep.mayCarry = allowance.mayCarry
+        if let spareBytes = allowance.spareBytes {
+            // Free one segment at a time. Carrying only some of its survivors would take the space that acks need.
+            let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
+            let fits = try survivors(through: end, in: log, judge, fitIn: spareBytes)
+            last = min(last, end)
+            sweep.mayCarry = allowance.mayCarry && fits
+            result.lacksSpace = !fits && !awaitsTrim(log)
+        }
+        try sweep.compact(through: last)
+        result.add(sweep)
+    }
+
+    private func survivors(through end: UInt64, in log: SegmentedLog, _ judge: RetentionJudge, fitIn bytes: Int) throws
+        -> Bool
+    {
+        guard log.bytes(after: contents.cutThrough, through: end) > bytes else { return true }
+        let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount, through: end)
+        return estimate.liveBytes <= bytes
+    }
+
+    /// Whether a trim is about to free a segment.
+    func awaitsTrim(_ log: SegmentedLog) -> Bool {
+        log.possibleBeginning(through: LogIndex(contents.cutThrough)) != nil
+    }
+}
+
+extension CleaningRun.Result {
+    /// The carries, with the totals that they add to these consumers.
+    func carries(countedIn consumers: ConsumerState, at time: Timestamp) -> [Carry] {
+        guard !casualties.isEmpty else { return carries }
+        return carries.map { carry in
+            let first = partitionPoint(casualties.count) { casualties[$0].id >= carry.ids.lowerBound }
+            let lost = casualties[first...].prefix { $0.id <= carry.ids.upperBound }
+            var counted = carry
+            counted.totals = consumers.totals(of: Array(lost), at: time)
+            return counted
+        }
+    }
+
+    fileprivate mutating func add(_ sweep: Sweep) {
+        carries = sweep.carries
+        casualties = sweep.casualties.sorted { $0.id < $1.id }
+        removedMessages = sweep.removedMessages
+        isBlocked = sweep.isBlocked
+    }
+}

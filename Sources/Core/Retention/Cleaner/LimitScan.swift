@@ -1,0 +1,88 @@
+import Messaging
+import TandemStateMachine
+import TandemStorage
+
+/// Finds the cutoffs of the size limits that are exceeded. It counts the messages from the newest one backwards, a
+/// slice at a time, until each limit is reached.
+///
+/// The ledger only chooses the limits to check. Unlike a `LimitWindow`, the scan reads only the log: its removals are
+/// permanent, and it must free a full disk even if the message index has failed.
+///
+/// A scan continues when rules change. It then counts only the messages whose rule is the same as when it began, which
+/// can only lower a cutoff.
+struct LimitScan: Sendable {
+    /// A limit whose cutoff is wanted.
+    struct Limit {
+        let limits: RetentionPolicy
+        /// How many of the messages that are not counted yet the limit could remove, according to the ledger.
+        var removable = 0
+        /// Whether the limit also removes messages that a `keep` consumer still needs.
+        var dropsUnhandled = false
+        /// The newest messages so far.
+        fileprivate var counted = Amount()
+
+        init(_ limits: RetentionPolicy) { self.limits = limits }
+    }
+
+    private(set) var cutoffs: Cutoffs
+    /// Whether a rule's cutoff removes any message.
+    private(set) var hasExcess = false
+    private(set) var bytesRead = 0
+    /// The limits whose cutoffs are not found yet.
+    private var open: [LimitScope: Limit]
+    /// The ids after this one are counted.
+    private var cursor = UInt64.max
+
+    init(_ limits: [LimitScope: Limit], under settings: RetentionSettings) {
+        open = limits
+        cutoffs = Cutoffs(settings: settings)
+    }
+
+    /// Counts the next slice. Returns whether the scan is complete.
+    mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int) throws -> Bool {
+        var reader = ItemReader(LogContents(judge.state.broker), in: log)
+        defer { bytesRead += reader.bytesRead }
+        let hasSameRules = judge.state.broker.compaction.rules == cutoffs.settings.rules
+        cursor = min(cursor, judge.state.broker.appliedIndex)
+        while !open.isEmpty, cursor > 0 {
+            guard reader.bytesRead < bytesMax else { return false }
+            let start = reader.step(before: cursor)
+            var found: [(id: UInt64, bytes: Int, message: RetentionJudge.Facts)] = []
+            try reader.visit(start + 1...cursor) { id, payload in
+                // Messages beyond an earlier cutoff count too, so that the new cutoff still removes them.
+                let verdict = try judge.verdict(on: id, payload)
+                guard verdict.fate != .finished, let message = verdict.message else { return }
+                let hasSameRule =
+                    hasSameRules || message.terms.rule == cutoffs.settings.rules.rule(for: message.recipient.text)
+                if hasSameRule { found.append((id, payload.count, message)) }
+            }
+            for (id, bytes, message) in found.reversed() { count(id, bytes: bytes, message) }
+            cursor = start
+        }
+        return true
+    }
+
+    private mutating func count(_ id: UInt64, bytes: Int, _ message: RetentionJudge.Facts) {
+        let scope = message.terms.scope(for: message.recipient)
+        count(id, bytes: bytes, isProtected: message.isUnhandled, in: scope)
+        if let enclosing = scope.enclosing { count(id, bytes: bytes, isProtected: true, in: enclosing) }
+    }
+
+    /// Adds a message to a limit. If newer ones already fill the limit, this message is its cutoff.
+    private mutating func count(_ id: UInt64, bytes: Int, isProtected: Bool, in scope: LimitScope) {
+        guard var limit = open[scope] else { return }
+        guard limit.counted.fills(limit.limits) else {
+            limit.counted += Amount(messages: 1, bytes: bytes)
+            if limit.dropsUnhandled || !isProtected { limit.removable -= 1 }
+            open[scope] = limit
+            return
+        }
+        assert(cutoffs[scope] == 0, "a limit has one cutoff")
+        open[scope] = nil
+        cutoffs[scope] = id
+        switch scope {
+        case .rule, .expendable: hasExcess = hasExcess || limit.removable > 0
+        case .share, .policy: break
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import Messaging
+import TandemRaft
+import TandemStateMachine
+import TandemStorage
+
+/// Deletes the segments that carries have made unnecessary. Every node trims its own log, and only this frees space.
+final class LogTrimmer: RetentionComponent {
+    let context: RetentionContext
+    private let usage: UsageTracker
+    private var isTrimming = false
+    /// Whether more of the log may have become unnecessary, so that a trim should not wait for the next tick.
+    var isDue = true
+
+    init(usage: UsageTracker) {
+        context = usage.context
+        self.usage = usage
+    }
+
+    /// Requests a trim if that frees a segment. The disk thread may decline it, and the next tick then retries.
+    func begin() {
+        guard !isTrimming, node.mayTrim else { return }
+        isDue = false
+        guard let wanted = log.possibleBeginning(through: LogIndex(LogContents(broker).cutThrough)) else { return }
+        // The ledger must first read the removed messages, to learn whose they were.
+        let released = min(wanted, LogIndex(usage.releasedThrough))
+        if released < wanted { usage.tick() }
+        let unneeded = min(released, trimLimitForPeers() ?? released)
+        guard let index = log.possibleBeginning(through: unneeded) else { return }
+        assert(index <= wanted, "a trim deletes only entries that are cut")
+        isTrimming = true
+        host.beginTrim(through: index, of: state)
+    }
+
+    func finish() { isTrimming = false }
+
+    /// The last entry that no peer needs; nil if a trim waits for no peer. A peer that needs trimmed entries gets a
+    /// snapshot, and then discards its own copies of the carried messages.
+    private func trimLimitForPeers() -> LogIndex? {
+        guard let newestBlock = broker.directory.newestIndex else { return nil }
+        let membership = node.membership
+        let isPair = membership.members.contains { $0.kind == .witness }
+        // In a pair, a commit does not prove that a second copy exists. A backup can rely on its primary's copy.
+        guard node.role == .leader else { return isPair && node.leader == nil ? .zero : nil }
+        let peers = node.status.peers.filter { membership[$0.id]?.kind != .witness }
+        let backups = peers.filter { membership[$0.id]?.kind == .voter }
+        if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return .zero }
+        guard !log.holdsErasedEntries(of: broker), disk.hasPlenty else { return nil }
+        // Waiting for a lagging peer would let this log grow without bound. After a snapshot, it has less to copy.
+        return peers.filter { $0.isAvailable && !$0.isLagging }.map(\.match).min()
+    }
+}

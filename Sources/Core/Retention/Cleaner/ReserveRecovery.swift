@@ -1,0 +1,34 @@
+import Messaging
+import TandemStateMachine
+
+/// Decides when the cleaner reclaims the reserve of a full disk.
+///
+/// The records that use the reserve are garbage, but they are at the end of the log and too few for a sample to find.
+/// So once the reserve is low, a pass compacts the log regardless of the estimate, and pauses when space is back.
+struct ReserveRecovery {
+    /// The index through which the latest pass compacts; 0 before the first.
+    private var target: UInt64 = 0
+    /// The bytes that clients had appended when that pass began.
+    private var appendedBefore = 0
+    /// Whether the latest run had too little space to free the oldest segment.
+    var isStuck = false
+    /// Whether records may use the space for carries. That is the case if something else has taken part of it, and no
+    /// pass can reclaim it. Only acks can then free the disk.
+    private(set) var lendsReserve = false
+
+    /// Returns the index through which to compact now, or 0.
+    mutating func nextTarget(for state: ReplicatedState, appended: Int, on disk: any RetentionDisk) -> UInt64 {
+        lendsReserve = false
+        guard disk.isReserveLow else { return 0 }
+        let cutThrough = LogContents(state.broker).cutThrough
+        // Only new entries justify another pass, so that an idle cluster writes nothing.
+        let hasGrown = target == 0 || appended - appendedBefore > disk.recordHeadroom / 8
+        let mayHaveGarbage = state.hasRecords || !state.broker.compaction.rules.isEmpty
+        if target <= cutThrough, hasGrown, mayHaveGarbage {
+            target = state.broker.appliedIndex
+            appendedBefore = appended
+        }
+        lendsReserve = !disk.hasCarryReserve && (target <= cutThrough || isStuck)
+        return target
+    }
+}

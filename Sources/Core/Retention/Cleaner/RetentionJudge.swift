@@ -1,0 +1,121 @@
+import Messaging
+import TandemConsumers
+import TandemStateMachine
+
+/// Decides whether a carry must keep a stored item. Every sweep, sample and limit scan asks this type.
+///
+/// It gives `RemovalTerms.fate` the time and the cutoffs of the limits.
+struct RetentionJudge: Sendable {
+    /// The decision about one item.
+    struct Verdict {
+        var fate: Fate = .kept
+        /// Nil for a record, and for a message that readers no longer see.
+        var message: Facts?
+        var hasExpired = false
+    }
+
+    /// What the judge has learned about a message, so that its callers need not decode it again.
+    struct Facts {
+        var recipient: ExactText
+        var expires: Timestamp?
+        var terms: RemovalTerms
+
+        var isUnhandled: Bool { terms.category == .unhandled }
+    }
+
+    let state: ReplicatedState
+    /// The current time; nil while the clock may be wrong, which suspends removal by age or expiry.
+    let now: Timestamp?
+    var cutoffs: Cutoffs
+    /// The last id that falls outside the policy's limits.
+    var policyThrough: UInt64 = 0
+    /// Whether the log exceeds the policy's `maxBytes`.
+    var isOverBudget: Bool = false
+    var isShortOfSpace = false
+    /// Whether all members can read carries that count casualties and keep the keys of hooks.
+    var allowsSafeQueues = false
+    /// The time by which the totals of consumers tell expired messages from dropped ones. It need not be trusted.
+    var reportTime = Timestamp(millisecondsSinceEpoch: 0)
+    /// The id through which idempotency keys were evicted to make room for newer ones.
+    var keysEvictedThrough: UInt64 = 0
+    private let classifier: MessageClassifier
+    // The durations of `RetentionTuning`, in milliseconds.
+    private let expiredGracePeriod: UInt64
+    private let keyWindow: UInt64
+    private let hookKeyWindow: UInt64
+
+    init(_ state: ReplicatedState, now: Timestamp?, cutoffs: Cutoffs, tuning: RetentionTuning) {
+        self.state = state
+        self.now = now
+        self.cutoffs = cutoffs
+        classifier = MessageClassifier(state.consumers, state.broker.compaction.rules)
+        keyWindow = UInt64(tuning.keyWindow / .milliseconds(1))
+        hookKeyWindow = UInt64(tuning.hookKeyWindow / .milliseconds(1))
+        let grace = UInt64(tuning.expiredGracePeriod / .milliseconds(1))
+        // An erasure can't begin before the grace period is over.
+        expiredGracePeriod = state.broker.compaction.options.eraseWithin.map { min(grace, $0 / 8) } ?? grace
+    }
+
+    private var keeping: KeepingConsumers { classifier.keeping }
+
+    /// - Parameter payload: the encoded message or consumer record.
+    func verdict(on id: UInt64, _ payload: [UInt8]) throws -> Verdict {
+        guard let envelope = try Command.envelope(of: payload) else {
+            return Verdict(fate: state.consumers.needsRecord(id) ? .kept : .finished)
+        }
+        guard !state.consumers.deleted.contains(id) else { return Verdict(fate: .finished) }
+        let expires = try Command.expiry(of: payload)
+        if let expires, hasPassed(0, since: expires) {
+            let isBeyondPolicy = id <= policyThrough && classifier.rules.rule(for: envelope.recipient) == nil
+            let isRemoved = isBeyondPolicy || hasPassed(expiredGracePeriod, since: expires)
+            return Verdict(fate: isRemoved ? .finished : .kept, hasExpired: true)
+        }
+        let terms = classifier.terms(of: id, envelope, stamp: try Command.messageStamp(of: payload), expires: expires)
+        let message = Facts(recipient: ExactText(envelope.recipient), expires: expires, terms: terms)
+        let fate = terms.fate(of: id, to: message.recipient, at: now, isShortOfSpace: isShortOfSpace, cutoff: cutoff)
+        return Verdict(fate: fate, message: message)
+    }
+
+    private func cutoff(of scope: LimitScope) -> UInt64 {
+        switch scope {
+        case .rule, .expendable: return cutoffs[scope]
+        case .policy: return policyThrough
+        case .share:
+            // If consumers hold the whole log, unhandled messages get no further protection here: only `maxBytes` can
+            // move `policyThrough` past them.
+            guard !state.broker.keepHoldsLog else { return policyThrough }
+            return isOverBudget ? cutoffs[scope] : 0
+        }
+    }
+
+    /// The consumers that must learn of a message's removal, because they have not handled it; nil if there are none.
+    func affectedConsumers(of item: Carry.Item, _ verdict: Verdict) throws -> (envelope: Envelope, names: [ExactText])?
+    {
+        let isOrdinary = verdict.fate == .kept || (verdict.fate == .finished && !verdict.hasExpired)
+        let mayAffectConsumers = state.consumers.hasWatchedConsumer || verdict.fate == .abandoned
+        guard !isOrdinary, mayAffectConsumers, let envelope = try item.envelope else { return nil }
+        let names =
+            switch verdict.fate {
+            case .abandoned: keeping.othersAwaiting(item.id, envelope)
+            case .beyondLimit, .kept, .finished: keeping.watchedAwaiting(item.id, envelope)
+            }
+        return names.isEmpty ? nil : (envelope, names)
+    }
+
+    /// Whether this is the key of a webhook's delivery, which is remembered for days.
+    func isLasting(_ stored: StoredKey) -> Bool { allowsSafeQueues && stored.key.scope == IdempotencyKey.hookScope }
+
+    /// Whether a write's key must be remembered. Without the key, a slow retry would run a handled job again.
+    func keepsKey(at id: UInt64, stamp: HybridTimestamp, isLasting: Bool, hasSurvivor: Bool) -> Bool {
+        let window = isLasting ? hookKeyWindow : keyWindow
+        return id > keysEvictedThrough && (hasSurvivor || !hasPassed(window, since: stamp.timestamp))
+    }
+
+    func keeps(_ stub: KeyStub, hasSurvivor: Bool) -> Bool {
+        keepsKey(at: stub.ids.lowerBound, stamp: stub.stamp, isLasting: stub.isLasting, hasSurvivor: hasSurvivor)
+    }
+
+    private func hasPassed(_ milliseconds: UInt64, since start: Timestamp) -> Bool {
+        now.map { start.millisecondsSinceEpoch + milliseconds <= $0.millisecondsSinceEpoch } ?? false
+    }
+}

@@ -1,0 +1,86 @@
+import Messaging
+import TandemConsumers
+import TandemStateMachine
+import TandemStorage
+
+/// Finishes messages in the ledger when they pass a long `maxAge`, because their rounded deadlines are minutes later.
+///
+/// Timestamps ascend, so the messages that have reached one age since the last update are one range of the log.
+struct Aging {
+    /// A rounding of up to this many milliseconds needs no correction.
+    static let toleratedStep: UInt64 = 2048
+
+    private let rules: ChargeRules
+    private let log: SegmentedLog
+    private let contents: LogContents
+    /// The ages, in milliseconds, at which rules with a coarsely rounded `maxAge` finish messages. Shortest first.
+    private let lifetimes: [UInt64]
+
+    init(of ledger: UsageLedger, in log: SegmentedLog) {
+        let rules = ChargeRules(ledger.state, precision: ledger.precision)
+        let ages = Set(
+            ledger.state.broker.compaction.rules.rules(overlapping: MessageFilter()).compactMap(\.activeMaxAge)
+        )
+        self.rules = rules
+        self.log = log
+        contents = LogContents(ledger.state.broker)
+        lifetimes = ages.map { $0 + 1 }.filter { rules.step(forLifetime: $0) > Self.toleratedStep }.sorted()
+    }
+
+    /// Advances `agedThrough` towards the ledger's time, as far as that reads about `bytesMax`.
+    func advance(_ ledger: inout UsageLedger, bytesMax: Int) throws {
+        var reader = ItemReader(contents, in: log)
+        var target = ledger.time
+        var due = try ranges(of: ledger, through: target)
+        func isTooLong(_ ids: ClosedRange<UInt64>) -> Bool { reader.bytes(of: ids, limit: bytesMax) > bytesMax }
+        while target > ledger.agedThrough + 1, due.contains(where: isTooLong) {
+            target = (ledger.agedThrough + target) / 2
+            due = try ranges(of: ledger, through: target)
+        }
+        var changes = LedgerChanges(talliesMax: 0)
+        // The ranges of similar ages can overlap.
+        var seen: Set<UInt64> = []
+        for ids in due {
+            try reader.visit(ids) { id, payload in
+                guard let charge = try rules.charge(of: id, payload), !ledger.hasEnded(charge) else { return }
+                guard charge.exactDeadline.isReached(at: target), seen.insert(id).inserted else { return }
+                var ended = charge
+                ended.deadline = 0
+                ledger.replace(charge, with: ended, of: id, by: rules, in: &changes)
+            }
+        }
+        ledger.apply(changes)
+        ledger.agedThrough = target
+        ledger.nextAging = earliestExactDeadline(in: ledger)
+    }
+
+    /// An exact deadline is at most one rounding step before the first rounded one.
+    private func earliestExactDeadline(in ledger: UsageLedger) -> UInt64? {
+        guard let longest = lifetimes.last, let rounded = ledger.deadlines.first?.key.time else { return nil }
+        return rounded - min(rounded, rules.step(forLifetime: longest))
+    }
+
+    /// The ids that may pass a `maxAge` by this time, and whose rounded deadlines are still ahead.
+    private func ranges(of ledger: UsageLedger, through target: UInt64) throws -> [ClosedRange<UInt64>] {
+        try lifetimes.compactMap { lifetime in
+            let step = rules.step(forLifetime: lifetime)
+            // The last rounded deadline that has passed.
+            let passed = ledger.time / step * step
+            let start = max(ledger.agedThrough, passed)
+            guard start < target, ledger.hasDeadline(at: passed + step) else { return nil }
+            let places = try [start, target].map { time in
+                let sent = Timestamp(millisecondsSinceEpoch: max(time + 1, lifetime) - lifetime)
+                return try contents.place(before: sent, through: ledger.basis, in: log)
+            }
+            return places[0] < places[1] ? places[0] + 1...places[1] : nil
+        }
+    }
+}
+
+extension UsageLedger {
+    fileprivate func hasDeadline(at time: UInt64) -> Bool {
+        let lowest = Deadline(time: time, key: .pool(rule: ""), category: .unhandled)
+        var later = deadlines.elements(after: lowest)
+        return deadlines[lowest] != nil || later.next()?.key.time == time
+    }
+}

@@ -1,0 +1,14 @@
+import Messaging
+
+/// What one stored item adds to the `UsageLedger`.
+struct Charge: Equatable {
+    var recipient: ExactText
+    var category: RetentionCategory
+    var bytes: Int
+    /// When the message becomes `finished` without any further entry, in milliseconds since 1970.
+    var deadline: UInt64?
+    /// The deadline before rounding, if it is that of a long `maxAge`. See `Aging`.
+    var exactDeadline: UInt64?
+    /// The queues with a size limit that have yet to handle the message.
+    var queues: [TallyKey] = []
+}

@@ -1,0 +1,86 @@
+import Messaging
+import TandemConsumers
+import TandemStateMachine
+
+/// Computes the charges of stored items, under one version of the state.
+final class ChargeRules {
+    let deleted: IDSet
+    private let consumers: ConsumerState
+    private let classifier: MessageClassifier
+    /// Whether the policy has `maxBytes`, of which each recipient's unhandled messages get a share.
+    private let hasShares: Bool
+    private let hasLimitedQueue: Bool
+    private let precision: Int
+    /// The most rounding of a deadline, in milliseconds. It is an eighth of `eraseWithin`; nil without that option.
+    private let stepMax: UInt64?
+
+    /// The least rounding of a deadline, in milliseconds.
+    private static let stepMin: UInt64 = 128
+
+    /// - Parameter precision: see `UsageLedger.precision`.
+    init(_ state: ReplicatedState, precision: Int) {
+        self.precision = precision
+        consumers = state.consumers
+        deleted = state.consumers.deleted
+        classifier = MessageClassifier(state.consumers, state.broker.compaction.rules)
+        hasShares = state.broker.retention?.maxBytes != nil
+        hasLimitedQueue = state.consumers.hasLimitedQueue
+        stepMax = state.broker.compaction.options.eraseWithin.map { max(1, $0 / 8) }
+    }
+
+    /// Nil for a record, unless it holds a pending schedule.
+    func charge(of id: UInt64, _ payload: [UInt8]) throws -> Charge? {
+        guard let envelope = try Command.envelope(of: payload) else {
+            guard consumers.needsRecord(id), let schedule = try Schedule(record: payload) else { return nil }
+            return Charge(recipient: ExactText(schedule.recipient), category: .scheduled, bytes: payload.count)
+        }
+        var charge = Charge(recipient: ExactText(envelope.recipient), category: .finished, bytes: payload.count)
+        guard !deleted.contains(id) else { return charge }
+        let stamp = try Command.messageStamp(of: payload)
+        let expires = try Command.expiry(of: payload)
+        let terms = classifier.terms(of: id, envelope, stamp: stamp, expires: expires)
+        charge.category = terms.category
+        if hasLimitedQueue {
+            charge.queues = terms.awaiting.filter { consumers.sizeLimits(of: $0) != nil }.map(TallyKey.queue)
+        }
+
+        var end = earlier(expires?.millisecondsSinceEpoch, terms.tooOldAt)
+        // Under a rule, the message stays `handled`, so that a change of `untilHandled` needs no recount.
+        if terms.category == .handled, terms.cleanupAge != nil { end = earlier(end, terms.releasedAt) }
+        guard let end else { return charge }
+        let step = step(forLifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
+        charge.deadline = (end + step - 1) / step * step
+        if step > Aging.toleratedStep, end == terms.tooOldAt { charge.exactDeadline = end }
+        return charge
+    }
+
+    /// Whether the recipient's other messages have the same charge, apart from its size, unless they expire or are
+    /// deleted.
+    func isPlain(_ charge: Charge) -> Bool {
+        guard charge.category == .unclaimed, charge.deadline == nil else { return false }
+        return !classifier.hasClaims || !classifier.keeping.mayClaim(charge.recipient)
+    }
+
+    /// The pool that may count a recipient's messages; nil if a decision needs its own tally.
+    func pool(of recipient: ExactText) -> TallyKey? {
+        let rule = classifier.rules.rule(for: recipient.text)
+        // A prefix can cover millions of recipients. They need tallies only for shares of the policy's `maxBytes`.
+        let hasShare = hasShares && rule == nil
+        if let rule, rule.limitsSize { return nil }
+        if classifier.keeping.include(recipient, byName: !hasShare) { return nil }
+        return .pool(of: recipient, under: rule)
+    }
+
+    /// Deadlines are rounded up to this power of two, so that similar ones share one entry in the ledger.
+    func step(forLifetime lifetime: UInt64) -> UInt64 {
+        var limit = max(lifetime >> precision, Self.stepMin)
+        if let stepMax { limit = min(limit, stepMax) }
+        return 1 << (63 - limit.leadingZeroBitCount)
+    }
+}
+
+/// The earlier of two times or ids, either of which may be missing.
+func earlier(_ one: UInt64?, _ other: UInt64?) -> UInt64? {
+    guard let one, let other else { return one ?? other }
+    return min(one, other)
+}

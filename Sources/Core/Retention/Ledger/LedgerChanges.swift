@@ -1,0 +1,78 @@
+import Messaging
+
+/// Charges that are collected for one call of `UsageLedger.apply`, so that each tally is looked up only once.
+struct LedgerChanges {
+    /// What to add to each tally. A position in this array is called a *slot*.
+    private(set) var tallies: [(key: TallyKey, change: Tally)] = []
+    private var slots: [TallyKey: Int] = [:]
+    /// What to add to each of the ledger's deadlines.
+    private(set) var deadlines: [UsageLedger.Deadline: Amount] = [:]
+    /// The size of all charges, whether added or subtracted.
+    private(set) var bytes = 0
+    /// An upper bound for the tallies that the ledger does not have yet.
+    var newCount = 0
+    /// The number of tallies above which new recipients go into pools.
+    let talliesMax: Int
+    /// A cache of the slots whose charges are plain, by a hash of the recipient; -1 for none. With it, most messages
+    /// of a batch need no decoding. See `ChargeRules.isPlain`. Empty until it has a slot.
+    private var plainSlots: [Int32] = []
+
+    private static let bucketBits = 16
+
+    init(talliesMax: Int) { self.talliesMax = talliesMax }
+
+    var count: Int { tallies.count }
+
+    /// Makes the ledger's version grow, even without a charge.
+    mutating func markChanged() { bytes += 1 }
+
+    func existingSlot(for key: TallyKey) -> Int? { slots[key] }
+
+    mutating func slot(for key: TallyKey) -> Int {
+        if let slot = slots[key] { return slot }
+        slots[key] = tallies.count
+        tallies.append((key, Tally()))
+        return tallies.count - 1
+    }
+
+    /// - Parameters:
+    ///   - sign: 1 adds the charge, and -1 subtracts it.
+    ///   - hasEnded: whether its deadline has passed, so that it counts as `finished`.
+    mutating func add(_ charge: Charge, of id: UInt64, sign: Int, hasEnded: Bool, in slot: Int) {
+        assert(sign == 1 || sign == -1, "a charge is added or subtracted once")
+        let amount = Amount(messages: sign, bytes: sign * charge.bytes)
+        let category = hasEnded ? .finished : charge.category
+        if !hasEnded, let time = charge.deadline {
+            let deadline = UsageLedger.Deadline(time: time, key: tallies[slot].key, category: category)
+            deadlines[deadline, default: .zero] += amount
+        }
+        tallies[slot].change[category] += amount
+        tallies[slot].change.firstID = min(tallies[slot].change.firstID, id)
+        bytes += charge.bytes
+    }
+
+    // MARK: The fast path for plain messages
+
+    mutating func markPlain(_ slot: Int, of recipient: ExactText) {
+        if plainSlots.isEmpty { plainSlots = Array(repeating: -1, count: 1 << Self.bucketBits) }
+        plainSlots[Self.bucket(of: recipient.text.utf8)] = Int32(slot)
+    }
+
+    /// Counts a message that is not deleted, if an earlier one of its recipient was plain. Returns whether it did.
+    mutating func addIfPlain(_ payload: [UInt8]) throws -> Bool {
+        guard !plainSlots.isEmpty, let range = try Command.recipientRange(ofLasting: payload) else { return false }
+        let name = payload[range]
+        let slot = Int(plainSlots[Self.bucket(of: name)])
+        // Another recipient may have the same hash.
+        guard slot >= 0, var recipient = tallies[slot].key.ownRecipient?.text else { return false }
+        guard recipient.withUTF8({ $0.elementsEqual(name) }) else { return false }
+        tallies[slot].change[.unclaimed] += Amount(messages: 1, bytes: payload.count)
+        bytes += payload.count
+        return true
+    }
+
+    private static func bucket(of name: some Sequence<UInt8>) -> Int {
+        let hash = name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 }
+        return Int(hash >> (64 - bucketBits))
+    }
+}

@@ -1,0 +1,203 @@
+import DequeModule
+package import Messaging
+import TandemConsumers
+import TandemRaft
+import TandemStateMachine
+
+/// Why a quota refuses a write.
+package enum QuotaRefusal: Hashable, Sendable {
+    /// The write alone exceeds the quota.
+    case oversizedWrite
+    /// This many messages are unread, leased, waiting or dead for a `keep` consumer.
+    case unhandled(Int)
+    /// This many messages are handled, but the rule keeps them.
+    case handled(Int)
+    /// No `keep` consumer matches this many messages.
+    case unclaimed(Int)
+    /// The unhandled messages exceed the recipient's share of the policy's `maxBytes`.
+    case share
+    /// A queue has no space for the write, and has this many unhandled jobs.
+    case queue(Int)
+}
+
+/// Whether the quotas admit a write.
+package enum QuotaVerdict {
+    case fits
+    /// The write must be held until the ledger is up to date.
+    case unknown
+    /// This recipient has no space.
+    case full(ExactText, QuotaRefusal)
+}
+
+/// Refuses writes for recipients and queues that are full. Each holds what the `UsageLedger` has counted, plus the
+/// proposals that the ledger does not include yet.
+final class Quotas: RetentionComponent {
+    /// What a write adds to one tally, which is that of a recipient or a queue.
+    private struct Demand {
+        let key: TallyKey
+        let recipient: ExactText
+        /// The recipient's rule, or a queue's limits in the form of a quota.
+        let rule: RetentionRule?
+        var amount = Amount()
+
+        var isForQueue: Bool { key.ownRecipient == nil }
+    }
+
+    let context: RetentionContext
+    private let usage: UsageTracker
+    private let fence: RemovalFence
+    private(set) var refusedWrites = 0
+    /// When a write was last refused, for up to 100 recipients.
+    private(set) var refusals: [ExactText: Instant] = [:]
+
+    /// The term to which the remaining state belongs.
+    private var term: Term?
+    /// The proposals after the ledger's basis, and their totals.
+    private var recent: Deque<(lastID: UInt64, key: TallyKey, amount: Amount)> = []
+    private var recentTotals: [TallyKey: Amount] = [:]
+    /// The index of the last applied change of a rule or a queue that was noticed.
+    private var lastChange: UInt64 = 0
+    /// `recent` may lack the entries up to this index, because they were proposed before that change was applied.
+    private var unrecordedThrough: UInt64 = 0
+    /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`.
+    var beyondShare: Set<ExactText> = []
+
+    /// How long `refusals` lists a recipient.
+    private static let refusalReport = Duration.seconds(60)
+
+    init(usage: UsageTracker, fence: RemovalFence) {
+        context = usage.context
+        self.usage = usage
+        self.fence = fence
+    }
+
+    /// Called with each tick.
+    func tick() {
+        dropCounted()
+        refusals = refusals.filter { now.since($0.value) < Self.refusalReport }
+    }
+
+    /// Checks whether the recipients of a write have space for its messages, and counts a refusal.
+    ///
+    /// - Parameter mayWait: if false, the verdict is never `unknown`.
+    func check(_ payloads: [[UInt8]], mayWait: Bool) -> QuotaVerdict {
+        guard hasQuota || !beyondShare.isEmpty else { return .fits }
+        dropCounted()
+        var isUnknown = false
+        for demand in demands(of: payloads) {
+            let key = demand.key
+            let recipient = demand.recipient
+            let amount = demand.amount
+            guard let rule = demand.rule else {
+                if beyondShare.contains(recipient) { return refuse(recipient, .share) }
+                continue
+            }
+            guard rule.isQuota else { continue }
+            if amount.exceeds(rule.limits) { return refuse(recipient, demand.isForQueue ? .queue(0) : .oversizedWrite) }
+            let tally = usage.ledger?.tallies[key] ?? Tally()
+            let proposed = recentTotals[key] ?? .zero
+            let total = tally.kept(under: rule) + proposed + amount
+            let isOver = total.exceeds(rule.limits)
+            guard isOver, (total - usage.overdue(in: key, under: rule)).exceeds(rule.limits) else {
+                // The write fits, unless the ledger is incomplete.
+                isUnknown = usage.expediteRecount(of: key) || lacksEntries() || isUnknown
+                continue
+            }
+            // The entries that the ledger lacks may have made space.
+            isUnknown = !usage.isFresh
+            if isUnknown { usage.refresh() }
+            if isUnknown, mayWait { return .unknown }
+            if demand.isForQueue { return refuse(recipient, .queue((total - amount).messages)) }
+            return refuse(recipient, Self.cause(of: tally, proposed, under: rule))
+        }
+        guard isUnknown, mayWait else { return .fits }
+        usage.refresh()
+        return .unknown
+    }
+
+    private var hasQuota: Bool {
+        broker.compaction.rules.quotaCount > 0 || state.consumers.hasLimitedQueue
+    }
+
+    /// Whether some entries are neither in the ledger nor in `recent`.
+    private func lacksEntries() -> Bool {
+        let change = max(fence.lastRuleChange, state.consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
+        if change != lastChange, change <= appliedIndex {
+            lastChange = change
+            unrecordedThrough = node.lastIndex.rawValue
+        }
+        return !usage.hasFailed && usage.basis < max(unrecordedThrough, node.leadingSince?.rawValue ?? 0)
+    }
+
+    private func refuse(_ recipient: ExactText, _ cause: QuotaRefusal) -> QuotaVerdict {
+        refusedWrites += 1
+        if refusals.count < 100 || refusals[recipient] != nil { refusals[recipient] = now }
+        return .full(recipient, cause)
+    }
+
+    /// Names the largest category of a full recipient, so that the error can suggest a remedy.
+    private static func cause(of tally: Tally, _ proposed: Amount, under rule: RetentionRule) -> QuotaRefusal {
+        func size(_ category: RetentionCategory) -> Int {
+            rule.limits.maxMessages == nil ? tally[category].bytes : tally[category].messages
+        }
+        let handled = rule.removesHandled ? 0 : size(.handled)
+        if size(.unhandled) >= max(handled, size(.unclaimed)) {
+            return .unhandled(tally[.unhandled].messages + proposed.messages)
+        }
+        return handled > size(.unclaimed) ? .handled(tally[.handled].messages) : .unclaimed(tally[.unclaimed].messages)
+    }
+
+    /// Counts payloads that were just appended to the log.
+    func recordProposed(_ payloads: [[UInt8]]) {
+        guard hasQuota else { return }
+        dropCounted()
+        for demand in demands(of: payloads) {
+            guard let rule = demand.rule, rule.isQuota else { continue }
+            recent.append((node.lastIndex.rawValue, demand.key, demand.amount))
+            recentTotals[demand.key, default: .zero] += demand.amount
+        }
+    }
+
+    /// Forgets the proposals that the ledger includes, and those of an earlier term.
+    private func dropCounted() {
+        if term != node.term {
+            term = node.term
+            recent = []
+            recentTotals = [:]
+            lastChange = 0
+            unrecordedThrough = 0
+            beyondShare = []
+        }
+        let basis = usage.basis
+        while let first = recent.first, first.lastID <= basis {
+            recent.removeFirst()
+            let rest = recentTotals[first.key, default: .zero] - first.amount
+            assert(rest.messages >= 0, "the totals are the sum of the recent proposals")
+            recentTotals[first.key] = rest == .zero ? nil : rest
+        }
+    }
+
+    /// The messages for each recipient and limited queue, in order of first appearance. Records are skipped.
+    private func demands(of payloads: [[UInt8]]) -> [Demand] {
+        var demands: [Demand] = []
+        var positions: [TallyKey: Int] = [:]
+        for payload in payloads {
+            guard let envelope = try? Command.envelope(of: payload) else { continue }
+            let recipient = ExactText(envelope.recipient)
+            func add(to key: TallyKey, under rule: @autoclosure () -> RetentionRule?) {
+                let position = positions[key] ?? demands.count
+                if position == demands.count { demands.append(Demand(key: key, recipient: recipient, rule: rule())) }
+                if payloads.count > 1 { positions[key] = position }
+                demands[position].amount += Amount(messages: 1, bytes: payload.count)
+            }
+            add(to: .recipient(recipient), under: broker.compaction.rules.rule(for: recipient.text))
+            for name in state.consumers.limitedQueues(receiving: envelope) {
+                var quota = RetentionRule(name: name, recipient: recipient, isPrefix: false)
+                quota.limits = state.consumers.sizeLimits(of: name) ?? RetentionPolicy()
+                quota.whenFull = .refuse
+                add(to: .queue(name), under: quota)
+            }
+        }
+        return demands
+    }
+}

@@ -1,0 +1,88 @@
+import Messaging
+
+/// Tracks the messages that the `UsageLedger` has yet to count. `UsageUpdate` reads them.
+///
+/// A new ledger must count all stored messages. Later, some changes affect too many messages to follow one by one: for
+/// example a new `keep` consumer for existing messages. The ledger then resets the tallies concerned, and counts them
+/// again. Meanwhile these tallies are too low, so a quota or a limit never acts too early.
+struct Recount: Sendable {
+    /// The tallies that a scan fills.
+    fileprivate enum Scope {
+        /// Each has the last id to count.
+        case only([TallyKey: UInt64])
+        /// A pool does not list its recipients, so its recount lists those to skip.
+        case allExcept(Set<TallyKey>)
+        case all
+    }
+
+    /// A scan of the log in id order.
+    struct Scan: Sendable {
+        /// The scan has counted the ids up to this one.
+        var cursor: UInt64
+        /// The last id to count.
+        let end: UInt64
+        fileprivate let scope: Scope
+        var bytesRead = 0
+
+        /// The last id to count for a tally; 0 for none.
+        fileprivate func end(for key: TallyKey) -> UInt64 {
+            switch scope {
+            case .only(let ends): ends[key] ?? 0
+            case .allExcept(let exempt): exempt.contains(key) ? 0 : end
+            case .all: end
+            }
+        }
+    }
+
+    /// The scan in progress.
+    var scan: Scan?
+    /// The tallies for the next scan, each with the last id to count.
+    private var waiting: [TallyKey: UInt64] = [:]
+    /// No message of a waiting tally has an id up to this one.
+    private var waitingAfter = UInt64.max
+
+    init() {}
+
+    /// Counts all messages up to an id, except those of the exempt recipients.
+    init(through end: UInt64, except exempt: Set<TallyKey>? = nil) {
+        scan = Scan(cursor: 0, end: end, scope: exempt.map { .allExcept($0) } ?? .all)
+    }
+
+    /// Whether the ledger is complete.
+    var isIdle: Bool { scan == nil && waiting.isEmpty }
+    /// Whether all tallies are being counted.
+    var isRebuilding: Bool { if case .all? = scan?.scope { true } else { false } }
+    /// Whether a scan continues regardless of the pause between recounts.
+    var isInProgress: Bool { isRebuilding || (scan?.bytesRead ?? 0) > 0 }
+
+    /// Whether some messages of this tally may not be counted yet.
+    func covers(_ key: TallyKey) -> Bool { waiting[key] != nil || (scan?.end(for: key) ?? 0) > 0 }
+
+    /// Whether the ledger includes the message with this id.
+    func isCounted(_ id: UInt64, in key: TallyKey) -> Bool {
+        if !waiting.isEmpty, let last = waiting[key] { return id > last }
+        guard let scan, id > scan.cursor else { return true }
+        return id > scan.end(for: key)
+    }
+
+    /// Whether the current scan must count the message with this id.
+    func isScanned(_ id: UInt64, in key: TallyKey) -> Bool {
+        waiting[key] == nil && !isCounted(id, in: key)
+    }
+
+    /// Records that a tally was reset while `last` was the last entry.
+    mutating func add(_ key: TallyKey, firstID: UInt64, through last: UInt64) {
+        // A tally that was incomplete may have earlier messages than it knows of.
+        if let scan, covers(key) { waitingAfter = min(waitingAfter, scan.cursor) }
+        waitingAfter = min(waitingAfter, firstID - 1)
+        waiting[key] = last
+    }
+
+    /// Begins one scan for all waiting tallies, unless a scan is in progress.
+    mutating func begin() {
+        guard scan == nil, let end = waiting.values.max() else { return }
+        scan = Scan(cursor: waitingAfter, end: end, scope: .only(waiting))
+        waiting = [:]
+        waitingAfter = .max
+    }
+}

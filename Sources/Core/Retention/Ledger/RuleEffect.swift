@@ -1,0 +1,29 @@
+import Messaging
+import TandemConsumers
+
+/// The parts of a rule that decide the categories and deadlines of a recipient's messages. If they change, the ledger
+/// must count those messages again.
+struct RuleEffect: Equatable {
+    private let maxAge: UInt64?
+    /// Whether a message can be `held`.
+    private let mayHold: Bool
+    /// Whether the rule replaces a queue's `removeHandled`.
+    private let overridesCleanup: Bool
+    /// Whether a message can be `rejected`.
+    let mayReject: Bool
+
+    /// - Parameter states: the consumers before and after the change.
+    init(on recipient: ExactText, rules: RetentionRules, _ states: [ConsumerState]) {
+        guard let rule = rules.rule(for: recipient.text) else {
+            maxAge = nil
+            mayHold = false
+            overridesCleanup = false
+            mayReject = false
+            return
+        }
+        maxAge = rule.activeMaxAge
+        mayHold = rule.removesHandled && states.contains(where: \.hasConsumerWithoutKeep)
+        overridesCleanup = states.contains { $0.hasCleanup(for: recipient) }
+        mayReject = overridesCleanup && rule.isQueueQuota
+    }
+}

@@ -1,0 +1,284 @@
+import Messaging
+import TandemConsumers
+import TandemStateMachine
+
+/// What each recipient stores, as of one applied state. Every data node derives a ledger from its log.
+///
+/// The invariant: the tallies are the sum of the charges of all stored items under `state`, except for the items that
+/// `recount` has yet to count. `UsageUpdate` keeps it true when the state advances. Copying a ledger is cheap.
+///
+/// All counted messages of a recipient are in one primary tally: its own if it has one, and otherwise its pool. It
+/// always has its own if a decision needs that. Others get one only while there are few tallies, for the usage report.
+struct UsageLedger: Sendable {
+    /// Names the messages of one tally and category that become `finished` at the same time.
+    struct Deadline: Comparable, Hashable, Sendable {
+        let time: UInt64
+        let key: TallyKey
+        let category: RetentionCategory
+
+        static func < (left: Self, right: Self) -> Bool {
+            (left.time, left.key, left.category.rawValue) < (right.time, right.key, right.category.rawValue)
+        }
+    }
+
+    /// Results get tallies of their own only below this fraction of `talliesMax`, so that they displace no recipient.
+    private static let resultsDivisor = 50
+    static let precisionMax = 12
+
+    /// The state under which the items are charged.
+    var state: ReplicatedState
+    /// The amount of each recipient, pool, queue and window. No tally is empty.
+    private(set) var tallies = SortedMap<TallyKey, Tally>()
+    /// The number of `finished` messages in all tallies.
+    private(set) var finishedCount = 0
+    /// The last record that removed users' text from the state, which an erasure must then remove from the log.
+    var lastErasableRecord: UInt64 = 0
+    /// The messages that the tallies still lack.
+    var recount = Recount()
+    /// Grows with the bytes of all charges, so it tells whether and how much the ledger has changed.
+    private(set) var version: UInt64 = 0
+
+    // Times are in milliseconds since 1970.
+
+    /// The amounts that become `finished` in the future, earliest first.
+    private(set) var deadlines = SortedMap<Deadline, Amount>()
+    /// The deadlines up to this time have passed.
+    private(set) var time: UInt64 = 0
+    /// Deadlines are rounded up by at most `2^-precision` of the message's lifetime, which bounds their number.
+    let precision: Int
+    /// `Aging` has finished the messages whose exact deadlines are up to this time.
+    var agedThrough: UInt64 = 0
+    /// No exact deadline passes before this time; nil if there is none. It is not saved.
+    var nextAging: UInt64?
+
+    /// The windows of the recipients that fill a size limit.
+    var windows = SortedMap<WindowKey, LimitWindow>()
+    /// No window has a later cutoff.
+    var lastCutoff: UInt64 = 0
+    /// For each recipient, the id through which its rule drops its jobs. The tallies of queues omit those jobs.
+    var droppedThrough = SortedMap<ExactText, UInt64>()
+    /// The recipients whose windows may have to open, move or end.
+    var dirtyRecipients = SortedMap<ExactText, Void>()
+    /// The last dirty recipient that `WindowUpdate` has visited; nil if it has visited all.
+    var windowCursor: ExactText?
+
+    /// An empty ledger that must count everything stored.
+    init(rebuilding state: ReplicatedState, precision: Int, after previous: UsageLedger?) {
+        self.state = state
+        self.precision = precision
+        recount = Recount(through: state.broker.appliedIndex)
+        version = (previous?.version ?? 0) + 1
+    }
+
+    /// A complete ledger from saved parts.
+    init(
+        state: ReplicatedState,
+        precision: Int,
+        time: UInt64,
+        tallies: SortedMap<TallyKey, Tally>,
+        deadlines: SortedMap<Deadline, Amount>
+    ) {
+        self.state = state
+        self.precision = precision
+        self.time = time
+        self.tallies = tallies
+        self.deadlines = deadlines
+        finishedCount = tallies.reduce(0) { $0 + $1.value[.finished].messages }
+    }
+
+    /// The index of the last entry that the ledger includes.
+    var basis: UInt64 { state.broker.appliedIndex }
+
+    /// Whether `advance(to:)` would finish any message.
+    func hasDeadline(by now: Timestamp?) -> Bool {
+        let first: UInt64? = deadlines.first?.key.time
+        return first.isReached(at: now?.millisecondsSinceEpoch ?? 0)
+    }
+
+    /// Whether the message counts as `finished` because its time is over.
+    func hasEnded(_ charge: Charge) -> Bool {
+        charge.deadline.isReached(at: time) || charge.exactDeadline.isReached(at: agedThrough)
+    }
+
+    /// The tallies of the pools. Their keys sort first.
+    var pools: [Tally] { tallies.prefix { $0.key.isPool }.map { $0.value } }
+
+    /// A recipient's own tally, if it has one.
+    func tally(of recipient: ExactText) -> Tally? { tallies[.recipient(recipient)] }
+
+    /// The key of the primary tally that has a recipient's counted messages.
+    func key(of recipient: ExactText) -> TallyKey {
+        tally(of: recipient) == nil ? .pool(of: recipient, under: rule(for: recipient)) : .recipient(recipient)
+    }
+
+    func rule(for recipient: ExactText) -> RetentionRule? { state.broker.compaction.rules.rule(for: recipient.text) }
+
+    /// The rule of the recipients in a primary tally.
+    func rule(of key: TallyKey) -> RetentionRule? {
+        switch key {
+        case .recipient(let recipient): rule(for: recipient)
+        case .pool(let name), .resultPool(let name): state.broker.compaction.rules[name]
+        case .queue, .window: nil
+        }
+    }
+
+    /// The recipients of a filter that have tallies of their own.
+    func recipients(matching filter: MessageFilter) -> [ExactText] {
+        guard filter.recipientNames.isEmpty else { return filter.recipientNames.filter { tally(of: $0) != nil } }
+        let prefix = filter.recipientPrefix ?? ""
+        var found = tally(of: prefix) == nil ? [] : [prefix]
+        for (key, _) in tallies.elements(after: .recipient(prefix)) {
+            guard let recipient = key.ownRecipient, recipient.hasPrefix(prefix) else { break }
+            found.append(recipient)
+        }
+        return found
+    }
+
+    // MARK: Collecting changes
+
+    /// Adds a charge to the primary tally of its recipient. A sign of -1 cancels one that `changes` already has.
+    func addPrimary(
+        _ charge: Charge,
+        of id: UInt64,
+        sign: Int = 1,
+        by rules: ChargeRules,
+        to changes: inout LedgerChanges
+    ) {
+        let slot = slot(for: charge.recipient, rules, &changes)
+        changes.add(charge, of: id, sign: sign, hasEnded: hasEnded(charge), in: slot)
+        guard rules.isPlain(charge), windowKeys(of: charge.recipient).isEmpty else { return }
+        changes.markPlain(slot, of: charge.recipient)
+    }
+
+    /// Adds a charge to the tallies of the queues and windows that include it. A sign of -1 subtracts it.
+    func addSecondary(_ charge: Charge, of id: UInt64, sign: Int, to changes: inout LedgerChanges) {
+        for key in queues(counting: charge, of: id) where recount.isCounted(id, in: key) {
+            add(charge, of: id, sign: sign, to: &changes, under: key)
+        }
+        guard charge.category != .scheduled else { return }
+        for key in windowKeys(of: charge.recipient, containing: id) {
+            add(charge, of: id, sign: sign, to: &changes, under: .window(key))
+        }
+    }
+
+    /// Adds a charge to one tally. A sign of -1 subtracts it.
+    func add(_ charge: Charge, of id: UInt64, sign: Int, to changes: inout LedgerChanges, under key: TallyKey) {
+        let slot = changes.slot(for: key)
+        changes.add(charge, of: id, sign: sign, hasEnded: hasEnded(charge), in: slot)
+    }
+
+    /// Replaces the charge of an item that the ledger's state has. Nil stands for no charge.
+    func replace(
+        _ old: Charge?,
+        with new: Charge?,
+        of id: UInt64,
+        by rules: ChargeRules,
+        in changes: inout LedgerChanges
+    ) {
+        if let old { addSecondary(old, of: id, sign: -1, to: &changes) }
+        if let new { addSecondary(new, of: id, sign: 1, to: &changes) }
+        guard let recipient = (old ?? new)?.recipient else { return }
+        // A recount will charge the item when it gets there.
+        guard recount.isCounted(id, in: .recipient(recipient)) else { return }
+        if let old { add(old, of: id, sign: -1, to: &changes, under: key(of: recipient)) }
+        if let new { addPrimary(new, of: id, by: rules, to: &changes) }
+    }
+
+    /// Chooses between a recipient's own tally and its pool.
+    private func slot(for recipient: ExactText, _ rules: ChargeRules, _ changes: inout LedgerChanges) -> Int {
+        let own = TallyKey.recipient(recipient)
+        if let slot = changes.existingSlot(for: own) { return slot }
+        // Far below the bound, the recipient gets a tally in any case. That saves the search for it.
+        let count = tallies.count + changes.newCount
+        let isCrowded = count >= changes.talliesMax / 2
+        let mayBePooled = isCrowded || hasOrdinaryPool || recipient.isJobResult
+        if mayBePooled, tallies[own] != nil { return changes.slot(for: own) }
+        if mayBePooled, let pool = rules.pool(of: recipient) {
+            // A pool that is not empty may have earlier messages of this recipient.
+            if let slot = changes.existingSlot(for: pool) { return slot }
+            let most = changes.talliesMax / (recipient.isJobResult ? Self.resultsDivisor : 1)
+            if tallies[pool] != nil || count >= most { return changes.slot(for: pool) }
+        }
+        changes.newCount += 1
+        return changes.slot(for: own)
+    }
+
+    /// Whether there is a pool for other recipients than those of results.
+    private var hasOrdinaryPool: Bool { if case .pool? = tallies.first?.key { true } else { false } }
+
+    // MARK: Changing
+
+    mutating func apply(_ changes: LedgerChanges) {
+        version += UInt64(changes.bytes)
+        for (key, change) in changes.tallies { update(key) { $0.add(change) } }
+        for (deadline, change) in changes.deadlines {
+            deadlines.update(deadline, default: .zero) { amount in
+                amount += change
+                return amount != .zero
+            }
+        }
+    }
+
+    /// Finishes the messages whose deadlines have passed.
+    mutating func advance(to now: Timestamp) {
+        time = max(time, now.millisecondsSinceEpoch)
+        while let (deadline, amount) = deadlines.first, deadline.time <= time {
+            deadlines.remove(deadline)
+            version += UInt64(amount.bytes.magnitude)
+            update(deadline.key) { tally in
+                tally[deadline.category] -= amount
+                tally[.finished] += amount
+            }
+        }
+    }
+
+    /// Empties the tallies of these recipients, so that a recount fills them again.
+    mutating func reset(_ recipients: Set<ExactText>) {
+        let keys = Set(recipients.map(TallyKey.recipient))
+        for key in keys {
+            if let tally = tallies[key] { recount.add(key, firstID: tally.firstID, through: basis) }
+        }
+        removeTallies(keys)
+    }
+
+    /// Empties the pools, and all other tallies except those that are complete and exempt.
+    mutating func resetAll(except isExempt: (TallyKey, Tally) -> Bool) {
+        var exempt: Set<TallyKey> = []
+        var others: Set<TallyKey> = []
+        for (key, tally) in tallies {
+            let stays = !key.isPool && !recount.covers(key) && isExempt(key, tally)
+            if stays { exempt.insert(key) } else { others.insert(key) }
+        }
+        recount = Recount(through: basis, except: recount.isRebuilding ? nil : exempt)
+        removeTallies(others)
+    }
+
+    /// Removes tallies with their deadlines. Also closes the windows that they name, and those of their recipients.
+    mutating func removeTallies(_ keys: Set<TallyKey>) {
+        guard !keys.isEmpty else { return }
+        version += 1
+        let recipientWindows = keys.compactMap(\.ownRecipient).flatMap { windowKeys(of: $0) }
+        let keys = keys.union(recipientWindows.map(TallyKey.window))
+        for key in keys {
+            update(key) { $0 = Tally() }
+            if case .window(let window) = key { closeWindow(window) }
+        }
+        for (deadline, _) in deadlines where keys.contains(deadline.key) { deadlines.remove(deadline) }
+    }
+
+    private mutating func update(_ key: TallyKey, _ body: (inout Tally) -> Void) {
+        var finished = 0
+        let isComplete = recount.isIdle
+        tallies.update(key, default: Tally()) { [version] tally in
+            finished -= tally[.finished].messages
+            body(&tally)
+            if key.isSecondary { tally[.finished] = .zero }
+            assert(key.isSecondary || !isComplete || tally.stored.messages >= 0, "a charge was subtracted twice")
+            finished += tally[.finished].messages
+            tally.version = version
+            return !tally.isEmpty
+        }
+        finishedCount += finished
+        if let recipient = key.ownRecipient { markDirty(recipient) }
+    }
+}

@@ -1,0 +1,212 @@
+import Messaging
+import TandemConsumers
+import TandemRaft
+import TandemStateMachine
+import TandemStorage
+
+/// Keeps a `UsageLedger` close to the applied state, on every data node, so that a new primary starts with it.
+///
+/// At most one `UsageUpdate` is in flight. One begins with each periodic check, after many entries, and when a quota or
+/// a trim waits for it. None begins while nothing has changed.
+final class UsageTracker: RetentionComponent {
+    let context: RetentionContext
+    /// The result of the last update.
+    private var snapshot: UsageUpdate.Snapshot?
+    private var isUpdating = false
+    /// Whether a periodic update should begin.
+    private var isDue = true
+    /// The entries that were applied since an update was last due, so that the next one need not read them. `bytes`
+    /// includes those that did not fit.
+    private var applied: (runs: [[Entry]], bytes: Int) = ([], 0)
+    /// About how many existing tallies the last update changed.
+    private var revisitedTallies = 0
+    /// Whether the last update could not read the log. Nothing waits for the ledger then.
+    private(set) var hasFailed = false
+    /// Whether a quota waits for the next update.
+    private var isNextRequested = false
+    /// Whether a quota waits for the update in flight.
+    private var isCurrentRequested = false
+    /// When the last requested update arrived.
+    private var refreshedAt: Instant?
+    /// When the ledger last became incomplete.
+    private var recountBegan = Instant.zero
+    /// Recounts and saves are paced by their size. These are the ends of the pauses.
+    private var nextRecount = Instant.zero
+    private var nextSave = Instant.zero
+    /// The applied index at recent periodic checks, oldest first.
+    private var recentIndexes: [(at: Instant, index: UInt64)] = []
+    /// The last id that is old enough for a size limit to hide it.
+    private var lastDisplaceable: UInt64 = 0
+    /// Whether the current round of `WindowUpdate`s must be followed by another.
+    private var hasMovingWindow = false
+    /// The first message that the policy may newly remove, because no `keep` consumer protects it any more.
+    /// The cleaner clears it.
+    var firstReleased: UInt64?
+
+    private static let bufferedBytesMax = 8 << 20
+    /// Bounds the memory that one update needs for its changes.
+    private static let bytesPerUpdateMax = 16 << 20
+    /// The entries that make it worth visiting a tally again before the periodic check.
+    private static let bytesPerTally = 2 << 10
+    /// Bounds the work of `overdue` in one turn.
+    private static let overdueMax = 2000
+    /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
+    private static let recountWait = Duration.seconds(1)
+
+    init(_ context: RetentionContext) { self.context = context }
+
+    var ledger: UsageLedger? { snapshot?.ledger }
+    var basis: UInt64 { snapshot?.ledger.basis ?? 0 }
+    /// Whether the first update since the node started is in flight. Until it ends, every recipient looks empty.
+    var isLoading: Bool { isUpdating && !hasFailed && snapshot == nil }
+    /// False if the ledger shows that no stored message has expired.
+    var mayHaveExpired: Bool {
+        guard !hasFailed, let ledger else { return true }
+        return ledger.finishedCount > 0 || !ledger.recount.isIdle
+    }
+
+    /// Whether some windows may have to move.
+    var hasDirtyRecipients: Bool { !(ledger?.dirtyRecipients.isEmpty ?? true) }
+
+    /// Whether this node keeps a ledger, and can read the messages of the applied state.
+    private var isTracking: Bool { isEnabled && !host.isWitness && broker.awaitedCarry == nil }
+
+    /// The index through which the log may be trimmed, because no update will read those entries.
+    var releasedThrough: UInt64 {
+        guard isTracking, !hasFailed else { return .max }
+        return ledger.map { LogContents($0.state.broker).cutThrough } ?? 0
+    }
+
+    /// Whether the ledger has everything that was applied, or did when a waiting request asked for it.
+    var isFresh: Bool { refreshedAt == now || hasFailed || !isBehind }
+
+    /// Ends the pause before a recount of this tally, because its quota needs the result. Returns whether the
+    /// recount has just begun, so that it is worth waiting for.
+    func expediteRecount(of key: TallyKey) -> Bool {
+        guard let recount = snapshot?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
+        guard recount.covers(key) else { return false }
+        if nextRecount > now {
+            nextRecount = now
+            recountBegan = now
+            isDue = true
+        }
+        return now.since(recountBegan) < Self.recountWait
+    }
+
+    /// The messages that have expired or aged by a clock that is not trusted, so that the ledger still counts them. A
+    /// quota may ignore them, because that removes nothing.
+    func overdue(in key: TallyKey, under rule: RetentionRule) -> Amount {
+        guard host.trustedTime == nil, let ledger else { return .zero }
+        let time = host.time.millisecondsSinceEpoch
+        var tally = Tally()
+        for (entry, amount) in ledger.deadlines.prefix(Self.overdueMax) {
+            guard entry.time <= time else { break }
+            if entry.key == key { tally[entry.category] += amount }
+        }
+        return tally.kept(under: rule)
+    }
+
+    private var isBehind: Bool {
+        guard let ledger else { return true }
+        return ledger.basis < appliedIndex || ledger.hasDeadline(by: host.trustedTime)
+    }
+
+    /// Called with each tick, and when a trim waits.
+    func tick() { isDue = true }
+
+    /// Buffers consecutive entries that were just applied.
+    func offer(_ entries: [Entry]) {
+        if !entries.isEmpty, applied.bytes < Self.bufferedBytesMax { applied.runs.append(entries) }
+        for position in entries.indices { applied.bytes += entries[position].payload.count + Entry.overhead }
+    }
+
+    /// Called when a snapshot replaces the state, because it may have another history.
+    func discardOffered() { applied = ([], 0) }
+
+    /// Updates the ledger as soon as possible.
+    func refresh() {
+        isNextRequested = true
+        check()
+    }
+
+    /// An early update avoids reading the log, but costs more than that if many recipients recur.
+    private var bytesPerUpdate: Int {
+        min(max(revisitedTallies * Self.bytesPerTally, Self.bufferedBytesMax / 2), Self.bytesPerUpdateMax)
+    }
+
+    /// Begins an update if one is due.
+    func check() {
+        guard !isUpdating else { return }
+        let isFarBehind = applied.bytes >= bytesPerUpdate
+        if isDue || isNextRequested || isFarBehind { begin() }
+    }
+
+    /// A size limit hides a message only after two periodic checks, so that a subscriber that keeps up gets all of a
+    /// burst.
+    private func advanceDisplaceable() {
+        let grace = tuning.tickInterval * 3 / 2
+        if recentIndexes.last?.index != broker.appliedIndex { recentIndexes.append((now, broker.appliedIndex)) }
+        let isAllOld = Expiry.after(grace * 2).moment(since: broker.latestStamp.timestamp) < host.time
+        while let first = recentIndexes.first, isAllOld || now.since(first.at) >= grace {
+            lastDisplaceable = recentIndexes.removeFirst().index
+        }
+    }
+
+    private func begin() {
+        // An update that a quota waits for must be quick.
+        let movesWindows = isDue
+        if movesWindows { advanceDisplaceable() }
+        isCurrentRequested = isNextRequested
+        isNextRequested = false
+        isDue = false
+        defer { discardOffered() }
+        let mayBeginRecount = now >= nextRecount
+        let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
+        let needsSaving = snapshot?.needsSaving ?? false
+        let canSave = needsSaving && now >= nextSave && !disk.isShortOfSpace
+        let canMove = movesWindows && hasDirtyRecipients
+        let nextAging: UInt64? = ledger?.nextAging
+        let canAge = nextAging.isReached(at: host.trustedTime?.millisecondsSinceEpoch ?? 0)
+        guard isTracking, isBehind || canRecount || canSave || canMove || canAge else { return }
+        isUpdating = true
+        let update = UsageUpdate(
+            snapshot: snapshot,
+            state: state,
+            applied: applied.runs,
+            now: host.trustedTime,
+            tuning: tuning,
+            mayBeginRecount: mayBeginRecount,
+            maySave: !disk.isShortOfSpace,
+            hasSaveIntervalPassed: now >= nextSave,
+            lastDisplaceable: movesWindows ? lastDisplaceable : nil
+        )
+        host.begin(update)
+    }
+
+    /// Returns whether the update was a periodic one.
+    ///
+    /// - Parameter result: nil if the log could not be read. The next periodic check retries.
+    func finish(_ result: UsageUpdate.Result?) -> Bool {
+        assert(isUpdating, "a result needs an update")
+        isUpdating = false
+        hasFailed = result == nil
+        guard let result else { return false }
+        let wasIdle = snapshot?.ledger.recount.isIdle ?? true
+        let ledger = result.snapshot.ledger
+        snapshot = result.snapshot
+        revisitedTallies = result.revisitedTallies
+        if isCurrentRequested { refreshedAt = now }
+        if wasIdle, !ledger.recount.isIdle { recountBegan = now }
+        firstReleased = earlier(firstReleased, result.firstReleased)
+        let options = ledger.state.broker.compaction.options
+        if let bytes = result.recountedBytes {
+            nextRecount = now + tuning.pause(afterScanOf: bytes / 10, under: options)
+        }
+        if let bytes = result.savedBytes { nextSave = now + tuning.pause(afterScanOf: bytes, under: options) }
+        if result.hasMovingWindow { hasMovingWindow = true }
+        let hasMoreWork = !ledger.recount.isIdle || hasMovingWindow || ledger.windowCursor != nil
+        if hasMoreWork, !result.isAhead { isDue = true }
+        if ledger.windowCursor == nil { hasMovingWindow = false }
+        return !isCurrentRequested
+    }
+}

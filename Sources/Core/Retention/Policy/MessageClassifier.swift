@@ -1,0 +1,66 @@
+package import Messaging
+package import TandemConsumers
+import TandemStateMachine
+
+/// Decides what consumers and retention rules mean for a message. Deletion and expiry override the result.
+///
+/// The decision needs no clock and no log, so it also works for a state that is only planned. `RemovalTerms.fate`
+/// compares it with the time and the size limits, and the `UsageLedger` sums it.
+package final class MessageClassifier: Sendable {
+    let rules: RetentionRules
+    package let keeping: KeepingConsumers
+    /// Whether any consumer has `keep` or a cleanup. Otherwise all messages are `unclaimed`.
+    let hasClaims: Bool
+
+    package init(_ consumers: ConsumerState, _ rules: RetentionRules) {
+        self.rules = rules
+        keeping = KeepingConsumers(consumers)
+        hasClaims = consumers.hasKeepingConsumer || consumers.hasCleanup
+    }
+
+    package func terms(of id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, expires: Timestamp?) -> RemovalTerms
+    {
+        var terms = RemovalTerms(sent: stamp.timestamp, rule: rules.rule(for: envelope.recipient))
+        if hasClaims { addClaims(on: id, envelope, stamp: stamp, to: &terms) }
+        // Another queue's prefix can cover the result of a job, whose sender may ask for it until it expires.
+        if let expires, let age = terms.cleanupAge, ExactText(envelope.recipient).isJobResult {
+            terms.cleanupAge = max(age, max(expires, terms.sent).duration(since: terms.sent))
+        }
+        return terms
+    }
+
+    /// Sets the category and the cleanup, which depend on the consumers that match the message.
+    private func addClaims(on id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, to terms: inout RemovalTerms) {
+        let cleanupAge = keeping.removalAge(of: id, envelope, stamp: stamp)
+        // Unlike `== nil`, this does not copy the rule for each message.
+        if case .none = terms.rule { terms.cleanupAge = cleanupAge }
+        terms.awaiting = keeping.awaiting(id, envelope)
+        guard terms.awaiting.isEmpty else {
+            terms.category = .unhandled
+            return
+        }
+        let isClaimed = terms.cleanupAge != nil || keeping.receive(envelope, id: id)
+        guard isClaimed else {
+            if cleanupAge != nil, let rule = terms.rule, rule.isQueueQuota { terms.category = .rejected }
+            return
+        }
+        terms.category = .handled
+        guard terms.releaseAge != nil else { return }
+        if !keeping.othersAwaiting(id, envelope).isEmpty { terms.category = .held }
+    }
+}
+
+extension ExactText {
+    private static let reversedResultsMark = Array(".results.".utf8.reversed())
+
+    /// Whether this recipient has the form `QUEUE.results.ID`, which the client packages use for a single message.
+    var isJobResult: Bool {
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        return text.utf8.reversed().drop { digits.contains($0) }.starts(with: Self.reversedResultsMark)
+    }
+}
+
+extension ReplicatedState {
+    /// Whether a rule or a cleanup may replace the policy for some messages.
+    var exemptsFromPolicy: Bool { !broker.compaction.rules.isEmpty || consumers.hasCleanup }
+}

@@ -1,0 +1,32 @@
+package import Messaging
+import TandemRaft
+
+/// The messages that this node, as the primary, deleted before a `keep` consumer had handled them.
+package struct UnhandledRemovals: Hashable, Sendable {
+    /// The total since the node started. A message counts once for each consumer that lost it.
+    package private(set) var total = 0
+    /// The number of lost messages for each consumer that lost any within `reportTime`.
+    package private(set) var recent: [ExactText: Int] = [:]
+    /// When each consumer leaves `recent`.
+    private var reportUntil: [ExactText: Instant] = [:]
+
+    static let reportTime = Duration.seconds(3600)
+
+    package init() {}
+
+    /// Counts a consumer's lost messages. Returns true if the consumer was not in `recent` yet.
+    mutating func add(_ count: Int, of name: ExactText, now: Instant) -> Bool {
+        let isNew = recent[name] == nil
+        total += count
+        recent[name, default: 0] += count
+        reportUntil[name] = now + Self.reportTime
+        return isNew
+    }
+
+    mutating func expire(now: Instant) {
+        for (name, end) in reportUntil where end <= now {
+            recent[name] = nil
+            reportUntil[name] = nil
+        }
+    }
+}
