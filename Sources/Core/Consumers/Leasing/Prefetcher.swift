@@ -47,9 +47,16 @@ struct Prefetcher {
 
     /// Why a message is lost, so that it can no longer be leased; nil if it is not.
     func loss(of message: Message) -> JobOutcome? {
-        if context.state.deleted.contains(message.id) { return .deleted }
-        if context.hasExpired(message.expires) { return .expired }
-        return context.isBeyondLimit(message) ? .beyondLimit : nil
+        let isDeleted = context.state.deleted.contains(message.id)
+        let visibility = Visibility(isDeleted: isDeleted, expires: message.expires, now: context.trustedNow) {
+            context.isBeyondLimit(message) ? .beyondLimit(isGap: true) : nil
+        }
+        switch visibility {
+        case .visible: return nil
+        case .deleted: return .deleted
+        case .expired: return .expired
+        case .beyondLimit: return .beyondLimit
+        }
     }
 
     /// The lane that has the first unread message, or that must be read to find it.
