@@ -166,7 +166,7 @@ package final class ReplicaCore: ReplicaComponent {
         advance()
         if !applier.receivedSnapshots.isEmpty { applier.receivedSnapshots = [] }
         begin(.maintenance)
-        if applier.state.hasRecords { disk.update(for: applier.state) }
+        if applier.hasRecords { disk.update(for: applier.state) }
         if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }

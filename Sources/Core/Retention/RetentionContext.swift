@@ -1,4 +1,5 @@
 import Messaging
+import TandemConsumers
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -41,11 +42,11 @@ extension RetentionComponent {
     var disk: any RetentionDisk { context.disk }
     var now: Instant { context.host.now }
     var appliedIndex: UInt64 { context.applied.state.broker.appliedIndex }
-
-    // `_read` avoids copying these large values.
-    var tuning: RetentionTuning { @inline(__always) _read { yield context.tuning } }
-    var state: ReplicatedState { @inline(__always) _read { yield context.applied.state } }
-    var broker: Broker { @inline(__always) _read { yield context.applied.state.broker } }
+    var tuning: RetentionTuning { context.tuning }
+    /// Prefer `broker` or `consumers` on the path of a write, because each copies only its part.
+    var state: ReplicatedState { context.applied.state }
+    var broker: Broker { context.applied.state.broker }
+    var consumers: ConsumerState { context.applied.state.consumers }
 
     /// Whether this cluster can read carries. Until it can, nothing is counted or removed.
     var isEnabled: Bool { tuning.isEnabled && node.membership.format.allows(.compaction) }

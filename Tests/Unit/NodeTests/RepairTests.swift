@@ -202,10 +202,14 @@ final class RepairTests: XCTestCase {
         try cluster.eventually("it has all of them") { applied(damaged) >= last ? true : nil }
         try cluster.stop(damaged)
         try flip("message 7.", on: damaged)
-        try cluster.eventually("the others keep 20") { () -> Bool? in
+        // Set the policy only once, because each change discards the cleaner's run in flight.
+        let policy = RetentionPolicy(maxMessages: 20)
+        try cluster.eventually("the policy is set") { () -> Bool? in
             guard let replica = try? cluster.primary().running?.replica else { return nil }
-            _ = try? cluster.wait { done in replica.retain(.policy(RetentionPolicy(maxMessages: 20)), completion: done)
-            }
+            let outcome = try? cluster.wait { done in replica.retain(.policy(policy), completion: done) }
+            return outcome == .set ? true : nil
+        }
+        try cluster.eventually("the others keep 20") { () -> Bool? in
             let bases = cluster.nodes.compactMap { $0.running?.directory.log.summary.base.index }
             return bases.allSatisfy { $0 > 8 } ? true : nil
         }

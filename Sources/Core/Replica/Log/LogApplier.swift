@@ -41,13 +41,12 @@ package final class LogApplier: ReplicaComponent {
         publish(nil)
     }
 
-    package private(set) var state: ReplicatedState {
-        @inline(__always) _read { yield applied.state }
-        @inline(__always) _modify { yield &applied.state }
-    }
-    package var broker: Broker { @inline(__always) _read { yield state.broker } }
-    package var consumers: ConsumerState { @inline(__always) _read { yield state.consumers } }
-    package var appliedIndex: UInt64 { state.broker.appliedIndex }
+    // Not `_read`: unoptimized code of Swift 6.3 would use a large member of the yielded value after freeing it.
+    package var state: ReplicatedState { applied.state }
+    package var broker: Broker { @inline(__always) _read { yield applied.state.broker } }
+    package var consumers: ConsumerState { @inline(__always) _read { yield applied.state.consumers } }
+    package var appliedIndex: UInt64 { applied.state.broker.appliedIndex }
+    var hasRecords: Bool { applied.state.hasRecords }
     package var isInstallingSnapshot: Bool { installing != nil }
     package var hasBacklog: Bool { installing == nil && !awaitsRepair && appliedIndex < applicable.rawValue }
 
@@ -63,7 +62,7 @@ package final class LogApplier: ReplicaComponent {
     private func publish(_ messages: [Message]?) {
         shell.enforce(broker.revocations)
         var messages = messages
-        if state.hasRecords {
+        if applied.state.hasRecords {
             let deleted = consumers.deleted
             shell.hide(deleted)
             // Omit deleted messages. A node that catches up may apply a message and its deletion in one turn.
@@ -111,7 +110,7 @@ package final class LogApplier: ReplicaComponent {
                 context.observer?.applied(entry)
             }
             retention.entriesApplied(entries)
-            checkpoints.stateBytes = state.checkpointBytes
+            checkpoints.stateBytes = applied.state.checkpointBytes
             if checkpoints.isDue { saveCheckpoint() }
         } catch let error as StorageError where error.isCorruption {
             awaitsRepair = true
@@ -133,18 +132,18 @@ package final class LogApplier: ReplicaComponent {
             if Carry.isCarry(entry.payload), entry.kind == .record {
                 let carry = try Carry(payload: entry.payload)
                 keys.record(carry.stubs)
-                state.apply(carry, in: entry)
+                applied.state.apply(carry, in: entry)
                 enforceRetention()
                 retention.removalApplied()
                 return nil
             }
             unblocked(try keys.apply(entry))
             if isWanted, entry.kind == .command {
-                return state.broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
+                return applied.state.broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
             }
         }
         let wasComplete = broker.awaitedCarry == nil
-        try state.apply(entry)
+        try applied.state.apply(entry)
         if !wasComplete, broker.awaitedCarry == nil { enforceRetention() }
         switch entry.kind {
         case .directive:
@@ -213,7 +212,7 @@ package final class LogApplier: ReplicaComponent {
 
     /// Replaces the applied state with a snapshot's.
     private func restore(from state: ReplicatedState) {
-        self.state = state
+        applied.state = state
         applicable = max(applicable, LogIndex(broker.appliedIndex))
         // The snapshot covers any corrupt entries that blocked applying.
         awaitsRepair = false
@@ -237,12 +236,12 @@ package final class LogApplier: ReplicaComponent {
             guard broker.appliedIndex >= base.entry.index.rawValue else {
                 return restore(from: try ReplicatedState(base: base.state))
             }
-            try state.awaitCarries(of: context.directory)
+            try applied.state.awaitCarries(of: context.directory)
         } catch {
             return context.fail("can't read the snapshot's state: \(error)")
         }
         if broker.awaitedCarry != nil { enforceRetention() }
-        state.broker.recordLogStart(after: base.entry.index.rawValue)
+        applied.state.broker.recordLogStart(after: base.entry.index.rawValue)
         checkpoints.recordLogStart()
         if checkpoints.isDue { saveCheckpoint() }
         shell.log(.info, "deleted log segments", ["through": "\(base.entry.index)"])

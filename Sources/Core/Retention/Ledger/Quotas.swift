@@ -116,12 +116,12 @@ final class Quotas: RetentionComponent {
     }
 
     private var hasQuota: Bool {
-        broker.compaction.rules.quotaCount > 0 || state.consumers.hasLimitedQueue
+        broker.compaction.rules.quotaCount > 0 || consumers.hasLimitedQueue
     }
 
     /// Whether some entries are neither in the ledger nor in `recent`.
     private func lacksEntries() -> Bool {
-        let change = max(fence.lastRuleChange, state.consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
+        let change = max(fence.lastRuleChange, consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
         if change != lastChange, change <= appliedIndex {
             lastChange = change
             unrecordedThrough = node.lastIndex.rawValue
@@ -191,9 +191,9 @@ final class Quotas: RetentionComponent {
                 demands[position].amount += Amount(messages: 1, bytes: payload.count)
             }
             add(to: .recipient(recipient), under: broker.compaction.rules.rule(for: recipient.text))
-            for name in state.consumers.limitedQueues(receiving: envelope) {
+            for name in consumers.limitedQueues(receiving: envelope) {
                 var quota = RetentionRule(name: name, recipient: recipient, isPrefix: false)
-                quota.limits = state.consumers.sizeLimits(of: name) ?? RetentionPolicy()
+                quota.limits = consumers.sizeLimits(of: name) ?? RetentionPolicy()
                 quota.whenFull = .refuse
                 add(to: .queue(name), under: quota)
             }

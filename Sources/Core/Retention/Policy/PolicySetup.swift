@@ -57,7 +57,7 @@ final class PolicySetup: RetentionComponent {
     /// version 0.2.0 would keep.
     private var mayKeepPerMessage: Bool {
         let isUndecided = broker.compaction.options.keepsPerMessage == nil
-        let isLogHeld = broker.keepHoldsLog && state.consumers.hasKeepingConsumer
+        let isLogHeld = broker.keepHoldsLog && consumers.hasKeepingConsumer
         return fence.leads(since: appliedIndex) && isEnabled && isUndecided && !isLogHeld
     }
 
