@@ -45,9 +45,12 @@ def page(site):
     assert problems == []
 
 
+def search_index():
+    return json.loads((SITE / "search/search_index.json").read_text())
+
+
 def pages():
-    paths = [path.relative_to(SITE) for path in sorted(SITE.rglob("*.html"))]
-    return [str(path) for path in paths if path.parts[0] not in ("404.html", "assets", "source")]
+    return sorted({entry["location"].partition("#")[0] for entry in search_index()["docs"]})
 
 
 @pytest.mark.timeout(900)
@@ -58,7 +61,7 @@ def test_every_page_fits_a_phone_and_draws_its_diagrams(page, site):
         "Element.prototype.attachShadow = function () { return attach.call(this, { mode: 'open' }); };"
     )
     # Each page would spend seconds on indexing the whole manual.
-    index = json.loads((SITE / "search/search_index.json").read_text())
+    index = search_index()
     page.route("**/search_index.json", lambda route: route.fulfill(json=index | {"docs": index["docs"][:1]}))
     page.set_viewport_size(PHONE)
     diagrams = 0
