@@ -31,12 +31,13 @@ struct ItemReader {
 
     /// The number of bytes that visiting each of these ids reads.
     func bytes(ofScattered ids: [UInt64]) -> Int {
+        // A message that no block holds is in the entry whose index is its id.
         let entries = Set(ids.map { contents.directory.block(containing: $0)?.index ?? $0 })
         return entries.reduce(0) { $0 + log.bytes(after: $1 - 1, through: $1) }
     }
 
     /// For reading backwards: the id `start` for which `start + 1...last` takes about one read.
-    func step(before last: UInt64) -> UInt64 {
+    func startOfRead(endingAt last: UInt64) -> UInt64 {
         guard last <= contents.floor else {
             let distance = log.bytes(after: contents.floor, through: last) - Self.readStep
             return distance > 0 ? log.index(beyond: distance, after: contents.floor, through: last) - 1 : contents.floor
@@ -46,7 +47,8 @@ struct ItemReader {
         return (block?.ids.lowerBound ?? 1) - 1
     }
 
-    /// Visits the items in id order, until `bytesRead` reaches `bytesMax`. Returns the last id that it has passed.
+    /// Visits the items in id order, until this reader's total `bytesRead` reaches `bytesMax`.
+    /// Returns the last id that it has passed.
     @discardableResult
     mutating func visit(
         _ ids: ClosedRange<UInt64>,
@@ -69,6 +71,7 @@ struct ItemReader {
             {
                 bytesRead += entry.payload.count + Entry.overhead
                 cursor = entry.index.rawValue
+                // A witness's copy of an entry has no payload, and a carry's items were visited in their block.
                 guard entry.kind.holdsClientData, !entry.payloadElsewhere, !Carry.isCarry(entry.payload) else {
                     continue
                 }

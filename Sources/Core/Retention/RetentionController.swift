@@ -6,7 +6,8 @@ package import TandemStorage
 
 /// The replica's interface to retention. It passes events on to the components, and starts the work that is due.
 ///
-/// `docs/develop/retention.md` describes the components and defines their terms.
+/// `docs/develop/retention.md` describes the components and defines their terms. `RetentionComponent` gives each of
+/// them `node`, `log`, `host` and the applied state.
 package final class RetentionController: RetentionComponent {
     let context: RetentionContext
     let fence: RemovalFence
@@ -51,9 +52,9 @@ package final class RetentionController: RetentionComponent {
 
     /// Starts the ledger update, the trim and the cleaning run that are due. Returns whether it proposed an entry.
     package func check(isInstallingSnapshot: Bool) -> Bool {
-        // Entries of earlier terms may change the policy or add a consumer with `keep`.
+        // A new leader must first apply the entries of earlier terms, which may change the policy or add a queue.
         let isLeading = fence.leads(since: appliedIndex) && node.membership.format.allows(.retention)
-        // A run must see the removals of the previous one.
+        // A tick may start a run, which must see the removals of the previous one. So the tick is postponed.
         let isBusy = isLeading && (cleaner.isRunning || fence.lastRemoval > appliedIndex)
         let isTick = !isBusy && isTickDue(isLeading: isLeading)
         if isTick || trimmer.isDue, !isInstallingSnapshot { trimmer.begin() }
@@ -61,6 +62,7 @@ package final class RetentionController: RetentionComponent {
 
         // An operator who has changed a rule may look at the usage next.
         let lacksRuleChange = usage.basis < fence.lastRuleChange && fence.lastRuleChange <= appliedIndex
+        // `tick` makes an update due, and `check` begins it.
         if lacksRuleChange, !usage.hasFailed { usage.tick() }
         if !isInstallingSnapshot { usage.check() }
 
@@ -96,7 +98,7 @@ package final class RetentionController: RetentionComponent {
 
     /// Checks whether the recipients and queues of a write have space for its messages, and counts a refusal.
     ///
-    /// - Parameter mayWait: if false, the verdict is never `unknown`.
+    /// - Parameter mayWait: if false, the verdict uses the ledger as it is, even if that is behind.
     package func checkQuotas(_ payloads: [[UInt8]], mayWait: Bool) -> QuotaVerdict {
         quotas.check(payloads, mayWait: mayWait)
     }
@@ -140,7 +142,7 @@ package final class RetentionController: RetentionComponent {
         if fence.lastRuleChange > previous { cleaner.recordRuleChange() }
     }
 
-    /// Accounts for the directives of a `SetupTransaction` that was just appended to the log.
+    /// Accounts for directives that were just appended in one batch with records, as an atomic change.
     package func recordRuleChange() {
         fence.recordRuleChange()
         cleaner.recordRuleChange()
@@ -170,10 +172,12 @@ package final class RetentionController: RetentionComponent {
 
     /// - Parameter result: nil if the log could not be read.
     package func usageUpdated(_ result: UsageUpdate.Result?) {
+        // The log may be trimmed as far as the ledger has followed it.
         let released = usage.releasedThrough
-        if usage.finish(result) { cleaner.wake(for: .ledger) }
+        let wasPeriodic = usage.finish(result)
+        if wasPeriodic { cleaner.wake(for: .ledger) }
         if usage.releasedThrough != released { trimmer.isDue = true }
-        // A carry during the update makes the search for cutoffs fail, so repeat it.
+        // If a carry has moved messages during the update, its windows could not find them. Repeat it at once.
         let wasOvertaken = usage.releasedThrough < LogContents(broker).cutThrough
         if wasOvertaken, usage.hasDirtyRecipients { usage.tick() }
     }

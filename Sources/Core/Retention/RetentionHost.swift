@@ -11,9 +11,9 @@ package protocol RetentionHost: AnyObject {
     /// The time by which messages may be removed; nil if the clock may be wrong.
     var trustedTime: Timestamp? { get }
     var isWitness: Bool { get }
-    /// The id through which idempotency keys were evicted to make space for newer ones.
+    /// The id through which the replica has evicted idempotency keys to make space for newer ones.
     var keysEvictedThrough: UInt64 { get }
-    /// The ticket for proposals that no client waits for.
+    /// Raft reports a proposal's outcome under its ticket. This one is for proposals that no client waits for.
     var ownTicket: Ticket { get }
 
     /// A timestamp for a new entry.
@@ -38,7 +38,7 @@ package protocol RetentionHost: AnyObject {
     func warn(_ text: String, _ details: [String: String])
 }
 
-/// The cluster's disk space. Messages must leave a *reserve* for consumer records, and those one for carries.
+/// The cluster's disk space. Messages must leave a *reserve* for records, and records must leave one for carries.
 package protocol RetentionDisk: AnyObject {
     /// The size of the largest segment.
     var segmentBytes: Int { get }
@@ -51,14 +51,14 @@ package protocol RetentionDisk: AnyObject {
     var hasPlenty: Bool { get }
     /// Whether fewer than two segments are free for messages.
     var isShortOfSpace: Bool { get }
-    /// Whether messages don't fit, or recently did not.
+    /// Whether messages don't fit, or did not in the last ten seconds.
     var isRefusingWrites: Bool { get }
     /// Whether a quarter of the reserve for records is used.
     var isReserveLow: Bool { get }
     /// Whether the reserve for carries is untouched.
     var hasCarryReserve: Bool { get }
 
-    /// Whether a proposal fits if it may use all remaining space.
+    /// Whether a proposal of this size fits if it may use all remaining space.
     func hasSpace(usingReserve bytes: Int) -> Bool
 
     /// Whether a member lacked the space for the erasure that began at this index, so that it must be repeated.

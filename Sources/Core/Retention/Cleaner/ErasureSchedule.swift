@@ -9,21 +9,25 @@ struct ErasureSchedule {
     /// - Parameter hasRemovedContent: whether the log holds content to erase; nil while that is unknown.
     func isDue(_ broker: Broker, hasRemovedContent: Bool?, now: Instant) -> Bool {
         let compaction = broker.compaction
-        guard let time = compaction.options.eraseWithin, let hasRemovedContent, !LogContents(broker).isErasing else {
+        guard let eraseWithin = compaction.options.eraseWithin, let hasRemovedContent, !LogContents(broker).isErasing
+        else {
             return false
         }
         // An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
-        if let lastBegan, now.since(lastBegan) < .milliseconds(time / 3) { return false }
-        // Removed content stays in its entry until a trim. Before the first carry, that is any entry up to the floor.
+        if let lastBegan, now.since(lastBegan) < .milliseconds(eraseWithin / 3) { return false }
+        // The ledger does not show what a carry has already removed, but that stays in its entry until a trim. Before
+        // the first carry, the `forget` directives of earlier releases may have left content up to the floor.
         let lastToErase = max(compaction.lastEntryToErase, compaction.lastCarry == nil ? broker.floor : 0)
         return hasRemovedContent || lastToErase > compaction.eraseThrough
     }
 
     /// Returns the directive to propose.
     mutating func begin(under options: RetentionOptions, _ host: any RetentionHost) -> Directive {
-        let time = options.eraseWithin ?? 0
+        assert(options.eraseWithin != nil, "an erasure needs eraseWithin")
+        // A node that has not trimmed by this deadline reports `erasure-overdue`. Waiting took the other half.
+        let allowed = (options.eraseWithin ?? 0) / 2
         lastBegan = host.now
-        let deadline = Timestamp(millisecondsSinceEpoch: host.time.millisecondsSinceEpoch + time / 2)
+        let deadline = Timestamp(millisecondsSinceEpoch: host.time.millisecondsSinceEpoch + allowed)
         return .beginErasure(deadline: min(deadline, .latest))
     }
 }

@@ -46,7 +46,7 @@ struct LimitScan: Sendable {
         cursor = min(cursor, judge.state.broker.appliedIndex)
         while !open.isEmpty, cursor > 0 {
             guard reader.bytesRead < bytesMax else { return false }
-            let start = reader.step(before: cursor)
+            let start = reader.startOfRead(endingAt: cursor)
             var found: [(id: UInt64, bytes: Int, message: RetentionJudge.Facts)] = []
             try reader.visit(start + 1...cursor) { id, payload in
                 // Messages beyond an earlier cutoff count too, so that the new cutoff still removes them.

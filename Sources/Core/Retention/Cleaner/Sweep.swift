@@ -11,8 +11,11 @@ import TandemStorage
 /// An item is in one of two places. Up to the floor it is in a *block* of an earlier carry, and a new carry for the
 /// same ids replaces that block. After the floor it is in its *original* entry, and a new carry advances the floor.
 ///
-/// Old ids can be in new entries, so there are two orders. `compact(through:)` frees the oldest entries, and
-/// `enforcePolicy(after:)` removes the oldest ids. A sweep serves one call of one of them.
+/// A carry moves old ids into a new entry: if entry 9 carries message 1, then message 5 is in an older entry than
+/// message 1. So there are two orders, and a sweep uses only one:
+///
+/// - In log order, `compact(through:)` frees the oldest entries.
+/// - In id order, `enforcePolicy(after:)` removes the oldest ids, and `absorbSmallBlocks` then tidies up.
 struct Sweep {
     private let log: SegmentedLog
     private let contents: LogContents
@@ -24,14 +27,16 @@ struct Sweep {
     var mayCarry: Bool = true
 
     private(set) var carries: [Carry] = []
-    /// The unhandled jobs that the sweep has omitted. Only those within the ids of `carries` are removed.
+    /// The unhandled jobs that the sweep has omitted. This includes those of a carry that was blocked, so
+    /// `CleaningRun.Result` counts only the ones within the ids of `carries`.
     private(set) var casualties: [Casualty] = []
     private(set) var removedMessages: Int = 0
     /// Whether the sweep ended because it was not allowed to carry.
     private(set) var isBlocked: Bool = false
     /// The floor that the log will have once these carries are applied.
     private var floor: UInt64
-    /// The unfinished carry for the latest originals, and the size of its survivors. `closeBlock` sets its last id.
+    /// The unfinished carry for the latest originals, and the size of its survivors. Its ids are a placeholder
+    /// until `closeCarry` sets the last one.
     private var open: Carry
     private var openBytes = 0
     /// The log indexes of the blocks that these carries replace.
@@ -39,7 +44,7 @@ struct Sweep {
 
     /// The most bytes that one read takes. It is small, because the next run reads again what this one leaves unused.
     private static let readStep: Int = 128 << 10
-    /// The read budget that each lost job uses. This bounds the turn in which the replica counts them.
+    /// The read budget that each lost job uses. The replica counts them in one turn, which must stay short.
     private static let casualtyBytes = 1024
 
     init(_ log: SegmentedLog, judge: RetentionJudge, tuning: RetentionTuning, writeBudget: Int) {
@@ -60,7 +65,7 @@ struct Sweep {
 
     /// Carries the live items out of the entries up to `target`, oldest entry first.
     mutating func compact(through target: UInt64) throws {
-        defer { closeBlock(at: floor) }
+        defer { closeCarry(at: floor) }
         for block in contents.directory.blocks(storedIn: 0...target) where !replaced.contains(block.index) {
             // `cutThrough` can pass a block's entry only once the floor has passed all entries before it.
             guard try compactOriginals(through: block.index - 1), mayContinue else { return }
@@ -98,6 +103,7 @@ struct Sweep {
 
     /// Removes the messages after `cursor` that fall outside the policy's limits. Returns the new cursor.
     mutating func enforcePolicy(after cursor: UInt64) throws -> UInt64 {
+        // The policy's cutoff.
         let limit = judge.policyThrough
         var cursor = cursor
         for block in contents.directory.blocks(reaching: cursor + 1) {
@@ -108,8 +114,12 @@ struct Sweep {
             guard !isBlocked else { return cursor }
             cursor = last
         }
+        return try enforcePolicyOnOriginals(after: cursor)
+    }
 
-        // The remaining ids are in their original entries.
+    /// The same for the ids after the floor, which are in their original entries.
+    private mutating func enforcePolicyOnOriginals(after cursor: UInt64) throws -> UInt64 {
+        let limit = judge.policyThrough
         let broker = judge.state.broker
         let hasMessages = broker.nextID(after: floor).isReached(at: limit)
         // Compact entries without messages only if that frees a segment. Otherwise each carry would itself need
@@ -122,13 +132,13 @@ struct Sweep {
         // A removed message may have to be counted for a consumer, or leave the key of a webhook's delivery.
         let mayLeaveTraces = judge.allowsSafeQueues && (consumers.hasWatchedConsumer || !consumers.hooks.isEmpty)
         if mayHaveSurvivors || mayLeaveTraces {
-            defer { closeBlock(at: floor) }
+            defer { closeCarry(at: floor) }
             return try compactOriginals(through: limit) ? limit : max(cursor, floor)
         }
         // No message in the range can be retained, so the entries need not be read.
         var carry = Carry(ids: floor + 1...limit)
         carry.lastEntryToErase = limit
-        carry.gaps[""] = broker.lastID(through: limit)
+        carry.gaps[.policyName] = broker.lastID(through: limit)
         add(carry)
         return limit
     }
@@ -136,12 +146,13 @@ struct Sweep {
     /// Rewrites a block's items up to `last` if any message among them can be removed. Later items stay in place.
     private mutating func clip(_ block: Block, through last: UInt64) throws {
         readBudget -= Int(block.summary.byteCount)
-        var start = try contents.read(block, in: log)
+        var front = try contents.read(block, in: log)
         var carry = Carry(ids: block.ids.lowerBound...last)
-        carry.remainder = start.part(after: last).summary
-        start.items.removeAll { $0.id > last }
-        start.stubs.removeAll { $0.ids.lowerBound > last }
-        let removed = try filter(start, at: block.index, into: &carry)
+        // The rest of the block stays in its entry.
+        carry.remainder = front.part(after: last).summary
+        front.items.removeAll { $0.id > last }
+        front.stubs.removeAll { $0.ids.lowerBound > last }
+        let removed = try filter(front, at: block.index, into: &carry)
         if removed > 0 { addReplacement(carry, removing: removed) }
     }
 
@@ -159,6 +170,8 @@ struct Sweep {
             bytes += size
         }
         guard !group.isEmpty else { return }
+        // `first` has survivors, so this sweep may carry, and the rewrite appends one carry.
+        assert(mayCarry, "a carry with survivors needs permission")
         try rewrite(group)
         let earlier = carries.removeLast()
         carries[0] = earlier.followed(by: first)
@@ -176,14 +189,16 @@ struct Sweep {
             if verdict.fate != .kept, item.isMessage { removed += 1 }
             if verdict.fate == .beyondPolicy { removedByPolicy.insert(item.id) }
         }
-        // Drop a key's stub if the policy has removed all of its messages.
+        // Drop a key's stub if the policy has removed all of its messages, unless it is a webhook's lasting key.
         carry.stubs += block.stubs.filter { $0.isLasting || !$0.ids.allSatisfy(removedByPolicy.contains) }
         return removed
     }
 
-    /// Records the jobs that a verdict removes unhandled, and returns the consumers that get a gap.
+    /// Records the jobs that a verdict removes unhandled, and returns the consumers whose count of dropped jobs grows.
+    /// An expired job is a casualty too, but is not dropped.
     private mutating func recordLosses(of item: Carry.Item, _ verdict: RetentionJudge.Verdict) throws -> [ExactText] {
         guard let (envelope, names) = try judge.affectedConsumers(of: item, verdict) else { return [] }
+        // Carries before format 5 have no space for casualties.
         if judge.allowsSafeQueues {
             // Without a trusted clock, a limit also removes messages that are already reported as expired.
             let hasExpired = verdict.hasExpired || (verdict.message?.expires ?? .latest) <= judge.reportTime
@@ -204,7 +219,8 @@ struct Sweep {
         add(carry)
     }
 
-    /// A stub's messages can continue after this carry. Any later item may be one of them, so it counts as a survivor.
+    /// Drops the old stubs whose messages are all gone. If a stub's ids continue after this carry, the next stored item
+    /// may be one of its messages, and counts as a survivor.
     private func dropUnneededStubs(_ carry: inout Carry) {
         let items = carry.items
         let nextBlock = contents.directory.blocks(reaching: carry.ids.upperBound + 1).first
@@ -228,6 +244,7 @@ struct Sweep {
                 bytesMax: step
             )
             var start = 0
+            // `continues` marks all entries of a batch but the last.
             for end in entries.indices where !entries[end].continues {
                 guard floor < last, mayContinue, try compact(batch: entries[start...end]) else { break }
                 start = end + 1
@@ -240,7 +257,7 @@ struct Sweep {
     }
 
     /// Finishes the open carry at this id, unless it covers no id yet.
-    private mutating func closeBlock(at last: UInt64) {
+    private mutating func closeCarry(at last: UInt64) {
         guard last >= open.ids.lowerBound else { return }
         open.ids = open.ids.lowerBound...last
         add(open)
@@ -262,7 +279,7 @@ struct Sweep {
             let item = Carry.Item(id: entries[position].index.rawValue, payload: entries[position].payload)
             let isKept = verdicts[position].fate == .kept
             let bytes = (isKept ? item.byteCount : 0) + (stubs[position] == nil ? 0 : KeyStub.byteCount)
-            if bytes > 0, openBytes > 0, openBytes + bytes > blockBytes { closeBlock(at: item.id - 1) }
+            if bytes > 0, openBytes > 0, openBytes + bytes > blockBytes { closeCarry(at: item.id - 1) }
             let affectedConsumers = try recordLosses(of: item, verdicts[position])
             open.add(item, verdicts[position], affectedConsumers: affectedConsumers, storedAt: item.id)
             if let stub = stubs[position] { open.stubs.append(stub) }
@@ -282,9 +299,10 @@ struct Sweep {
         let id = first.index.rawValue
         let stamp = Command.stamp(of: first.payload) ?? .zero
         let isLasting = judge.isLasting(key)
-        guard isLasting || !fates.allSatisfy({ $0 == .beyondPolicy }),
-            judge.keepsKey(at: id, stamp: stamp, isLasting: isLasting, hasSurvivor: fates.contains(.kept))
-        else { return nil }
+        // The policy removes a key together with its messages.
+        let isRemovedByPolicy = !isLasting && fates.allSatisfy { $0 == .beyondPolicy }
+        let isNeeded = judge.keepsKey(at: id, stamp: stamp, isLasting: isLasting, hasSurvivor: fates.contains(.kept))
+        guard isNeeded, !isRemovedByPolicy else { return nil }
         var stub = KeyStub(key, at: id, payloads: entries.lazy.map(\.payload))
         stub.isLasting = isLasting
         return stub

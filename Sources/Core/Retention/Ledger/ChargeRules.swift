@@ -10,14 +10,14 @@ final class ChargeRules {
     /// Whether the policy has `maxBytes`, of which each recipient's unhandled messages get a share.
     private let hasShares: Bool
     private let hasLimitedQueue: Bool
+    /// A deadline is rounded by at most `2^-precision` of the message's lifetime.
     private let precision: Int
-    /// The most rounding of a deadline, in milliseconds. It is an eighth of `eraseWithin`; nil without that option.
+    /// The largest rounding step, in milliseconds. It leaves an erasure most of `eraseWithin`; nil without that option.
     private let stepMax: UInt64?
 
-    /// The least rounding of a deadline, in milliseconds.
+    /// The smallest rounding step, in milliseconds.
     private static let stepMin: UInt64 = 128
 
-    /// - Parameter precision: see `UsageLedger.precision`.
     init(_ state: ReplicatedState, precision: Int) {
         self.precision = precision
         consumers = state.consumers
@@ -28,7 +28,7 @@ final class ChargeRules {
         stepMax = state.broker.compaction.options.eraseWithin.map { max(1, $0 / 8) }
     }
 
-    /// Nil for a record, unless it holds a pending schedule.
+    /// Nil for a record, unless it holds a scheduled message that is not due yet.
     func charge(of id: UInt64, _ payload: [UInt8]) throws -> Charge? {
         guard let envelope = try Command.envelope(of: payload) else {
             guard consumers.needsRecord(id), let schedule = try Schedule(record: payload) else { return nil }
@@ -45,11 +45,13 @@ final class ChargeRules {
         }
 
         var end = earlier(expires?.millisecondsSinceEpoch, terms.tooOldAt)
-        // Under a rule, the message stays `handled`, so that a change of `untilHandled` needs no recount.
+        // Only a cleanup gives a handled message a deadline. Under a rule it stays `handled`, so that a change of the
+        // rule's `untilHandled` needs no recount.
         if terms.category == .handled, terms.cleanupAge != nil { end = earlier(end, terms.releasedAt) }
         guard let end else { return charge }
         let step = step(forLifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
         charge.deadline = (end + step - 1) / step * step
+        // `Aging` finds messages by their timestamps, so it can correct only a deadline that follows from `maxAge`.
         if step > Aging.toleratedStep, end == terms.tooOldAt { charge.exactDeadline = end }
         return charge
     }
@@ -75,6 +77,7 @@ final class ChargeRules {
     func step(forLifetime lifetime: UInt64) -> UInt64 {
         var limit = max(lifetime >> precision, Self.stepMin)
         if let stepMax { limit = min(limit, stepMax) }
+        // Round down to a power of two.
         return 1 << (63 - limit.leadingZeroBitCount)
     }
 }

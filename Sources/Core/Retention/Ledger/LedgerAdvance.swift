@@ -14,9 +14,9 @@ struct LedgerAdvance {
     struct NeedsRebuild: Error {}
 
     private(set) var ledger: UsageLedger
-    /// The first message without a rule that `keep` consumers have stopped protecting.
+    /// The first message under the policy that may have lost its protection. The policy cursor must go back to it.
     private(set) var firstReleased: UInt64?
-    /// About how many of the changed tallies existed before.
+    /// About how many of the changed tallies existed before. If they are many, `UsageTracker` updates less often.
     private(set) var revisitedTallies = 0
 
     private let log: SegmentedLog
@@ -34,65 +34,78 @@ struct LedgerAdvance {
     private var removals: [Removal] = []
     /// The earlier messages whose charges may have changed.
     private var touched: [ClosedRange<UInt64>] = []
-    /// The consumers that were defined, removed or moved, and whether their position has jumped.
-    private var consumers: [ExactText: Bool] = [:]
+    /// The consumers that were defined, removed or moved.
+    private var changedConsumers: Set<ExactText> = []
+    /// Those of them that have passed messages without naming each, as a seek does.
+    private var jumpedConsumers: Set<ExactText> = []
     /// A cache of whether each consumer claims messages. Only then can its acks change their category.
     private var isClaiming: [ExactText: Bool] = [:]
-    /// The former filters of consumers that were added or removed, by the time at which each ended.
+    /// A consumer's earlier filter can still claim messages. These timestamps identify those that came or went.
     private var formerFilters: [HybridTimestamp] = []
-    /// The queues with a size limit whose claims have changed, each with the first id that it may await.
+    /// The queues with a size limit whose claims have changed, each with the id from which to recount it.
     private var changedQueues: [ExactText: UInt64] = [:]
     /// The rules that were set or removed.
     private var ruleNames: Set<ExactText> = []
 
     /// Touched ids this close to each other share one read. Touching an unchanged message has no effect.
-    private static let gapMax: UInt64 = 8
+    private static let distanceMax: UInt64 = 8
 
-    /// - Parameter applied: runs of the new entries, in log order. Those that are missing are read from the log.
+    /// - Parameter applied: slices of the new entries, in log order. Those that are missing are read from the log.
     init(
-        _ ledger: UsageLedger,
+        _ previous: UsageLedger,
         to new: ReplicatedState,
         applied: [[Entry]] = [],
         in log: SegmentedLog,
         search: (any RecipientSearch)? = nil,
         tuning: RetentionTuning
     ) throws {
-        assert(ledger.basis <= new.broker.appliedIndex, "a ledger never goes back")
-        self.ledger = ledger
+        assert(previous.basis <= new.broker.appliedIndex, "a ledger never goes back")
+        ledger = previous
         self.log = log
         self.tuning = tuning
-        old = ledger.state
-        oldRules = ChargeRules(old, precision: ledger.precision)
-        newRules = ChargeRules(new, precision: ledger.precision)
+        old = previous.state
+        oldRules = ChargeRules(old, precision: previous.precision)
+        newRules = ChargeRules(new, precision: previous.precision)
         reader = ItemReader(LogContents(old.broker), in: log)
         changes = LedgerChanges(talliesMax: tuning.talliesMax)
+        guard canAdvance(to: new) else { throw NeedsRebuild() }
 
-        // `eraseWithin` decides how all deadlines are rounded.
-        let keepsRounding = old.broker.compaction.options.eraseWithin == new.broker.compaction.options.eraseWithin
-        let distance = log.bytes(after: ledger.basis, through: new.broker.appliedIndex)
-        guard keepsRounding || ledger.deadlines.isEmpty, distance <= bytesMax else { throw NeedsRebuild() }
-
+        // 1. Charge the new items, and collect what the other entries concern.
         try readEntries(through: LogIndex(new.broker.appliedIndex), applied: applied)
-        var reclassification = Reclassification(of: ledger, to: new, reader, search, bytesMax: bytesMax / 4)
+
+        // 2. Find the earlier messages that changed consumers and rules affect.
+        var reclassification = Reclassification(of: previous, to: new, reader, search, bytesMax: bytesMax / 4)
         for filter in changedClaims(in: new) { reclassification.addClaim(on: filter) }
         for name in ruleNames.sorted() { reclassification.addRule(name) }
         touch(Array(reclassification.ids))
+
+        // 3. Read the removed and the touched messages, and correct their charges.
         try subtractRemoved()
         try rechargeTouched(in: new, reclassified: reclassification.ids)
-        self.ledger.state = new
-        self.ledger.apply(changes)
-        revisitedTallies = changes.count - max(0, self.ledger.tallies.count - ledger.tallies.count)
-        resetStaleTallies(reclassification, since: ledger)
-        markRecipientsOfChangedRules(in: ledger)
+
+        // 4. Apply all charges. The ledger has not changed until here.
+        ledger.state = new
+        ledger.apply(changes)
+        let addedTallies = max(0, ledger.tallies.count - previous.tallies.count)
+        revisitedTallies = changes.count - addedTallies
+        resetStaleTallies(reclassification, since: previous)
+        markRecipientsOfChangedRules(in: previous)
     }
 
-    /// Leaves to a recount what the reclassification could not list.
+    private func canAdvance(to new: ReplicatedState) -> Bool {
+        // `eraseWithin` decides how all deadlines are rounded.
+        let keepsRounding = old.broker.compaction.options.eraseWithin == new.broker.compaction.options.eraseWithin
+        guard keepsRounding || ledger.deadlines.isEmpty else { return false }
+        return log.bytes(after: ledger.basis, through: new.broker.appliedIndex) <= bytesMax
+    }
+
+    /// Leaves to a recount the *stale* tallies, whose messages were too many for the reclassification to list.
     private mutating func resetStaleTallies(_ reclassification: Reclassification, since previous: UsageLedger) {
         ledger.reset(reclassification.staleRecipients)
-        // A tally that this advance has begun may lack messages that are in a pool.
+        // Keep only the tallies that existed before. A new one may lack messages that are still in a pool.
         if reclassification.hasStalePools { ledger.resetAll { key, _ in previous.tallies[key] != nil } }
+        // Without a recount, all affected messages were touched, which has corrected the tallies of their queues.
         guard !ledger.recount.isIdle else { return }
-        // The messages of stale recipients are not listed, so their queues need a recount too.
         for (name, first) in changedQueues where ledger.state.consumers.sizeLimits(of: name) != nil {
             ledger.recount.add(.queue(name), firstID: first, through: ledger.basis)
         }
@@ -108,7 +121,7 @@ struct LedgerAdvance {
         }
     }
 
-    /// Bounds the time of one advance, because it can't be interrupted.
+    /// Bounds the time of one advance, because it can't be interrupted. Beyond it, a rebuild works in steps.
     private var bytesMax: Int { 16 * tuning.readBytes }
 
     /// Charges an item of the new entries. A sign of -1 cancels that.
@@ -123,12 +136,13 @@ struct LedgerAdvance {
     /// Charges the new items, and collects what the other entries concern.
     private mutating func readEntries(through last: LogIndex, applied: [[Entry]]) throws {
         var next = LogIndex(old.broker.appliedIndex + 1)
-        var runs = applied[...]
+        var slices = applied[...]
         while next <= last {
-            let gapEnd = runs.first?.first?.index.previous ?? last
+            let lastOnDisk = slices.first?.first?.index.previous ?? last
             let entries =
-                try next > gapEnd ? runs.removeFirst() : log.entries(from: next, through: gapEnd, bytesMax: 1 << 20)
-            // A run can begin with entries that the ledger already has.
+                try next > lastOnDisk
+                ? slices.removeFirst() : log.entries(from: next, through: lastOnDisk, bytesMax: 1 << 20)
+            // A slice can begin with entries that the ledger already has.
             var id = next.rawValue
             for entry in entries.drop(while: { $0.index < next }) {
                 try read(entry, id: id)
@@ -141,12 +155,14 @@ struct LedgerAdvance {
     private mutating func read(_ entry: Entry, id: UInt64) throws {
         assert(entry.index.rawValue == id, "the new entries are consecutive")
         let isStoredMessage = if case .command = entry.kind { !entry.payloadElsewhere } else { false }
+        // The fast path: most messages are charged without being decoded.
         if isStoredMessage, !newRules.deleted.contains(id), try changes.addIfPlain(entry.payload) { return }
         if entry.kind == .directive { return collect(try Directive(payload: entry.payload), at: id) }
         guard entry.kind.holdsClientData, !entry.payloadElsewhere else { return }
         if entry.kind == .record, Carry.isCarry(entry.payload) {
             let carry = try Carry(payload: entry.payload)
-            if carry.lastEntryToErase > 0 { removals.append(Removal(carry)) }
+            let removesItems = carry.lastEntryToErase > 0
+            if removesItems { removals.append(Removal(carry)) }
             return
         }
         try chargeNew(id, entry.payload, sign: 1)
@@ -165,7 +181,7 @@ struct LedgerAdvance {
         }
     }
 
-    /// Leasing a message does not change its category. A consumer that skips a message that it needed also closes it.
+    /// Leasing a message does not change its category. Closing does, whether by an ack or because the job is lost.
     private mutating func collect(_ change: ConsumerChange) {
         switch change {
         case .close(let name, let ids, _):
@@ -174,9 +190,11 @@ struct LedgerAdvance {
         case .removeFormerFilter(let ended): formerFilters.append(ended)
         case .deleteMessage(let id): touch([id])
         case .unschedule(let numbers): touch(numbers)
-        case .setPeriods(let name, _, _): consumers[name] = consumers[name] ?? false
-        case .define(let consumer): consumers[consumer.name] = consumers[consumer.name] ?? false
-        case .remove(let name), .seek(let name, _), .ackThrough(let name, _): consumers[name] = true
+        case .setPeriods(let name, _, _): changedConsumers.insert(name)
+        case .define(let consumer): changedConsumers.insert(consumer.name)
+        case .remove(let name), .seek(let name, _), .ackThrough(let name, _):
+            changedConsumers.insert(name)
+            jumpedConsumers.insert(name)
         default: break
         }
     }
@@ -197,7 +215,8 @@ struct LedgerAdvance {
     /// The filters whose messages must be reclassified, because a consumer has begun or stopped to claim them.
     private mutating func changedClaims(in new: ReplicatedState) -> [MessageFilter] {
         var filters: [MessageFilter] = []
-        for (name, hasJumped) in consumers.sorted(by: { $0.key < $1.key }) {
+        for name in changedConsumers.sorted() {
+            let hasJumped = jumpedConsumers.contains(name)
             let before = old.claim(of: name)
             let after = new.claim(of: name)
             if let before, let after, followMove(from: before, to: after, hasJumped: hasJumped) { continue }
@@ -227,6 +246,8 @@ struct LedgerAdvance {
 
     // MARK: The earlier messages
 
+    /// Subtracts each removed item once, even if several carries cover it. An item that these same entries have stored
+    /// was charged under the new state, and is cancelled under it.
     private mutating func subtractRemoved() throws {
         var reader = reader
         guard removals.reduce(0, { $0 + reader.bytes(of: $1.ids, limit: bytesMax) }) <= bytesMax else {
@@ -253,11 +274,11 @@ struct LedgerAdvance {
                 // A reclassified message may belong in another tally, even with the same charge.
                 guard before != after || reclassified.contains(id) else { return }
                 ledger.replace(before, with: after, of: id, by: newRules, in: &changes)
-                guard firstReleased == nil, let before, before.category == .unhandled || reclassified.contains(id)
-                else {
-                    return
-                }
-                if new.broker.compaction.rules.rule(for: before.recipient.text) == nil { firstReleased = id }
+                guard firstReleased == nil, let before else { return }
+                let mayHaveLostProtection = before.category == .unhandled || reclassified.contains(id)
+                guard mayHaveLostProtection else { return }
+                let isUnderPolicy = new.broker.compaction.rules.rule(for: before.recipient.text) == nil
+                if isUnderPolicy { firstReleased = id }
             }
         }
     }
@@ -266,7 +287,7 @@ struct LedgerAdvance {
     private var mergedRanges: [ClosedRange<UInt64>] {
         var merged: [ClosedRange<UInt64>] = []
         for ids in touched.sorted(by: { $0.lowerBound < $1.lowerBound }) {
-            guard let last = merged.last, ids.lowerBound <= last.upperBound + Self.gapMax else {
+            guard let last = merged.last, ids.lowerBound <= last.upperBound + Self.distanceMax else {
                 merged.append(ids)
                 continue
             }
@@ -279,17 +300,5 @@ struct LedgerAdvance {
 extension ReplicatedState {
     fileprivate func claim(of name: ExactText) -> KeepClaim? {
         consumers.claim(of: name, under: broker.compaction.rules)
-    }
-}
-
-extension ConsumerRecord {
-    /// Whether the record removes something that a client has stored.
-    var removesText: Bool {
-        changes.contains { change in
-            switch change {
-            case .remove, .removeFormerFilter, .unschedule, .recurring(.remove), .removeHook, .requestErasure: true
-            default: false
-            }
-        }
     }
 }

@@ -10,7 +10,7 @@ struct Recount: Sendable {
     fileprivate enum Scope {
         /// Each has the last id to count.
         case only([TallyKey: UInt64])
-        /// A pool does not list its recipients, so its recount lists those to skip.
+        /// For a recount of the pools. Their recipients are unknown, so the scope lists the tallies to skip.
         case allExcept(Set<TallyKey>)
         case all
     }
@@ -38,7 +38,7 @@ struct Recount: Sendable {
     var scan: Scan?
     /// The tallies for the next scan, each with the last id to count.
     private var waiting: [TallyKey: UInt64] = [:]
-    /// No message of a waiting tally has an id up to this one.
+    /// The next scan begins after this id. It is `.max` while no tally waits.
     private var waitingAfter = UInt64.max
 
     init() {}
@@ -52,7 +52,7 @@ struct Recount: Sendable {
     var isIdle: Bool { scan == nil && waiting.isEmpty }
     /// Whether all tallies are being counted.
     var isRebuilding: Bool { if case .all? = scan?.scope { true } else { false } }
-    /// Whether a scan continues regardless of the pause between recounts.
+    /// Whether the scan is a rebuild or has read something. Only other scans wait for `UsageTracker`'s pause.
     var isInProgress: Bool { isRebuilding || (scan?.bytesRead ?? 0) > 0 }
 
     /// Whether some messages of this tally may not be counted yet.
@@ -66,13 +66,13 @@ struct Recount: Sendable {
     }
 
     /// Whether the current scan must count the message with this id.
-    func isScanned(_ id: UInt64, in key: TallyKey) -> Bool {
+    func needsCounting(_ id: UInt64, in key: TallyKey) -> Bool {
         waiting[key] == nil && !isCounted(id, in: key)
     }
 
     /// Records that a tally was reset while `last` was the last entry.
     mutating func add(_ key: TallyKey, firstID: UInt64, through last: UInt64) {
-        // A tally that was incomplete may have earlier messages than it knows of.
+        // The `firstID` of an incomplete tally ignores the messages that the current scan has yet to reach.
         if let scan, covers(key) { waitingAfter = min(waitingAfter, scan.cursor) }
         waitingAfter = min(waitingAfter, firstID - 1)
         waiting[key] = last

@@ -1,10 +1,10 @@
 import Messaging
 
-/// Says which messages a `Tally` counts. Keys sort in the order of the cases.
+/// Says which messages a `Tally` counts. The ledger relies on the order of the cases to find all pools at once.
 enum TallyKey: Comparable, Hashable, Sendable {
-    /// The recipients under this rule that have no tally of their own. The empty name stands for the policy.
+    /// The recipients under this rule that have no tally of their own. `policyName` stands for the policy.
     case pool(rule: ExactText)
-    /// The same for the recipients of job results, which are many and short-lived.
+    /// The same for the recipients of job results (`QUEUE.results.ID`), which are many and short-lived.
     case resultPool(rule: ExactText)
     /// The unhandled jobs of a queue with a size limit, except those that a rule hides.
     case queue(ExactText)
@@ -15,7 +15,7 @@ enum TallyKey: Comparable, Hashable, Sendable {
 
     /// The pool for a recipient that has no tally of its own.
     static func pool(of recipient: ExactText, under rule: RetentionRule?) -> TallyKey {
-        let name = rule?.name ?? ""
+        let name = rule?.name ?? .policyName
         return recipient.isJobResult ? .resultPool(rule: name) : .pool(rule: name)
     }
 
@@ -26,7 +26,8 @@ enum TallyKey: Comparable, Hashable, Sendable {
         }
     }
 
-    /// Whether the tally counts messages that are also in that of a recipient or a pool. It omits the finished ones.
+    /// Whether the tally counts messages that are also in that of a recipient or a pool.
+    /// Such a tally omits the finished messages.
     var isSecondary: Bool {
         switch self {
         case .queue, .window: true
@@ -38,7 +39,7 @@ enum TallyKey: Comparable, Hashable, Sendable {
     var ownRecipient: ExactText? { if case .recipient(let name) = self { name } else { nil } }
 }
 
-/// Names one of a recipient's two possible `LimitWindow`s.
+/// Names one of a recipient's two possible `LimitWindow`s: with or without its expendable messages.
 struct WindowKey: Comparable, Hashable, Sendable {
     let kind: WindowKind
     let recipient: ExactText

@@ -149,10 +149,10 @@ package struct UsageUpdate: Sendable {
         if scan.cursor < scan.end {
             scan.cursor = try reader.visit(scan.cursor + 1...scan.end, bytesMax: tuning.readBytes) { id, payload in
                 if let charge = try rules.charge(of: id, payload) {
-                    for key in ledger.queues(counting: charge, of: id) where ledger.recount.isScanned(id, in: key) {
+                    for key in ledger.queues(counting: charge, of: id) where ledger.recount.needsCounting(id, in: key) {
                         ledger.add(charge, of: id, sign: 1, to: &changes, under: key)
                     }
-                    guard ledger.recount.isScanned(id, in: .recipient(charge.recipient)) else { return }
+                    guard ledger.recount.needsCounting(id, in: .recipient(charge.recipient)) else { return }
                     ledger.addPrimary(charge, of: id, by: rules, to: &changes)
                 } else if findsErasable, try ConsumerRecord(body: RecordPayload.body(of: payload)).removesText {
                     ledger.lastErasableRecord = max(ledger.lastErasableRecord, id)

@@ -3,6 +3,9 @@ import TandemConsumers
 import TandemStateMachine
 
 /// Opens, moves and ends the `LimitWindow`s of a ledger's dirty recipients, with a bounded number of reads.
+///
+/// A window *grows* towards older messages until it is full, and *shrinks* while it is more than full. It is then *in
+/// place*. If the rule drops unhandled jobs, the update also takes the hidden ones out of the tallies of their queues.
 struct WindowUpdate {
     /// The messages that one search has found, and the last id that it has checked.
     private typealias Page = (charges: [(id: UInt64, charge: Charge)], checked: UInt64)
@@ -11,9 +14,11 @@ struct WindowUpdate {
     /// Whether a window has moved, but is not in place yet.
     private(set) var isMoving = false
 
+    /// Later messages are only seconds old. They are not hidden yet, so that subscribers get all of a burst.
     private let lastDisplaceable: UInt64
     private let search: any RecipientSearch
     private let rules: ChargeRules
+    /// Only secondary tallies change, so `talliesMax` has no effect.
     private var changes = LedgerChanges(talliesMax: 0)
     /// The windows whose tallies are removed at the end.
     private var closing: Set<TallyKey> = []
@@ -21,26 +26,29 @@ struct WindowUpdate {
     private var bytesLeft: Int
 
     private static let messagesPerSearch = 1000
+    /// The size that an empty window assumes for its messages.
+    private static let assumedBytes = 100
+    /// How many more messages a search returns, in case some don't count towards the limit.
+    private static let extraMessagesMax = 32
     /// The budget that a search or a random read uses, in addition to the message's size.
     private static let readCost = 4 << 10
 
-    /// - Parameter lastDisplaceable: no cutoff passes this id.
-    init(_ ledger: UsageLedger, lastDisplaceable: UInt64, search: any RecipientSearch, bytesMax: Int) throws {
-        self.ledger = ledger
-        self.lastDisplaceable = min(lastDisplaceable, ledger.basis)
+    init(_ previous: UsageLedger, lastDisplaceable: UInt64, search: any RecipientSearch, bytesMax: Int) throws {
+        ledger = previous
+        self.lastDisplaceable = min(lastDisplaceable, previous.basis)
         self.search = search
-        rules = ChargeRules(ledger.state, precision: ledger.precision)
+        rules = ChargeRules(previous.state, precision: previous.precision)
         bytesLeft = bytesMax
-        self.ledger.windowCursor = nil
-        for (recipient, _) in ledger.dirtyRecipients.elements(after: ledger.windowCursor) {
-            guard !ledger.recount.covers(.recipient(recipient)) else { continue }
-            if try settle(recipient) { self.ledger.dirtyRecipients.remove(recipient) }
+        ledger.windowCursor = nil
+        for (recipient, _) in previous.dirtyRecipients.elements(after: previous.windowCursor) {
+            guard !previous.recount.covers(.recipient(recipient)) else { continue }
+            if try settle(recipient) { ledger.dirtyRecipients.remove(recipient) }
             guard bytesLeft <= 0 else { continue }
-            self.ledger.windowCursor = recipient
+            ledger.windowCursor = recipient
             break
         }
-        self.ledger.apply(changes)
-        self.ledger.removeTallies(closing)
+        ledger.apply(changes)
+        ledger.removeTallies(closing)
     }
 
     /// Returns whether the recipient needs no further update.
@@ -57,35 +65,46 @@ struct WindowUpdate {
             if ledger.windows.remove(key) != nil { closing.insert(.window(key)) }
             return true
         }
+        // A new or closed window begins empty, after the newest message.
         var window = ledger.windows[key] ?? LimitWindow()
-        defer { ledger.windows.set(key, window) }
         var edge = Edge(key: key, rule: rule, after: window.after ?? ledger.basis)
         edge.tally = ledger.tallies[.window(key)] ?? Tally()
-        window.after = edge.after
-        guard edge.after <= lastDisplaceable else { return false }
 
-        var isInPlace = false
-        let half = Amount(messages: edge.amount.messages / 2, bytes: edge.amount.bytes / 2)
-        if half.messages > Self.messagesPerSearch, half.fills(rule.limits) {
-            // After a flood, counting from the newest message reads less.
-            closing.insert(.window(key))
-            isMoving = true
-        } else {
-            isInPlace = try edge.isFull ? shrink(&edge) : grow(&edge)
-            isMoving = isMoving || (!isInPlace && edge.after != window.after && edge.after < lastDisplaceable)
-        }
+        let mayMove = edge.after <= lastDisplaceable
+        let isInPlace = try mayMove && move(&edge)
         window.after = edge.after
-        guard edge.isFull || isInPlace else { return false }
-        assert(edge.after <= lastDisplaceable, "a limit hides no message that is still new")
-        window.cutoff = edge.after
-        window.newer = edge.tally
-        ledger.lastCutoff = max(ledger.lastCutoff, edge.after)
-        changes.markChanged()
+        // Even a window that must still shrink is full, so readers can already skip the messages before it.
+        if mayMove, edge.isFull || isInPlace {
+            assert(edge.after <= lastDisplaceable, "a limit hides no message that is still new")
+            window.cutoff = edge.after
+            window.newer = edge.tally
+            ledger.lastCutoff = max(ledger.lastCutoff, edge.after)
+            changes.markChanged()
+        }
+        ledger.windows.set(key, window)
+        return isInPlace
+    }
+
+    /// Moves a window by one search. Returns whether it is in place.
+    private mutating func move(_ edge: inout Edge) throws -> Bool {
+        let half = Amount(messages: edge.amount.messages / 2, bytes: edge.amount.bytes / 2)
+        let isFlooded = half.messages > Self.messagesPerSearch && half.fills(edge.rule.limits)
+        if isFlooded {
+            // Closing the window empties it. The next update grows it again, which reads less than shrinking it.
+            closing.insert(.window(edge.key))
+            isMoving = true
+            return false
+        }
+        let start = edge.after
+        let isInPlace = try edge.isFull ? shrink(&edge) : grow(&edge)
+        let canContinue = edge.after != start && edge.after < lastDisplaceable
+        if !isInPlace, canContinue { isMoving = true }
         return isInPlace
     }
 
     /// Takes the hidden jobs out of the tallies of queues, or puts them back. Returns whether it has finished.
     private mutating func settleQueues(of recipient: ExactText) throws -> Bool {
+        // The queues omit the jobs through `current`, and should omit those through `target`. 0 means none.
         let current = ledger.droppedThrough[recipient] ?? 0
         let target = ledger.rule(for: recipient).map { ledger.windows.cutoff(ofUnhandled: recipient, under: $0) } ?? 0
         guard target != current else { return true }
@@ -101,6 +120,7 @@ struct WindowUpdate {
                     ledger.add(charge, of: id, sign: restores ? 1 : -1, to: &changes, under: key)
                 }
             }
+            // A search from the newest message has checked the ids down to `checked`, so the boundary lies before it.
             reached = restores ? checked - 1 : checked
         }
         if reached == 0 {
@@ -112,7 +132,7 @@ struct WindowUpdate {
         return reached == target
     }
 
-    /// The old end of a window while it moves.
+    /// A window while it moves: its old end, and the tally of the messages after that.
     private struct Edge {
         let key: WindowKey
         let rule: RetentionRule
@@ -124,7 +144,7 @@ struct WindowUpdate {
 
         /// Estimates how many messages must enter or leave.
         var distance: Int {
-            let averageSize = amount.messages > 0 ? max(1, amount.bytes / amount.messages) : 100
+            let averageSize = amount.messages > 0 ? max(1, amount.bytes / amount.messages) : WindowUpdate.assumedBytes
             let countLimits = [rule.limits.maxMessages, rule.limits.maxBytes.map { $0 / UInt64(averageSize) }]
             let fitting = countLimits.compactMap { $0 }.min() ?? 0
             return abs(Int(clamping: fitting) - amount.messages)
@@ -169,13 +189,15 @@ struct WindowUpdate {
     }
 
     private mutating func read(_ ids: ClosedRange<UInt64>, at edge: Edge, newestFirst: Bool) throws -> Page? {
-        // Messages that take no space may lie in between.
+        // Messages that don't count towards the limit, such as finished ones, may lie in between.
         let total = ledger.tally(of: edge.key.recipient) ?? Tally()
-        let uncounted = total.stored.messages - edge.key.kind.amount(of: total, under: edge.rule).messages
-        let limit = max(1, min(edge.distance, Self.messagesPerSearch)) + min(max(0, uncounted), 32)
+        let outsideLimit = total.stored.messages - edge.key.kind.amount(of: total, under: edge.rule).messages
+        let limit =
+            max(1, min(edge.distance, Self.messagesPerSearch)) + min(max(0, outsideLimit), Self.extraMessagesMax)
         return try read(ids, of: edge.key.recipient, newestFirst: newestFirst, limit: limit)
     }
 
+    /// Nil if the message index is not ready. A later update then continues.
     private mutating func read(_ ids: ClosedRange<UInt64>, of recipient: ExactText, newestFirst: Bool, limit: Int)
         throws -> Page?
     {

@@ -10,7 +10,7 @@ package enum Fate: Equatable, Sendable {
     /// Only consumers without `keep` still need the message, and they may not hold it any longer.
     case abandoned
 
-    static let beyondPolicy = Fate.beyondLimit(rule: "")
+    static let beyondPolicy = Fate.beyondLimit(rule: .policyName)
 }
 
 /// What keeps one message, and until when. Times are in milliseconds since 1970.

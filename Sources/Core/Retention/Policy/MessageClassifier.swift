@@ -51,6 +51,9 @@ package final class MessageClassifier: Sendable {
 }
 
 extension ExactText {
+    /// Stands for the cluster's policy where the name of a rule is expected. No rule has this name.
+    static let policyName: ExactText = ""
+
     private static let reversedResultsMark = Array(".results.".utf8.reversed())
 
     /// Whether this recipient has the form `QUEUE.results.ID`, which the client packages use for a single message.

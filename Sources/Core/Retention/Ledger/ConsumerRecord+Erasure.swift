@@ -1,0 +1,14 @@
+import TandemConsumers
+
+extension ConsumerRecord {
+    /// Whether the record removes a name or other text of a user from the state, or reports that one was removed. The
+    /// entries that still hold that text must then be erased.
+    var removesText: Bool {
+        changes.contains { change in
+            switch change {
+            case .remove, .removeFormerFilter, .unschedule, .recurring(.remove), .removeHook, .requestErasure: true
+            default: false
+            }
+        }
+    }
+}
