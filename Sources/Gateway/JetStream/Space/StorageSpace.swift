@@ -50,6 +50,12 @@ final class StorageSpace: Sendable {
         throw Problem(.diskFull, purpose == .newMessage ? Self.explanation(of: shortage) : Self.outcomeRefusal)
     }
 
+    /// A retry needs no space, so its refusal does not show that the partition is full.
+    func forgetRefusal(of publication: Publication) {
+        let (bytes, partition) = (publication.storedBytes, publication.partition)
+        state.withLock { if $0.refusedBytes[partition] == bytes { $0.refusedBytes[partition] = nil } }
+    }
+
     /// It considers all servers, because a job's result can belong to any partition.
     func hasSpace(for purpose: SpaceBudget.Purpose) -> Bool {
         state.withLock { $0.budget.hasSpaceEverywhere(for: purpose) }
@@ -144,6 +150,8 @@ final class StorageSpace: Sendable {
                 ("The NATS account", "raise the account's max_file. A lost server counts until it is removed")
             }
         return "\(subject) is nearly full, and the rest is reserved for the results and dead letters of accepted jobs. "
-            + "Check /status for a job that keeps handled ones, run workers, shorten removeHandled, or \(remedy)."
+            + "removeHandled frees handled jobs after the stream's duplicate_window, which is two minutes by default. "
+            + "If that is not enough, check /status for a job that keeps handled ones, run workers, shorten "
+            + "removeHandled, or \(remedy)."
     }
 }

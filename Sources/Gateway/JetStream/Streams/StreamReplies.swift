@@ -160,6 +160,8 @@ struct StoredMessage: Sendable {
     private(set) var position: UInt64 = 1
     /// Set if this is a schedule, whose data NATS copies to the recipient at that time.
     private(set) var due: Timestamp?
+    /// The key of its publication, if this is the last message of one.
+    private(set) var key: String?
 
     /// - Parameter time: RFC 3339 with up to nine decimal places. Digits beyond milliseconds become the HLC's counter.
     init?(sequence: UInt64, time: String, data: [UInt8]) {
@@ -188,6 +190,7 @@ struct StoredMessage: Sendable {
     }
 
     fileprivate mutating func readHeaders(_ header: (String) -> String?) {
+        key = header(Publication.keyHeader)
         position = header(Publication.positionHeader).flatMap { UInt64($0) } ?? 1
         due = header(Publication.scheduleHeader).flatMap { Timestamp(lenient: String($0.trimmingPrefix("@at "))) }
     }

@@ -18,9 +18,6 @@ extension JetStreamLog {
             let field = draft.group == nil ? "priority" : "group"
             throw .notOnThisEngine("The field \(field)", .init(field: field))
         }
-        // Reject an expired write even if it may be a retry, because NATS 2.10 can't look up a key without storing the
-        // message.
-        guard !write.isExpired else { throw write.expiryProblem(at: time) }
         if let reason = unusability { throw Problem(.engineUnavailable, reason) }
         // Encode the key, because NATS would trim the spaces around it.
         let key = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
@@ -33,7 +30,12 @@ extension JetStreamLog {
             let advice = "Messages 1 and \(other + 1) are in different ones. Send one batch for each recipient."
             throw .notOnThisEngine("A batch that spans partitions", advice: advice)
         }
-        if result == nil { try space.admit(publication, as: .newMessage) }
+        guard !write.isExpired else { return replay(write, publication, orRefuseWith: write.expiryProblem(at: time)) }
+        do throws(Problem) {
+            if result == nil { try space.admit(publication, as: .newMessage) }
+        } catch {
+            return replay(write, publication, orRefuseWith: error)
+        }
         let needsPreparation = result != nil || publication.isBatch || publication.isRemovedLater
         guard needsPreparation else { return publish(publication, for: write) }
         Task {
@@ -42,7 +44,7 @@ extension JetStreamLog {
                 try await prepare(publication)
                 publish(publication, for: write)
             } catch {
-                write.refuse(error)
+                replay(write, publication, orRefuseWith: error)
             }
         }
     }
@@ -83,6 +85,8 @@ extension JetStreamLog {
             switch $0 {
             case .success(let stored) where stored.isDuplicate: replay(write, publication, last: stored.sequence)
             case .success(let stored): respond(to: write, publication, last: stored.sequence)
+            case .failure(let problem) where problem.type == .diskFull:
+                replay(write, publication, orRefuseWith: problem)
             case .failure(let problem): write.refuse(problem)
             }
         }
@@ -100,6 +104,29 @@ extension JetStreamLog {
         streams[partition.number].readBack(last, data: publication.messages[publication.messages.count - 1].data) {
             guard case .success(let stored?) = $0 else { return write.refuse(Self.unreadable(ids.upperBound)) }
             write.respond(stored: ids, step: step, stamp: stored.stamp)
+        }
+    }
+
+    /// Refuses a write unless it is the retry of a stored one. The original may have caused the refusal, by using up
+    /// the space, and its sender must not conclude that nothing was stored.
+    private func replay(_ write: MessageWrite, _ publication: Publication, orRefuseWith refusal: Problem) {
+        // A 503 makes the sender retry anyway, and NATS could not answer the lookup either.
+        guard publication.key != nil, refusal.type != .engineUnavailable else { return write.refuse(refusal) }
+        Task {
+            switch await findOriginal(of: publication) {
+            case .stored(let last):
+                space.forgetRefusal(of: publication)
+                announce(publication, through: last)
+                replay(write, publication, last: last)
+            case .absent: write.refuse(refusal)
+            case .unsupported:
+                var refusal = refusal
+                refusal.detail += " Before NATS 2.12, an earlier attempt with this key may still have been stored."
+                write.refuse(refusal)
+            case .unanswered:
+                let doubt = "NATS did not confirm whether an earlier attempt was stored. Retry with the same key."
+                write.refuse(Problem(.timedOut, "\(doubt) \(refusal.detail)"))
+            }
         }
     }
 

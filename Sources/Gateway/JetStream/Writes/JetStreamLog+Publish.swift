@@ -9,7 +9,7 @@ extension JetStreamLog {
     typealias PublishResult = Result<(sequence: UInt64, isDuplicate: Bool), Problem>
 
     /// The errors with which NATS rejects a write before it stores anything.
-    private enum Rejection {
+    enum Rejection {
         static let shortages = [10002, 10023, 10047]
         static let storeFailed = 10077
         static let messageTooLarge = 10054
@@ -89,7 +89,7 @@ extension JetStreamLog {
         }
     }
 
-    private func announce(_ publication: Publication, through sequence: UInt64) {
+    func announce(_ publication: Publication, through sequence: UInt64) {
         guard !publication.isScheduled else { return }
         let text = Array(String(sequence).utf8)
         for mailbox in publication.isBatch ? Array(Set(publication.mailboxes)) : publication.mailboxes {

@@ -10,7 +10,7 @@ final class Publication: Sendable {
     static let reservedBytes: Int = 1024
     static let positionHeader: String = "Nats-Batch-Sequence"
     static let scheduleHeader: String = "Nats-Schedule"
-    private static let keyHeader: String = "Nats-Msg-Id"
+    static let keyHeader: String = "Nats-Msg-Id"
 
     /// The last one has the key, so its position tells a retry how many there were.
     let messages: [NATSClient.Outgoing]
@@ -21,7 +21,7 @@ final class Publication: Sendable {
     /// Whether NATS will delete some of the messages by itself, which requires the removal mark.
     let isRemovedLater: Bool
     let begun: MonotonicInstant
-    private let key: String?
+    let key: String?
 
     /// - Parameters:
     ///   - key: NATS stores only one publication with this key, within the stream's `duplicate_window`.
