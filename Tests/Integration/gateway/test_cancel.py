@@ -76,3 +76,16 @@ def test_a_job_can_be_cancelled_after_retries_and_a_change_of_leader(sandbox):
     wait_until("the new leader", lambda: queue.request("GET", "").json().get("leased") == 2)
     assert queue.post("cancel", ids=[first, second]) == {"count": 2}
     assert [each["content"] for each in queue.dead_letters()] == ["a", "b"] and queue.is_empty()
+
+
+def test_the_command_names_the_job_at_which_it_stopped(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
+    queue = Queue([gateway], "jobs")
+    queue.create(lease="1h", deadTo=queue.dead_to)
+    first, between, last = queue.send(*"abc")
+    for _ in range(3):
+        assert queue.lease(wait="10s")
+    status, errors = sandbox.attempt(TANDEM, "queue", "cancel", "jobs", str(first), str(last), "--url", gateway.address)
+    assert status == 1 and f"job {between}" in errors, errors
+    assert [each["content"] for each in queue.dead_letters()] == ["a"]

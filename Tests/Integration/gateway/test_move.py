@@ -1,5 +1,6 @@
 """The move from a cluster to gateways."""
 
+import base64
 import json
 import re
 import subprocess
@@ -212,3 +213,16 @@ def test_a_dry_run_finds_the_other_limits_of_nats(sandbox):
     output, status = migrate(sandbox, node, gateway, "--dry-run")
     assert status != 0 and "max_consumers" in output, output
     assert gateway.get("/consumers").json()["consumers"] == []
+
+
+def test_a_move_sizes_its_batches_as_json(sandbox):
+    servers = Nats(sandbox)
+    servers.require(2, 12)
+    [node], gateway = sandbox.cluster(1), servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
+    # JSON needs six bytes for each of these characters.
+    for _ in range(2):
+        send(node, "jobs", ["\x01" * 100_000])
+    output, status = migrate(sandbox, node, gateway, "--timeout=60s")
+    assert status == 0 and "Other messages copied: 2" in output, output
+    last = servers.request("$JS.API.STREAM.MSG.GET.TANDEM_0", {"seq": 3})["message"]
+    assert b"Nats-Batch" not in base64.b64decode(last["hdrs"])

@@ -115,7 +115,9 @@ extension ConsumerCommand {
 
         func validate() throws {
             let isOneWay = ids.isEmpty ? selection.state != nil : selection.state == nil && selection.group == nil
-            guard isOneWay else { throw ValidationError("Give either the ids of jobs, or --state leased or waiting.") }
+            guard isOneWay else {
+                throw ValidationError("Give either the ids of jobs or, except on a gateway, --state leased or waiting.")
+            }
             if ids.isEmpty { try selection.requireValues() }
         }
 
@@ -124,10 +126,20 @@ extension ConsumerCommand {
                 if ids.isEmpty {
                     return try await StandardOutput.print("\(consumer.cancel(matching: selection.search))")
                 }
-                let count = try await consumer.cancel(ids: ids, reason: selection.reason)
+                let wanted = Swift.Set(ids).count
+                var count = try await consumer.cancel(ids: ids, reason: selection.reason)
+                if count > 0, count < wanted {
+                    // A gateway stops at an open job that is not among the ids, and names it if asked again.
+                    do {
+                        count += try await consumer.cancel(ids: ids, reason: selection.reason)
+                    } catch {
+                        try StandardOutput.print("\(count)")
+                        throw error
+                    }
+                }
                 try StandardOutput.print("\(count)")
-                guard count < Swift.Set(ids).count else { return }
-                let advice = "Check with tandem queue job. To remove an unread job, use tandem delete."
+                guard count < wanted else { return }
+                let advice = "Except on a gateway, tandem queue job shows why, and tandem delete removes an unread job."
                 throw CommandFailure(
                     status: .refused,
                     message: "a job is not running or waiting for a retry. \(advice)"

@@ -32,7 +32,9 @@ struct Migrate: AsyncParsableCommand {
 
     func run() async throws {
         let url = try cluster.credentials.url(for: gateway)
-        let configuration = try cluster.credentials.configuration(timeout: cluster.timeout)
+        var configuration = try cluster.credentials.configuration(timeout: cluster.timeout)
+        // A slow batch is no faster when it is repeated, so a longer --timeout must also lengthen each attempt.
+        configuration.attemptTimeout = max(configuration.attemptTimeout, configuration.timeout / 2)
         try await cluster.withClient { source in
             try await ClientOptions.withClient(urls: [url], configuration: configuration) { target in
                 guard let status: GatewayStatus = try await target.gatewayStatus(of: url) else {

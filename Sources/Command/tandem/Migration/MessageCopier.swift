@@ -37,7 +37,7 @@ struct MessageCopier: Sendable {
         while !rest.isEmpty {
             var bytes = 0
             let fitting = rest.prefix(usesBatches ? Self.batchMax : 1).prefix { index in
-                bytes += messages[index].contentBytes
+                bytes += MigrationSize.dataBytes(of: messages[index])
                 return bytes <= Self.batchBytesMax
             }
             let part = rest.prefix(max(fitting.count, 1))

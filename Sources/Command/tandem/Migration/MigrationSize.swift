@@ -51,7 +51,8 @@ struct MigrationSize: Sendable {
         loads[number] = load
     }
 
-    private static func dataBytes(of message: OutgoingMessage) -> Int {
+    /// The size as JSON, which can be six times that of the content.
+    static func dataBytes(of message: OutgoingMessage) -> Int {
         var draft = Draft(sender: message.sender, recipient: message.recipient, content: message.content)
         draft.expires = message.expires
         draft.isJSON = message.contentType != nil
