@@ -22,7 +22,7 @@ class Chats:
         self.recipe = types.ModuleType("chat")
         exec(recipe("Chats at scale", {}, name="scaling"), self.recipe.__dict__)
         self.servers = servers
-        self.users = [f"user-{number}" for number in range(max(count // 20, 10))]
+        self.users = [f"José 李 {number}" for number in range(max(count // 20, 10))]
         self.members = {}
         for number in range(count):
             first = number % len(self.users)
@@ -54,7 +54,7 @@ class Chats:
     async def verify(self, tandem, rooms):
         for room in rooms:
             newest = await self.recipe.history(tandem, room, count=1)
-            older = await self.recipe.history(tandem, room, before=newest[-1]["id"])
+            older = await self.recipe.history(tandem, room, before=newest[-1]["id"], count=2000)
             history = [(message["id"], message["content"]) for message in reversed(newest + older)]
             assert sorted(text for _, text in history) == [f"{room} {turn}" for turn in range(ROUNDS)]
             assert [self.received[user, room] for user in self.members[room]] == [history, history]
