@@ -17,7 +17,7 @@ from collections.abc import Callable
 from itertools import permutations
 
 from driver import FAILED, FILTER_FIELDS, RECIPIENTS
-from jobs import JSON, PENDING, Consumer, Message, covers, require
+from jobs import JSON, PENDING, Consumer, Message, covers, require, selects
 from session import require_within
 from takeovers import Takeovers, loss_of
 
@@ -122,6 +122,8 @@ class Changes(Takeovers):
         def follow() -> None:
             del self.model.consumers[consumer.name]
             unknown.extend(self.follow_takeovers(loss))
+            for each in unknown:
+                self.open_taken_jobs(each, loss)
 
         self.verify(lambda: self.command("queue", "remove", consumer.name)[2], follow)
         self.discard(unknown)
@@ -144,10 +146,14 @@ class Changes(Takeovers):
         if consumer.may_have_hidden_period:
             # The model can't tell to which of the replayed messages the new filter would apply.
             return
+        settings = with_filter(consumer.settings, fields)
+        if any(selects(settings, message) and not consumer.matches(message) for message in consumer.near_takeover):
+            # The model can't tell whether the takeover began before or after such a message.
+            return
         self.await_background()
         loss = loss_of(consumer)
         self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
-        for job in self.model.change_filter(consumer, with_filter(consumer.settings, fields)):
+        for job in self.model.change_filter(consumer, settings):
             if self.job_state(consumer, job)["state"] != "unread":
                 job.doubts |= {job.state} - PENDING
                 job.state = "absent"

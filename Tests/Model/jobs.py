@@ -136,6 +136,8 @@ class Consumer:
     own_periods: int = 0
     # After a backward seek, the node may have kept a period to remember which draining queue this one has replaced.
     may_have_hidden_period: bool = False
+    # The messages between the last job that a takeover left out and the first that it took.
+    near_takeover: set[Message] = field(default_factory=set)
     # The queues that have certainly, and those that have possibly, replaced it since it began to drain.
     heirs: set["Consumer"] = field(default_factory=set, repr=False)
     possible_heirs: set["Consumer"] = field(default_factory=set, repr=False)

@@ -10,7 +10,7 @@ The model does not predict that. It asks the node, and holds the result to these
 from dataclasses import dataclass
 
 from driver import RECIPIENTS, Driver
-from jobs import JSON, Consumer, Message, covers, overlaps, require, selects
+from jobs import JSON, PENDING, Consumer, Message, covers, overlaps, require, selects
 from session import parse_message
 
 
@@ -47,6 +47,12 @@ class Takeovers(Driver):
             if route is not None:
                 self.check_route(consumer, earlier, loss)
         return [consumer for consumer, route in routes.items() if route is None]
+
+    def open_taken_jobs(self, consumer: Consumer, loss: Loss) -> None:
+        """Asks a queue whose route is unknown which of the lost queue's jobs it has taken back."""
+        for job in loss.consumer.having(*PENDING):
+            if not consumer.matches(job.message) and self.report(consumer, job.message) == "unread":
+                consumer.open_job(job.message, set())
 
     def report(self, consumer: Consumer, message: Message) -> str | None:
         """The state of the job, or None if the message is not for the queue."""
@@ -89,6 +95,8 @@ class Takeovers(Driver):
         kept = [m.id for m in model.messages.values() if m.id <= last and consumer.matches(m) and not selects(route, m)]
         boundary = max([boundary, *kept])
         model.take_over(consumer, route, int(boundary))
+        first_taken = min((message.id for message in gained if message.id > boundary), default=last + 1)
+        consumer.near_takeover |= {message for message in model.stored() if boundary < message.id < first_taken}
         for job in list(consumer.jobs.values()):
             if job.message.id > last and not consumer.matches(job.message):
                 del consumer.jobs[job.message.id]
