@@ -38,6 +38,20 @@ def test_a_split_is_rolled_back_with_single_requests(node: Node) -> None:
     assert jobs + send(node, "a") + send(node, "b") == work(node, "all")
 
 
+@pytest.mark.parametrize("has_worked", [False, True])
+def test_a_new_filter_of_a_draining_queue_skips_no_job_that_it_took_back(node: Node, has_worked: bool) -> None:
+    apply(node, {"all": {"recipients": ["a", "b"]}})
+    apply(node, {"a": {}, "b": {}}, "--prune")
+    queue(node, "remove", "a")
+    if has_worked:
+        assert send(node, "a") == work(node, "all")
+    taken = send(node, "a")
+    node.call("PATCH", "/consumers/all", {"recipient": "b"})
+    assert send(node, "b") == work(node, "b")
+    assert node.get("/consumers/all").json()["totals"]["skipped"] == 0
+    assert work(node, "all") == taken
+
+
 def test_a_takeover_repeats_no_job_of_an_earlier_replacement(node: Node) -> None:
     apply(node, {"x": {}})
     apply(node, {name: {"recipient": "x"} for name in "ab"}, "--prune")

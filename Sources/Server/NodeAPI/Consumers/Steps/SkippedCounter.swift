@@ -27,6 +27,8 @@ package struct SkippedCounter: AttemptPart {
         guard let consumer = snapshot[name], consumer.isWatched || settings?.isMonitored == true else {
             return Departures()
         }
+        // A new filter applies to no message of a draining consumer, not even to those that it has taken back.
+        if settings != nil, consumer.isDraining { return Departures() }
         return await count(consumer, in: snapshot, through: last, except: settings?.filter).departures
     }
 
