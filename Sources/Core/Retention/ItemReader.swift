@@ -39,12 +39,15 @@ struct ItemReader {
     /// For reading backwards: the id `start` for which `start + 1...last` takes about one read.
     func startOfRead(endingAt last: UInt64) -> UInt64 {
         guard last <= contents.floor else {
-            let distance = log.bytes(after: contents.floor, through: last) - Self.readStep
-            return distance > 0 ? log.index(beyond: distance, after: contents.floor, through: last) - 1 : contents.floor
+            let bytesBeforeRead = log.bytes(after: contents.floor, through: last) - Self.readStep
+            guard bytesBeforeRead > 0 else { return contents.floor }
+            return log.index(beyond: bytesBeforeRead, after: contents.floor, through: last) - 1
         }
+        // Up to the floor, one read is one block: the one that has `last`, or else the one before it.
         let directory = contents.directory
         let block = directory.block(containing: last) ?? directory.blocks[..<directory.position(reaching: last)].last
-        return (block?.ids.lowerBound ?? 1) - 1
+        guard let block else { return 0 }
+        return block.ids.lowerBound - 1
     }
 
     /// Visits the items in id order, until this reader's total `bytesRead` reaches `bytesMax`.
@@ -56,6 +59,7 @@ struct ItemReader {
         _ body: (_ id: UInt64, _ payload: [UInt8]) throws -> Void
     ) throws -> UInt64 {
         var cursor = ids.lowerBound - 1
+        // Up to the floor, the items are in blocks.
         for block in contents.directory.blocks(reaching: ids.lowerBound) {
             guard block.ids.lowerBound <= ids.upperBound else { break }
             guard bytesRead < bytesMax else { return cursor }
@@ -64,6 +68,7 @@ struct ItemReader {
             for item in items[start...].prefix(while: { $0.id <= ids.upperBound }) { try body(item.id, item.payload) }
             cursor = block.ids.upperBound
         }
+        // After it, they are in their original entries.
         cursor = max(cursor, contents.floor)
         while cursor < ids.upperBound, bytesRead < bytesMax {
             let step = min(bytesMax - bytesRead, Self.readStep)

@@ -37,30 +37,3 @@ package protocol RetentionHost: AnyObject {
     /// Writes a warning for operators.
     func warn(_ text: String, _ details: [String: String])
 }
-
-/// The cluster's disk space. Messages must leave a *reserve* for records, and records must leave one for carries.
-package protocol RetentionDisk: AnyObject {
-    /// The size of the largest segment.
-    var segmentBytes: Int { get }
-    /// How much this node's log can still grow.
-    var spareBytes: Int { get }
-    /// The size of the reserve for records.
-    var recordHeadroom: Int { get }
-
-    /// Whether this node's disk is far from full.
-    var hasPlenty: Bool { get }
-    /// Whether fewer than two segments are free for messages.
-    var isShortOfSpace: Bool { get }
-    /// Whether messages don't fit, or did not in the last ten seconds.
-    var isRefusingWrites: Bool { get }
-    /// Whether a quarter of the reserve for records is used.
-    var isReserveLow: Bool { get }
-    /// Whether the reserve for carries is untouched.
-    var hasCarryReserve: Bool { get }
-
-    /// Whether a proposal of this size fits if it may use all remaining space.
-    func hasSpace(usingReserve bytes: Int) -> Bool
-
-    /// Whether a member lacked the space for the erasure that began at this index, so that it must be repeated.
-    func isErasureMissed(at index: UInt64) -> Bool
-}

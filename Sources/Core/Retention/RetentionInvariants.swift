@@ -7,13 +7,14 @@ extension RetentionController {
         guard LogContents(broker).isOrdered(appliedIndex: appliedIndex) else {
             return "the positions in the log are out of order"
         }
+        // The fence must consider every run outdated whose basis precedes such an entry.
         if let entry = lastUnappliedRetentionEntry, fence.isCurrent(entry.index.previous.rawValue) {
             return "entry \(entry.index) has bypassed the removal fence"
         }
         return cleaner.brokenInvariant
     }
 
-    /// Whether the cleaner has nothing to do before the next periodic check.
+    /// Whether the cleaner has nothing to do before the next tick.
     package var isCleanerAtRest: Bool { cleaner.isAtRest }
 
     /// The leader's last unapplied entry that removes messages or changes the rules, according to the log itself.
@@ -23,6 +24,7 @@ extension RetentionController {
         return node.entries(in: first...node.lastIndex)?.last { entry in
             guard entry.kind == .directive else { return entry.kind == .record && Carry.isCarry(entry.payload) }
             switch try? Directive(payload: entry.payload) {
+            // These revoke tokens and tell a witness the floor. Neither changes which messages are needed.
             case .revoke, .cut: return false
             default: return true
             }

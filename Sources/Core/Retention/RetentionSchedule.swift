@@ -2,16 +2,16 @@ import TandemRaft
 
 /// Decides when the next tick is due: periodically, and earlier while a log with a size limit grows fast.
 struct RetentionSchedule {
-    private var nextCheck: Instant = .zero
+    private var nextTickAt: Instant = .zero
     /// The log size that triggers the next tick early; nil without a size limit.
-    private var nextCheckBytes: Int?
+    private var nextTickBytes: Int?
     /// The size limit at the last tick.
     private var lastBytesMax: UInt64?
     /// Whether this node was the leader at the last tick.
     private var wasLeading = false
     private var lastRemovalAt: Instant?
 
-    /// The log is checked again after it grows by 1/`bytesPart` of its size limit.
+    /// A tick is due after the log grows by 1/`bytesPart` of its size limit.
     private static let bytesPart: UInt64 = 8
     /// How long after the last removal a node may still be trimming its log.
     private static let removalTime = Duration.seconds(5)
@@ -37,22 +37,23 @@ struct RetentionSchedule {
         bytesMax: UInt64?,
         storedBytes: () -> Int
     ) -> Bool {
-        // Check immediately, because a log may be far beyond a new limit and growing fast.
-        let isNew = bytesMax != lastBytesMax || isLeading != wasLeading
-        let hasGrown = nextCheckBytes.map { storedBytes() >= $0 } ?? false
-        guard now >= nextCheck || isNew || hasGrown else { return false }
+        // Tick immediately, because a log may be far beyond a new limit and growing fast.
+        let hasNewLimitOrRole = bytesMax != lastBytesMax || isLeading != wasLeading
+        let hasGrown = nextTickBytes.map { storedBytes() >= $0 } ?? false
+        guard now >= nextTickAt || hasNewLimitOrRole || hasGrown else { return false }
         lastBytesMax = bytesMax
         wasLeading = isLeading
-        nextCheck = now + pause
-        nextCheckBytes = bytesMax == nil ? nil : nextCheck(after: storedBytes())
+        nextTickAt = now + pause
+        nextTickBytes = bytesMax == nil ? nil : triggerBytes(after: storedBytes())
         return true
     }
 
     /// Lowers the size that triggers the next tick, because the log has shrunk.
     mutating func recordTrimmed(storedBytes: Int) {
-        guard let bytes = nextCheckBytes else { return }
-        nextCheckBytes = min(bytes, nextCheck(after: storedBytes))
+        guard let bytes = nextTickBytes else { return }
+        nextTickBytes = min(bytes, triggerBytes(after: storedBytes))
     }
 
-    private func nextCheck(after bytes: Int) -> Int { bytes + Int(clamping: (lastBytesMax ?? 0) / Self.bytesPart) }
+    /// The log size that triggers a tick, if the log has this size now.
+    private func triggerBytes(after bytes: Int) -> Int { bytes + Int(clamping: (lastBytesMax ?? 0) / Self.bytesPart) }
 }

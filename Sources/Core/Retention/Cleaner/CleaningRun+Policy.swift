@@ -9,6 +9,14 @@ extension CleaningRun {
     /// Space for the entries that a removal appends. Without it, each removal could cause the next.
     static let removalBytes = 256
 
+    /// How to shrink the log to a budget. The defaults do nothing, because ids and indexes begin at 1.
+    private struct SizePlan {
+        /// The last id that the policy removes.
+        var removeThrough: UInt64 = 0
+        /// The target of a pass.
+        var compactThrough: UInt64 = 0
+    }
+
     /// Lowers an id to the last one that all `keep` consumers have handled, if they hold the whole log (`--keep log`).
     func withinHold(_ id: UInt64) -> UInt64 {
         guard broker.keepHoldsLog, let hold = state.consumers.retentionHold else { return id }
@@ -26,8 +34,7 @@ extension CleaningRun {
             last = max(last, plan.removeThrough)
             result.target = max(result.target, plan.compactThrough)
         }
-        guard last > contents.floor else { return last }
-        return try log.endOfBatch(atOrBefore: LogIndex(last), after: LogIndex(contents.floor)).rawValue
+        return try endOfWholeBatches(through: last, in: log)
     }
 
     /// Whether the log exceeds `maxBytes` by more than a part of its oldest batch.
@@ -41,6 +48,11 @@ extension CleaningRun {
     private func endOfPrefix(freeing excess: Int, in log: SegmentedLog) throws -> UInt64 {
         let bytes = excess + Self.removalBytes
         let last = log.index(beyond: bytes - 1, after: contents.cutThrough, through: broker.appliedIndex)
+        return try endOfWholeBatches(through: last, in: log)
+    }
+
+    /// Lowers an id so that it splits no batch. Up to the floor, the log has blocks instead of batches.
+    private func endOfWholeBatches(through last: UInt64, in log: SegmentedLog) throws -> UInt64 {
         guard last > contents.floor else { return last }
         return try log.endOfBatch(atOrBefore: LogIndex(last), after: LogIndex(contents.floor)).rawValue
     }
@@ -55,12 +67,9 @@ extension CleaningRun {
         return max(maxBytes, unremovable * 3 / 2 + maxBytes / 4)
     }
 
-    /// How to shrink the log to a budget: the last id that the policy removes, and the target of a pass. 0 means none.
-    private func plan(toFit budget: Int, _ estimate: GarbageEstimate, in log: SegmentedLog) throws
-        -> (removeThrough: UInt64, compactThrough: UInt64)
-    {
+    private func plan(toFit budget: Int, _ estimate: GarbageEstimate, in log: SegmentedLog) throws -> SizePlan {
         let excess = estimate.storedBytes - budget
-        guard excess > 0 else { return (0, 0) }
+        guard excess > 0 else { return SizePlan() }
         let blocksAfterCursor = contents.directory.blocks(reaching: policyCursor + 1)
         let hasLittleGarbage = estimate.garbageBytes * 3 < estimate.storedBytes
 
@@ -68,7 +77,7 @@ extension CleaningRun {
         if blocksAfterCursor.isEmpty, hasLittleGarbage {
             let wouldCopyNearlyAll = (estimate.exemptBytes + estimate.protectedBytes) * 8 > estimate.storedBytes * 7
             let last = try endOfPrefix(freeing: excess, in: log)
-            return wouldCopyNearlyAll ? (0, 0) : (last, last)
+            return wouldCopyNearlyAll ? SizePlan() : SizePlan(removeThrough: last, compactThrough: last)
         }
         // Otherwise compact the garbage, and remove the oldest blocks until the live data is 7/8 of the budget. Their
         // space becomes garbage for a later pass.
@@ -79,6 +88,7 @@ extension CleaningRun {
             liveExcess -= Int(block.summary.byteCount)
             last = block.ids.upperBound
         }
-        return (last, estimate.shortestPrefix(withGarbageShare: Self.urgentShare, freeing: excess) ?? 0)
+        let target = estimate.shortestPrefix(withGarbageShare: Self.urgentShare, freeing: excess)
+        return SizePlan(removeThrough: last, compactThrough: target ?? 0)
     }
 }

@@ -13,12 +13,19 @@ extension CleaningRun {
     static let urgentShare: Double = 1.0 / 8
     private static let lastShare: Double = 1.0 / 64
 
-    /// The log index through which to compact; nil if compaction is not worthwhile.
-    func passTarget(_ estimate: GarbageEstimate, slack: Int) -> UInt64? {
+    /// With the tuning `carriesNeedlessly`, about every third sample begins a pass over the whole log.
+    private var wantsNeedlessPass: Bool {
         // The index is hashed, because passes of equal length would otherwise trigger each other for ever.
         let isChosen = ((broker.appliedIndex &* 0x9E37_79B9_7F4A_7C15) >> 32).isMultiple(of: 3)
         // A log beyond `maxBytes` is also estimated during a pass, which must not extend it for ever.
-        if tuning.carriesNeedlessly, steps.contains(.sample), isChosen { return broker.appliedIndex }
+        return tuning.carriesNeedlessly && steps.contains(.sample) && isChosen
+    }
+
+    /// The log index through which to compact; nil if compaction is not worthwhile.
+    ///
+    /// - Parameter slack: the size of a segment. Less garbage than that may free no space.
+    func passTarget(_ estimate: GarbageEstimate, slack: Int) -> UInt64? {
+        if wantsNeedlessPass { return broker.appliedIndex }
         let isWasteful = estimate.garbageBytes > estimate.liveBytes / 2 + slack
         if allowance.isDiskFull, estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare, atLeast: slack)
@@ -28,8 +35,8 @@ extension CleaningRun {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare)
         }
         // Messages that are past their retention must also disappear from a log that is too small to free a segment.
-        let isVisible = estimate.hasRemovableContent && estimate.storedBytes < slack
-        if isWasteful || isVisible { return estimate.longestPrefix(withGarbageShare: Self.usualShare) }
+        let isSmallWithRemovable = estimate.hasRemovableContent && estimate.storedBytes < slack
+        if isWasteful || isSmallWithRemovable { return estimate.longestPrefix(withGarbageShare: Self.usualShare) }
         return estimate.longestPrefix(
             withGarbageShare: Self.cheapShare,
             atLeast: estimate.hasRemovableContent ? 0 : slack

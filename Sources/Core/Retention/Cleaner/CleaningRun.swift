@@ -6,6 +6,9 @@ import TandemStateMachine
 package import TandemStorage
 
 /// One bounded step of the `Cleaner`, on the disk thread. It only reads, and returns the carries to propose.
+///
+/// `run` has three parts: measure, enforce the cluster policy, and continue the pass. `CleaningRun+Target.swift`
+/// decides how far a pass goes, and `CleaningRun+Policy.swift` how far the policy removes. A `Sweep` makes carries.
 package struct CleaningRun: Sendable {
     package struct Result: Sendable {
         /// The applied index of the state that the run used.
@@ -34,7 +37,7 @@ package struct CleaningRun: Sendable {
     struct Position {
         /// The last id for which the retention policy has been enforced.
         var policyCursor: UInt64 = 0
-        /// The log index through which the current pass compacts.
+        /// The log index through which the current pass compacts. There is no pass unless it is after `cutThrough`.
         var target: UInt64 = 0
         /// Like `target`, but only for this run. See `ReserveRecovery`.
         var recoveryTarget: UInt64 = 0
@@ -48,7 +51,10 @@ package struct CleaningRun: Sendable {
         let writeBudget: Int
         /// How much the log can still grow; nil unless the reserve of a full disk is low.
         var spareBytes: Int?
+        /// Whether the disk refuses messages.
         var isDiskFull = false
+
+        var isReserveLow: Bool { spareBytes != nil }
     }
 
     let steps: Set<CleanerTask.Step>
@@ -67,33 +73,26 @@ package struct CleaningRun: Sendable {
 
     package func run(in log: SegmentedLog) throws -> Result {
         var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: position.target, scan: scan)
-        let enforcesPolicy = steps.contains(.enforcePolicy)
         var judge = judge
         judge.cutoffs = judge.cutoffs.valid(under: RetentionSettings(broker))
-        // A consumer that retains the whole log may have rewound to before the policy's cursor.
+        // With `--keep log`, a consumer may have rewound to before the policy's cursor.
         judge.policyThrough = withinHold(policyCursor)
 
         // 1. Measure, and choose a target if there is enough garbage.
-        result.survey = ledger.map { Survey(of: $0, at: judge.reportTime, isTimeTrusted: judge.now != nil) }
-        result.isScanComplete =
-            try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.readBytes) ?? false
+        try surveyAndScan(with: judge, in: log, &result)
         if let maxBytes = broker.retention?.maxBytes { judge.isOverBudget = log.uncutBytes(of: broker) > maxBytes }
-        if try steps.contains(.sample) || (enforcesPolicy && mayRemoveForSize(in: log)) {
-            let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
-            result.estimate = estimate
-            let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? fullDiskTarget(estimate, in: log)
-            result.target = max(result.target, target ?? 0)
-        }
+        if try needsSample(of: log) { try sample(with: judge, in: log, &result) }
 
         // 2. Remove the oldest messages if they fall outside the policy's limits.
         var sweepTarget = position.recoveryTarget
-        if enforcesPolicy {
+        if steps.contains(.enforcePolicy) {
+            // Unlike `judge`, this one removes the messages between the policy's cursor and its new cutoff.
             var policyJudge = judge
             policyJudge.policyThrough = try policyLimit(in: log, judge.cutoffs, &result)
             if policyJudge.policyThrough > policyCursor { try enforcePolicy(with: policyJudge, in: log, &result) }
-            // Blocked although it may carry, so the disk is full. Let a sweep in log order enforce the policy instead,
-            // because that frees segments as it goes.
-            if result.isBlocked, allowance.mayCarry {
+            let isBlockedByFullDisk = result.isBlocked && allowance.mayCarry
+            if isBlockedByFullDisk {
+                // Let a sweep in log order enforce the policy instead, because that frees segments as it goes.
                 judge = policyJudge
                 sweepTarget = broker.appliedIndex
             }
@@ -101,16 +100,38 @@ package struct CleaningRun: Sendable {
 
         // 3. Continue the pass. A sweep does not see the carries of another, so only one of them may produce any.
         sweepTarget = max(sweepTarget, result.target)
-        if result.carries.isEmpty, sweepTarget > contents.cutThrough {
-            try compact(through: sweepTarget, judge, in: log, &result)
-        }
+        let isPassUnfinished = sweepTarget > contents.cutThrough
+        if isPassUnfinished, result.carries.isEmpty { try compact(through: sweepTarget, judge, in: log, &result) }
         return result
     }
+
+    // MARK: Measuring
+
+    /// Surveys `ledger` and continues `scan`, if the run has them.
+    private func surveyAndScan(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
+        result.survey = ledger.map { Survey(of: $0, at: judge.reportTime, isTimeTrusted: judge.now != nil) }
+        result.isScanComplete = try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.readBytes) ?? false
+    }
+
+    /// The policy also needs an estimate, to plan how the log gets back within `maxBytes`.
+    private func needsSample(of log: SegmentedLog) throws -> Bool {
+        try steps.contains(.sample) || (steps.contains(.enforcePolicy) && mayRemoveForSize(in: log))
+    }
+
+    /// Estimates the garbage, and raises the target if a pass is worthwhile.
+    private func sample(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
+        let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
+        result.estimate = estimate
+        let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? fullDiskTarget(estimate, in: log)
+        if let target { result.target = max(result.target, target) }
+    }
+
+    // MARK: Sweeping
 
     private func enforcePolicy(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
         var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
         // Copies in id order free no segment, so they are not allowed on a full disk.
-        sweep.mayCarry = allowance.mayCarry && allowance.spareBytes == nil
+        sweep.mayCarry = allowance.mayCarry && !allowance.isReserveLow
         result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
         try sweep.absorbSmallBlocks()
         result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
@@ -135,6 +156,7 @@ package struct CleaningRun: Sendable {
         result.add(sweep)
     }
 
+    /// Whether the survivors up to the entry `end` fit in this many bytes. It samples them only if that is in doubt.
     private func survivors(through end: UInt64, in log: SegmentedLog, _ judge: RetentionJudge, fitIn bytes: Int) throws
         -> Bool
     {

@@ -41,6 +41,11 @@ final class Measurements: RetentionComponent {
     /// The earliest time at which `rewound` may move the policy's cursor again.
     private var nextRewind = Instant.zero
 
+    /// How many times longer the pause before a sample is, if clients write and the sample only feeds a report.
+    private static let reportPauseFactor = 6
+    /// A survey is paced like a scan of this many bytes for each tally.
+    private static let surveyBytesPerTally = 100
+
     /// When a measurement began, the value of `appended` then, and the version of the ledger that it covers.
     private struct Mark {
         let at: Instant
@@ -73,14 +78,14 @@ final class Measurements: RetentionComponent {
     /// - Parameter isBusy: whether clients are writing.
     func isSampleDue(isBusy: Bool, hasTime: Bool) -> Bool {
         guard let last = lastSample else { return true }
-        // While clients write, postpone a sample that only feeds a report, by default for a minute.
         let keepsAll = broker.compaction.rules.isEmpty && !broker.hasPolicyLimits
         let mayHaveRecords = usage.ledger?.state.hasRecords ?? true
         let hasOnlyLiveMessages = keepsAll && !usage.mayHaveExpired && !mayHaveRecords
         // An erasure paces itself by the live size, and can begin at any time.
         let followsGrowth = !hasOnlyLiveMessages || broker.compaction.options.eraseWithin != nil
         let hasGrown = followsGrowth && appended - last.appended >= log.largestSegmentBytes / 4
-        let pause = tuning.sampleInterval * (keepsAll && isBusy ? 6 : 1)
+        // While clients write, postpone a sample that only feeds a report, by default for a minute.
+        let pause = tuning.sampleInterval * (keepsAll && isBusy ? Self.reportPauseFactor : 1)
         let hasAged = (lastSampleLackedTime && hasTime) || laterSamples.contains { $0 <= now }
         let isOutdated = hasAged || hasChangedSinceSample()
         return hasGrown || disk.isShortOfSpace || (isOutdated && now.since(last.at) >= pause)
@@ -89,10 +94,14 @@ final class Measurements: RetentionComponent {
     /// A sample can't detect a change much smaller than one of its parts.
     private func hasChangedSinceSample() -> Bool {
         guard let last = lastSample else { return true }
-        let change = appended - last.appended + Int(clamping: version - min(version, last.version))
-        return change > log.uncutBytes(of: broker) / (4 * tuning.sampleCount)
+        // The ledger's version grows with the bytes whose charges change.
+        let rechargedBytes = Int(clamping: version - min(version, last.version))
+        let changedBytes = appended - last.appended + rechargedBytes
+        let quarterOfPart = log.uncutBytes(of: broker) / (4 * tuning.sampleCount)
+        return changedBytes > quarterOfPart
     }
 
+    /// - Parameter hasTime: whether the clock is trusted.
     func beginSample(hasTime: Bool) {
         laterSamples.removeAll { $0 <= now }
         if hasChangedSinceSample() {
@@ -110,13 +119,14 @@ final class Measurements: RetentionComponent {
             return true
         }
         // An erasure also depends on records and directives, which change no tally.
-        let isWatching = broker.compaction.options.eraseWithin != nil && survey.basis != ledger.basis
+        let mayNeedErasure = broker.compaction.options.eraseWithin != nil && survey.basis != ledger.basis
         // Without a trusted clock, the ledger does not change when messages age.
         let time = host.time.millisecondsSinceEpoch
         let hasAged = host.trustedTime == nil && time >= survey.validity.upperBound
         let isClockSetBack = time < survey.validity.lowerBound
-        guard version != last.version || isWatching || hasAged || isClockSetBack else { return false }
-        let pause = tuning.pause(afterScanOf: 100 * ledger.tallies.count, under: broker.compaction.options)
+        guard version != last.version || mayNeedErasure || hasAged || isClockSetBack else { return false }
+        let cost = Self.surveyBytesPerTally * ledger.tallies.count
+        let pause = tuning.pause(afterScanOf: cost, under: broker.compaction.options)
         let hasPaused = now.since(last.at) >= max(pause, tuning.sampleInterval / 10)
         return hasPaused || appended - last.appended >= urgentGrowth()
     }
@@ -139,9 +149,9 @@ final class Measurements: RetentionComponent {
     private var needsScan: Bool {
         guard let survey, !survey.limits.isEmpty else { return false }
         guard let lastScan else { return true }
-        let hasSameBasis =
-            survey.settings == cutoffs.settings && (survey.finishedErasure ?? scannedErasure) == scannedErasure
-        return survey.limitsVersion > lastScan.version || !hasSameBasis
+        let hasNewErasure = survey.finishedErasure != nil && survey.finishedErasure != scannedErasure
+        let hasNewSettings = survey.settings != cutoffs.settings
+        return survey.limitsVersion > lastScan.version || hasNewSettings || hasNewErasure
     }
 
     func isScanDue() -> Bool {
@@ -168,15 +178,18 @@ final class Measurements: RetentionComponent {
     /// Moves the policy's cursor before the first id that it may have skipped, but can now remove. That reads the
     /// blocks after it again, so it is done at the pace of a scan.
     func rewound(_ cursor: UInt64) -> UInt64 {
-        guard let id = usage.firstReleased, id > cursor || now >= nextRewind else { return cursor }
+        guard let id = usage.firstReleased else { return cursor }
+        let hasCursorPassed = id <= cursor
+        if hasCursorPassed, now < nextRewind { return cursor }
         usage.firstReleased = nil
-        guard id <= cursor else { return cursor }
+        guard hasCursorPassed else { return cursor }
         nextRewind = now + tuning.pause(afterScanOf: broker.directory.byteCount, under: broker.compaction.options)
         return id - 1
     }
 
     // MARK: Results
 
+    /// Takes over the scan and the survey of a finished run.
     func adopt(_ result: CleaningRun.Result) {
         if let progress = result.scan { scan = progress }
         if result.isScanComplete, let finished = scan {

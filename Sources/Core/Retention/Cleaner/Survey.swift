@@ -12,7 +12,7 @@ struct Survey: Sendable {
     private(set) var limitsVersion: UInt64 = 0
     /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`, if that refuses senders.
     private(set) var beyondShare: Set<ExactText> = []
-    /// Up to 100 recipients whose scheduled messages don't fit in their quotas.
+    /// Up to `overbookedMax` recipients whose scheduled messages don't fit in their quotas.
     private(set) var overbooked: [ExactText] = []
     /// The basis and the version of the ledger.
     let basis: UInt64
@@ -28,6 +28,8 @@ struct Survey: Sendable {
     /// Once the report is full, the size of its smallest recipient.
     private var smallestListedBytes = Int.min
 
+    private static let overbookedMax = 100
+
     init(of ledger: UsageLedger, at time: Timestamp, isTimeTrusted: Bool) {
         let broker = ledger.state.broker
         settings = RetentionSettings(broker)
@@ -38,10 +40,14 @@ struct Survey: Sendable {
         hasRemovedText = ledger.lastErasableRecord > broker.floor
 
         // Readers apply age by any clock, and so does the report. The limits and the erasure need a trusted one.
+        // `aged` is a copy of the ledger for the report, if a deadline has passed only by the untrusted clock.
         var aged = !isTimeTrusted && ledger.hasDeadline(by: time) ? ledger : nil
-        aged?.advance(to: time)
-        validity = (aged?.time ?? 0)..<((aged ?? ledger).deadlines.first?.key.time ?? .max)
+        aged?.passDeadlines(through: time)
+        let reported = aged ?? ledger
+        let nextDeadline = reported.deadlines.first?.key.time
+        validity = (aged?.time ?? 0)..<(nextDeadline ?? .max)
 
+        // Report each tally, and check it against its rule. Collect the others, which share the policy's limits.
         var underPolicy = Tally()
         var protected: [(key: ExactText, tally: Tally)] = []
         for (key, tally) in ledger.tallies where !key.isSecondary {
@@ -64,12 +70,8 @@ struct Survey: Sendable {
             underPolicy.version = max(underPolicy.version, tally.version)
         }
         keepLargest()
-        reportFullQueues(in: aged ?? ledger)
-        // Without exemptions, the policy finds its cutoff from the number of all messages.
-        let countLimit = RetentionPolicy(maxMessages: broker.retention?.maxMessages)
-        if ledger.state.exemptsFromPolicy, underPolicy.kept(under: nil).exceeds(countLimit) {
-            add(LimitScan.Limit(countLimit), for: .policy, version: underPolicy.version)
-        }
+        reportFullQueues(in: reported)
+        checkPolicyCount(of: underPolicy, in: ledger.state)
         if !broker.keepHoldsLog { checkShares(of: protected) }
     }
 
@@ -86,6 +88,7 @@ struct Survey: Sendable {
         if usage.recipients.count >= 4 * StorageUsage.recipientsMax { keepLargest() }
     }
 
+    /// A queue is full if another job of its average size would not fit.
     private mutating func reportFullQueues(in ledger: UsageLedger) {
         for name in ledger.state.consumers.limitedQueueNames {
             let jobs = ledger.tallies[.queue(name)]?[.unhandled] ?? .zero
@@ -95,6 +98,7 @@ struct Survey: Sendable {
         }
     }
 
+    /// Shortens the report to its largest recipients.
     private mutating func keepLargest() {
         usage.recipients.sort { ($1.amount.bytes, $0.name) < ($0.amount.bytes, $1.name) }
         usage.recipients = Array(usage.recipients.prefix(StorageUsage.recipientsMax))
@@ -113,8 +117,16 @@ struct Survey: Sendable {
             guard limit.removable > 0 else { continue }
             add(limit, for: kind.scope(of: recipient), version: tally.version)
         }
-        guard rule.isQuota, tally[.scheduled].messages > 0, overbooked.count < 100 else { return }
+        guard rule.isQuota, tally[.scheduled].messages > 0, overbooked.count < Self.overbookedMax else { return }
         if (tally.kept(under: rule) + tally[.scheduled]).exceeds(rule.limits) { overbooked.append(recipient) }
+    }
+
+    /// Records the policy's `maxMessages` if the messages under the policy exceed it, and a scan must find the cutoff.
+    private mutating func checkPolicyCount(of tally: Tally, in state: ReplicatedState) {
+        // Without exemptions, the policy finds its cutoff from the number of all messages.
+        let countLimit = RetentionPolicy(maxMessages: state.broker.retention?.maxMessages)
+        guard state.exemptsFromPolicy, tally.kept(under: nil).exceeds(countLimit) else { return }
+        add(LimitScan.Limit(countLimit), for: .policy, version: tally.version)
     }
 
     /// Divides half of the policy's `maxBytes` among the recipients with unhandled messages.
@@ -127,7 +139,7 @@ struct Survey: Sendable {
                 beyondShare.insert(recipient)
             } else {
                 let limit = LimitScan.Limit(RetentionPolicy(maxBytes: UInt64(share)))
-                // The share depends on all of these recipients.
+                // The share depends on all of these recipients, so the version is set below.
                 add(limit, for: .share(recipient), version: 0)
             }
         }

@@ -33,6 +33,7 @@ struct Aging {
         var target = ledger.time
         var due = try ranges(of: ledger, through: target)
         func isTooLong(_ ids: ClosedRange<UInt64>) -> Bool { reader.bytes(of: ids, limit: bytesMax) > bytesMax }
+        // Halve the time span until its messages fit the budget.
         while target > ledger.agedThrough + 1, due.contains(where: isTooLong) {
             target = (ledger.agedThrough + target) / 2
             due = try ranges(of: ledger, through: target)
@@ -45,6 +46,7 @@ struct Aging {
                 guard let charge = try rules.charge(of: id, payload), !ledger.hasEnded(charge) else { return }
                 guard charge.exactDeadline.isReached(at: target), seen.insert(id).inserted else { return }
                 var ended = charge
+                // A deadline of 0 has always passed, so the new charge counts as `finished`.
                 ended.deadline = 0
                 ledger.replace(charge, with: ended, of: id, by: rules, in: &changes)
             }
@@ -68,16 +70,21 @@ struct Aging {
             let passed = ledger.time / step * step
             let start = max(ledger.agedThrough, passed)
             guard start < target, ledger.hasDeadline(at: passed + step) else { return nil }
-            let places = try [start, target].map { time in
-                let sent = Timestamp(millisecondsSinceEpoch: max(time + 1, lifetime) - lifetime)
-                return try contents.place(before: sent, through: ledger.basis, in: log)
-            }
-            return places[0] < places[1] ? places[0] + 1...places[1] : nil
+            let after = try lastID(reaching: lifetime, by: start, in: ledger)
+            let last = try lastID(reaching: lifetime, by: target, in: ledger)
+            return after < last ? after + 1...last : nil
         }
+    }
+
+    /// The last id that is at least `lifetime` old at this time.
+    private func lastID(reaching lifetime: UInt64, by time: UInt64, in ledger: UsageLedger) throws -> UInt64 {
+        let sent = Timestamp(millisecondsSinceEpoch: max(time + 1, lifetime) - lifetime)
+        return try contents.place(before: sent, through: ledger.basis, in: log)
     }
 }
 
 extension UsageLedger {
+    /// Whether any tally has a deadline at exactly this time.
     fileprivate func hasDeadline(at time: UInt64) -> Bool {
         let lowest = Deadline(time: time, key: .pool(rule: ""), category: .unhandled)
         var later = deadlines.elements(after: lowest)

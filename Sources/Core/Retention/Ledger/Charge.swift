@@ -12,3 +12,14 @@ struct Charge: Equatable {
     /// The queues with a size limit that have yet to handle the message.
     var queues: [TallyKey] = []
 }
+
+extension Charge {
+    /// Whether a charge is added to a tally or subtracted from it.
+    enum Sign: Int {
+        case plus = 1
+        case minus = -1
+    }
+
+    /// The change of a tally: one message of this size more, or one fewer.
+    func amount(_ sign: Sign) -> Amount { Amount(messages: sign.rawValue, bytes: sign.rawValue * bytes) }
+}

@@ -27,28 +27,10 @@ struct LedgerAdvance {
     /// Reads under the old state. The log is not trimmed beyond what that state needs.
     private let reader: ItemReader
     private var changes: LedgerChanges
+    private var effects: EntryEffects
 
-    // What the entries concern.
-
-    /// The carries and `forget` directives.
-    private var removals: [Removal] = []
-    /// The earlier messages whose charges may have changed.
-    private var touched: [ClosedRange<UInt64>] = []
-    /// The consumers that were defined, removed or moved.
-    private var changedConsumers: Set<ExactText> = []
-    /// Those of them that have passed messages without naming each, as a seek does.
-    private var jumpedConsumers: Set<ExactText> = []
-    /// A cache of whether each consumer claims messages. Only then can its acks change their category.
-    private var isClaiming: [ExactText: Bool] = [:]
-    /// A consumer's earlier filter can still claim messages. These timestamps identify those that came or went.
-    private var formerFilters: [HybridTimestamp] = []
-    /// The queues with a size limit whose claims have changed, each with the id from which to recount it.
-    private var changedQueues: [ExactText: UInt64] = [:]
-    /// The rules that were set or removed.
-    private var ruleNames: Set<ExactText> = []
-
-    /// Touched ids this close to each other share one read. Touching an unchanged message has no effect.
-    private static let distanceMax: UInt64 = 8
+    /// The most bytes that one read of new entries takes.
+    private static let readStep = 1 << 20
 
     /// - Parameter applied: slices of the new entries, in log order. Those that are missing are read from the log.
     init(
@@ -68,6 +50,7 @@ struct LedgerAdvance {
         newRules = ChargeRules(new, precision: previous.precision)
         reader = ItemReader(LogContents(old.broker), in: log)
         changes = LedgerChanges(talliesMax: tuning.talliesMax)
+        effects = EntryEffects(after: old)
         guard canAdvance(to: new) else { throw NeedsRebuild() }
 
         // 1. Charge the new items, and collect what the other entries concern.
@@ -75,9 +58,10 @@ struct LedgerAdvance {
 
         // 2. Find the earlier messages that changed consumers and rules affect.
         var reclassification = Reclassification(of: previous, to: new, reader, search, bytesMax: bytesMax / 4)
-        for filter in changedClaims(in: new) { reclassification.addClaim(on: filter) }
-        for name in ruleNames.sorted() { reclassification.addRule(name) }
-        touch(Array(reclassification.ids))
+        let changedClaims = effects.changedClaims(in: new, reader, bytesMax: tuning.readBytes)
+        for filter in changedClaims { reclassification.addClaim(on: filter) }
+        for name in effects.ruleNames.sorted() { reclassification.addRule(name) }
+        effects.touch(Array(reclassification.ids))
 
         // 3. Read the removed and the touched messages, and correct their charges.
         try subtractRemoved()
@@ -106,16 +90,16 @@ struct LedgerAdvance {
         if reclassification.hasStalePools { ledger.resetAll { key, _ in previous.tallies[key] != nil } }
         // Without a recount, all affected messages were touched, which has corrected the tallies of their queues.
         guard !ledger.recount.isIdle else { return }
-        for (name, first) in changedQueues where ledger.state.consumers.sizeLimits(of: name) != nil {
+        for (name, first) in effects.changedQueues where ledger.state.consumers.sizeLimits(of: name) != nil {
             ledger.recount.add(.queue(name), firstID: first, through: ledger.basis)
         }
-        ledger.removeTallies(Set(changedQueues.keys.map(TallyKey.queue)))
+        ledger.removeTallies(Set(effects.changedQueues.keys.map(TallyKey.queue)))
     }
 
     /// A new limit moves the windows, even if no tally has changed.
     private mutating func markRecipientsOfChangedRules(in previous: UsageLedger) {
         let states = [old, ledger.state]
-        let changedRules = ruleNames.flatMap { name in states.compactMap { $0.broker.compaction.rules[name] } }
+        let changedRules = effects.ruleNames.flatMap { name in states.compactMap { $0.broker.compaction.rules[name] } }
         for rule in changedRules {
             for recipient in previous.recipients(matching: rule.filter) { ledger.markDirty(recipient) }
         }
@@ -124,8 +108,8 @@ struct LedgerAdvance {
     /// Bounds the time of one advance, because it can't be interrupted. Beyond it, a rebuild works in steps.
     private var bytesMax: Int { 16 * tuning.readBytes }
 
-    /// Charges an item of the new entries. A sign of -1 cancels that.
-    private mutating func chargeNew(_ id: UInt64, _ payload: [UInt8], sign: Int) throws {
+    /// Charges an item of the new entries. `.minus` cancels that.
+    private mutating func chargeNew(_ id: UInt64, _ payload: [UInt8], sign: Charge.Sign) throws {
         guard let charge = try newRules.charge(of: id, payload) else { return }
         ledger.addPrimary(charge, of: id, sign: sign, by: newRules, to: &changes)
         ledger.addSecondary(charge, of: id, sign: sign, to: &changes)
@@ -139,9 +123,10 @@ struct LedgerAdvance {
         var slices = applied[...]
         while next <= last {
             let lastOnDisk = slices.first?.first?.index.previous ?? last
+            let isInMemory = next > lastOnDisk
             let entries =
-                try next > lastOnDisk
-                ? slices.removeFirst() : log.entries(from: next, through: lastOnDisk, bytesMax: 1 << 20)
+                try isInMemory
+                ? slices.removeFirst() : log.entries(from: next, through: lastOnDisk, bytesMax: Self.readStep)
             // A slice can begin with entries that the ledger already has.
             var id = next.rawValue
             for entry in entries.drop(while: { $0.index < next }) {
@@ -157,91 +142,16 @@ struct LedgerAdvance {
         let isStoredMessage = if case .command = entry.kind { !entry.payloadElsewhere } else { false }
         // The fast path: most messages are charged without being decoded.
         if isStoredMessage, !newRules.deleted.contains(id), try changes.addIfPlain(entry.payload) { return }
-        if entry.kind == .directive { return collect(try Directive(payload: entry.payload), at: id) }
+        if entry.kind == .directive { return effects.collect(try Directive(payload: entry.payload), at: id) }
         guard entry.kind.holdsClientData, !entry.payloadElsewhere else { return }
         if entry.kind == .record, Carry.isCarry(entry.payload) {
-            let carry = try Carry(payload: entry.payload)
-            let removesItems = carry.lastEntryToErase > 0
-            if removesItems { removals.append(Removal(carry)) }
-            return
+            return effects.collect(try Carry(payload: entry.payload))
         }
-        try chargeNew(id, entry.payload, sign: 1)
+        try chargeNew(id, entry.payload, sign: .plus)
         guard entry.kind == .record else { return }
         let record = try ConsumerRecord(body: RecordPayload.body(of: entry.payload))
-        for change in record.changes { collect(change) }
+        for change in record.changes { effects.collect(change) }
         if record.removesText { ledger.lastErasableRecord = id }
-    }
-
-    private mutating func collect(_ directive: Directive, at index: UInt64) {
-        switch directive {
-        case .forget(let last) where last > 0: removals.append(Removal(Carry(ids: 1...min(last, index - 1))))
-        case .setRule(let rule): ruleNames.insert(rule.name)
-        case .removeRule(let name): ruleNames.insert(name)
-        default: break
-        }
-    }
-
-    /// Leasing a message does not change its category. Closing does, whether by an ack or because the job is lost.
-    private mutating func collect(_ change: ConsumerChange) {
-        switch change {
-        case .close(let name, let ids, _):
-            if claims(name) { touch(ids) }
-        case .addFormerFilter(let former): formerFilters.append(former.ended)
-        case .removeFormerFilter(let ended): formerFilters.append(ended)
-        case .deleteMessage(let id): touch([id])
-        case .unschedule(let numbers): touch(numbers)
-        case .setPeriods(let name, _, _): changedConsumers.insert(name)
-        case .define(let consumer): changedConsumers.insert(consumer.name)
-        case .remove(let name), .seek(let name, _), .ackThrough(let name, _):
-            changedConsumers.insert(name)
-            jumpedConsumers.insert(name)
-        default: break
-        }
-    }
-
-    private mutating func claims(_ name: ExactText) -> Bool {
-        if let known = isClaiming[name] { return known }
-        let result = old.claim(of: name) != nil
-        isClaiming[name] = result
-        return result
-    }
-
-    private mutating func touch(_ ids: [UInt64]) {
-        for id in ids where id > 0 && id <= old.broker.appliedIndex { touched.append(id...id) }
-    }
-
-    // MARK: Changes that concern whole recipients
-
-    /// The filters whose messages must be reclassified, because a consumer has begun or stopped to claim them.
-    private mutating func changedClaims(in new: ReplicatedState) -> [MessageFilter] {
-        var filters: [MessageFilter] = []
-        for name in changedConsumers.sorted() {
-            let hasJumped = jumpedConsumers.contains(name)
-            let before = old.claim(of: name)
-            let after = new.claim(of: name)
-            if let before, let after, followMove(from: before, to: after, hasJumped: hasJumped) { continue }
-            let claims = [before, after].compactMap { $0 }
-            if claims.contains(where: \.terms.isLimited) { changedQueues[name] = (after?.handledThrough ?? 0) + 1 }
-            var seen: Set<MessageFilter> = []
-            filters += claims.flatMap(\.terms.filter.variants).filter { seen.insert($0).inserted }
-            // The consumer may have open messages of other recipients.
-            if !claims.isEmpty { formerFilters += old.consumers.formerFilters(of: name).map(\.ended) }
-        }
-        let states = [old.consumers, new.consumers]
-        let former = formerFilters.flatMap { ended in states.compactMap { $0.formerFilter(ended: ended)?.recipients } }
-        return filters + former
-    }
-
-    /// Touches the messages that a consumer has moved over. Returns false if they are too many, or if more than its
-    /// position has changed.
-    private mutating func followMove(from before: KeepClaim, to after: KeepClaim, hasJumped: Bool) -> Bool {
-        guard before.terms == after.terms else { return false }
-        let first = min(before.handledThrough, after.handledThrough) + 1
-        let last = min(max(before.unreadAfter, after.unreadAfter), old.broker.appliedIndex)
-        guard hasJumped, first <= last else { return true }
-        guard reader.bytes(of: first...last, limit: tuning.readBytes) <= tuning.readBytes else { return false }
-        touched.append(first...last)
-        return true
     }
 
     // MARK: The earlier messages
@@ -250,23 +160,23 @@ struct LedgerAdvance {
     /// was charged under the new state, and is cancelled under it.
     private mutating func subtractRemoved() throws {
         var reader = reader
-        guard removals.reduce(0, { $0 + reader.bytes(of: $1.ids, limit: bytesMax) }) <= bytesMax else {
-            throw NeedsRebuild()
-        }
-        for (position, removal) in removals.enumerated() {
-            let earlier = removals[..<position].filter { $0.ids.overlaps(removal.ids) }
+        let bytesToRead = effects.removals.reduce(0) { $0 + reader.bytes(of: $1.ids, limit: bytesMax) }
+        guard bytesToRead <= bytesMax else { throw NeedsRebuild() }
+        for (position, removal) in effects.removals.enumerated() {
+            let earlier = effects.removals[..<position].filter { $0.ids.overlaps(removal.ids) }
             try reader.visit(removal.ids) { id, payload in
                 guard removal.contains(id), !earlier.contains(where: { $0.contains(id) }) else { return }
-                if id > old.broker.appliedIndex { return try chargeNew(id, payload, sign: -1) }
+                if id > old.broker.appliedIndex { return try chargeNew(id, payload, sign: .minus) }
                 ledger.replace(try oldRules.charge(of: id, payload), with: nil, of: id, by: newRules, in: &changes)
             }
         }
     }
 
+    /// Replaces the charge of each touched message that is still stored.
     private mutating func rechargeTouched(in new: ReplicatedState, reclassified: Set<UInt64>) throws {
         var reader = reader
-        for ids in mergedRanges {
-            let overlapping = removals.filter { $0.ids.overlaps(ids) }
+        for ids in effects.touchedRanges {
+            let overlapping = effects.removals.filter { $0.ids.overlaps(ids) }
             try reader.visit(ids) { id, payload in
                 guard !overlapping.contains(where: { $0.contains(id) }) else { return }
                 let before = try oldRules.charge(of: id, payload)
@@ -276,29 +186,12 @@ struct LedgerAdvance {
                 ledger.replace(before, with: after, of: id, by: newRules, in: &changes)
                 guard firstReleased == nil, let before else { return }
                 let mayHaveLostProtection = before.category == .unhandled || reclassified.contains(id)
-                guard mayHaveLostProtection else { return }
-                let isUnderPolicy = new.broker.compaction.rules.rule(for: before.recipient.text) == nil
-                if isUnderPolicy { firstReleased = id }
+                if mayHaveLostProtection, isUnderPolicy(before.recipient, in: new) { firstReleased = id }
             }
         }
     }
 
-    /// The touched ids as disjoint ranges in ascending order.
-    private var mergedRanges: [ClosedRange<UInt64>] {
-        var merged: [ClosedRange<UInt64>] = []
-        for ids in touched.sorted(by: { $0.lowerBound < $1.lowerBound }) {
-            guard let last = merged.last, ids.lowerBound <= last.upperBound + Self.distanceMax else {
-                merged.append(ids)
-                continue
-            }
-            merged[merged.count - 1] = last.lowerBound...max(last.upperBound, ids.upperBound)
-        }
-        return merged
-    }
-}
-
-extension ReplicatedState {
-    fileprivate func claim(of name: ExactText) -> KeepClaim? {
-        consumers.claim(of: name, under: broker.compaction.rules)
+    private func isUnderPolicy(_ recipient: ExactText, in state: ReplicatedState) -> Bool {
+        state.broker.compaction.rules.rule(for: recipient.text) == nil
     }
 }

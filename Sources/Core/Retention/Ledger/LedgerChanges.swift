@@ -13,11 +13,13 @@ struct LedgerChanges {
     var newCount = 0
     /// The number of tallies above which new recipients go into pools.
     let talliesMax: Int
-    /// A cache of the slots whose charges are plain, by a hash of the recipient; -1 for none. With it, most messages
+    /// A cache of the slots whose charges are plain, by a hash of the recipient. With it, most messages
     /// of a batch need no decoding. See `ChargeRules.isPlain`. Empty until it has a slot.
     private var plainSlots: [Int32] = []
 
     private static let bucketBits = 16
+    /// Marks an unused element of `plainSlots`.
+    private static let noSlot: Int32 = -1
 
     init(talliesMax: Int) { self.talliesMax = talliesMax }
 
@@ -35,12 +37,9 @@ struct LedgerChanges {
         return tallies.count - 1
     }
 
-    /// - Parameters:
-    ///   - sign: 1 adds the charge, and -1 subtracts it.
-    ///   - hasEnded: whether its deadline has passed, so that it counts as `finished`.
-    mutating func add(_ charge: Charge, of id: UInt64, sign: Int, hasEnded: Bool, in slot: Int) {
-        assert(sign == 1 || sign == -1, "a charge is added or subtracted once")
-        let amount = Amount(messages: sign, bytes: sign * charge.bytes)
+    /// - Parameter hasEnded: whether the charge's deadline has passed, so that it counts as `finished`.
+    mutating func add(_ charge: Charge, of id: UInt64, sign: Charge.Sign, hasEnded: Bool, in slot: Int) {
+        let amount = charge.amount(sign)
         let category = hasEnded ? .finished : charge.category
         if !hasEnded, let time = charge.deadline {
             let deadline = UsageLedger.Deadline(time: time, key: tallies[slot].key, category: category)
@@ -54,7 +53,7 @@ struct LedgerChanges {
     // MARK: The fast path for plain messages
 
     mutating func markPlain(_ slot: Int, of recipient: ExactText) {
-        if plainSlots.isEmpty { plainSlots = Array(repeating: -1, count: 1 << Self.bucketBits) }
+        if plainSlots.isEmpty { plainSlots = Array(repeating: Self.noSlot, count: 1 << Self.bucketBits) }
         plainSlots[Self.bucket(of: recipient.text.utf8)] = Int32(slot)
     }
 
@@ -63,8 +62,8 @@ struct LedgerChanges {
         guard !plainSlots.isEmpty, let range = try Command.recipientRange(ofLasting: payload) else { return false }
         let name = payload[range]
         let slot = Int(plainSlots[Self.bucket(of: name)])
+        guard slot != Int(Self.noSlot), var recipient = tallies[slot].key.ownRecipient?.text else { return false }
         // Another recipient may have the same hash.
-        guard slot >= 0, var recipient = tallies[slot].key.ownRecipient?.text else { return false }
         guard recipient.withUTF8({ $0.elementsEqual(name) }) else { return false }
         tallies[slot].change[.unclaimed] += Amount(messages: 1, bytes: payload.count)
         bytes += payload.count

@@ -1,33 +1,8 @@
 import DequeModule
-package import Messaging
+import Messaging
 import TandemConsumers
 import TandemRaft
 import TandemStateMachine
-
-/// Why a quota refuses a write.
-package enum QuotaRefusal: Hashable, Sendable {
-    /// The write alone exceeds the quota.
-    case oversizedWrite
-    /// This many messages are unread, leased, waiting or dead for a `keep` consumer.
-    case unhandled(Int)
-    /// This many messages are handled, but the rule keeps them.
-    case handled(Int)
-    /// No `keep` consumer matches this many messages.
-    case unclaimed(Int)
-    /// The unhandled messages exceed the recipient's share of the policy's `maxBytes`.
-    case share
-    /// A queue has no space for the write, and has this many unhandled jobs.
-    case queue(Int)
-}
-
-/// Whether the quotas admit a write.
-package enum QuotaVerdict {
-    case fits
-    /// The write must be held until the ledger is up to date.
-    case unknown
-    /// This recipient has no space.
-    case full(ExactText, QuotaRefusal)
-}
 
 /// Refuses writes for recipients and queues that are full. Each holds what the `UsageLedger` has counted, plus the
 /// proposals that the ledger does not include yet.
@@ -47,7 +22,7 @@ final class Quotas: RetentionComponent {
     private let usage: UsageTracker
     private let fence: RemovalFence
     private(set) var refusedWrites = 0
-    /// When a write was last refused, for up to 100 recipients.
+    /// When a write was last refused, for up to `refusalsMax` recipients.
     private(set) var refusals: [ExactText: Instant] = [:]
 
     /// The term to which the remaining state belongs.
@@ -64,6 +39,7 @@ final class Quotas: RetentionComponent {
 
     /// How long `refusals` lists a recipient.
     private static let refusalReport = Duration.seconds(60)
+    private static let refusalsMax = 100
 
     init(usage: UsageTracker, fence: RemovalFence) {
         context = usage.context
@@ -83,12 +59,14 @@ final class Quotas: RetentionComponent {
     func check(_ payloads: [[UInt8]], mayWait: Bool) -> QuotaVerdict {
         guard hasQuota || !beyondShare.isEmpty else { return .fits }
         dropCounted()
+        // Whether the verdict could change once the ledger is up to date.
         var isUnknown = false
         for demand in demands(of: payloads) {
             let key = demand.key
             let recipient = demand.recipient
             let amount = demand.amount
             guard let rule = demand.rule else {
+                // Without a rule, only the share of the policy's `maxBytes` limits a recipient.
                 if beyondShare.contains(recipient) { return refuse(recipient, .share) }
                 continue
             }
@@ -97,8 +75,10 @@ final class Quotas: RetentionComponent {
             let tally = usage.ledger?.tallies[key] ?? Tally()
             let proposed = recentTotals[key] ?? .zero
             let total = tally.kept(under: rule) + proposed + amount
-            let isOver = total.exceeds(rule.limits)
-            guard isOver, (total - usage.overdue(in: key, under: rule)).exceeds(rule.limits) else {
+            // `overdue` is costly, so it is subtracted only from a total that exceeds the quota.
+            let isOver =
+                total.exceeds(rule.limits) && (total - usage.overdue(in: key, under: rule)).exceeds(rule.limits)
+            guard isOver else {
                 // The write fits, unless the ledger is incomplete.
                 isUnknown = usage.expediteRecount(of: key) || lacksEntries() || isUnknown
                 continue
@@ -131,7 +111,7 @@ final class Quotas: RetentionComponent {
 
     private func refuse(_ recipient: ExactText, _ cause: QuotaRefusal) -> QuotaVerdict {
         refusedWrites += 1
-        if refusals.count < 100 || refusals[recipient] != nil { refusals[recipient] = now }
+        if refusals.count < Self.refusalsMax || refusals[recipient] != nil { refusals[recipient] = now }
         return .full(recipient, cause)
     }
 
@@ -186,7 +166,9 @@ final class Quotas: RetentionComponent {
             let recipient = ExactText(envelope.recipient)
             func add(to key: TallyKey, under rule: @autoclosure () -> RetentionRule?) {
                 let position = positions[key] ?? demands.count
-                if position == demands.count { demands.append(Demand(key: key, recipient: recipient, rule: rule())) }
+                let isFirst = position == demands.count
+                if isFirst { demands.append(Demand(key: key, recipient: recipient, rule: rule())) }
+                // A single message never repeats a key, which saves allocating the dictionary.
                 if payloads.count > 1 { positions[key] = position }
                 demands[position].amount += Amount(messages: 1, bytes: payload.count)
             }

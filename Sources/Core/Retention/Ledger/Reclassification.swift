@@ -69,7 +69,8 @@ struct Reclassification {
         // A search does not find the records of scheduled messages, which may have to leave their pool.
         let hasSchedules = pools.contains { $0[.scheduled] != .zero }
         let records = hasSchedules ? ledger.state.consumers.scheduleNumbers(near: filter, limit: Self.idsMax) : []
-        if count + records.count < Self.idsMax, listMessages(matching: filter, and: records) { return }
+        let areFew = count + records.count < Self.idsMax
+        if areFew, listMessages(matching: filter, and: records) { return }
         staleRecipients.formUnion(recipients)
         hasStalePools = hasStalePools || !pools.isEmpty
     }

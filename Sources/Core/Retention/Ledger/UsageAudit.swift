@@ -28,7 +28,7 @@ extension UsageLedger {
         guard recount.isIdle, basis > 0 else { return nil }
         if let difference = try secondaryDifference(from: log) { return difference }
         var aged = self
-        aged.advance(to: .latest)
+        aged.passDeadlines(through: .latest)
         var counted: [TallyKey: Figures] = [:]
         for (key, tally) in aged.tallies where !key.isSecondary {
             counted[key] = Figures(

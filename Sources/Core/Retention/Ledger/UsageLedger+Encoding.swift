@@ -18,9 +18,24 @@ extension UsageLedger {
     private enum Encoding: UInt64 {
         /// Version 0.4.0 wrote a flag after the precision, had a single pool, and had no category `rejected`.
         case release4 = 2
-        /// Version 0.5.0 had no windows, wrote every category, and let a cleanup finish the results of jobs.
+        /// Version 0.5.0 had no windows, wrote every category, and let a cleanup finish job results
+        /// (the messages to `QUEUE.results.ID`).
         case release5 = 3
         case current = 5
+
+        var hasFlagAfterPrecision: Bool { self == .release4 }
+        var hasAgedThrough: Bool { self == .current }
+        /// Whether the sections `windows` and `dropped` exist.
+        var hasWindows: Bool { self == .current }
+
+        /// The bits of the categories that every tally has; nil if each tally stores its own bits.
+        var fixedCategoryBits: UInt64? {
+            switch self {
+            case .release4: 0b11_1111
+            case .release5: 0b111_1111
+            case .current: nil
+            }
+        }
     }
 
     var encoded: [UInt8] {
@@ -33,7 +48,7 @@ extension UsageLedger {
             bytes.append(key.savedText, lengthBytes: 2)
             bytes.append(littleEndian: tally.firstID)
             let categories = RetentionCategory.allCases.filter { tally[$0] != .zero }
-            bytes.append(categories.reduce(UInt8(0)) { $0 | 1 << $1.rawValue })
+            bytes.append(categories.reduce(UInt8(0)) { $0 | $1.savedBit })
             for category in categories { bytes.append(tally[category]) }
         }
         bytes.append(littleEndian: UInt64(deadlines.count))
@@ -43,8 +58,8 @@ extension UsageLedger {
             bytes.append(deadline.category.rawValue)
             bytes.append(amount)
         }
-        let open = windows.filter { tallies[.window($0.key)] != nil }
-        bytes.append(ids: open.map { (TallyKey.window($0.key).savedText, $0.value.after ?? 0) })
+        let openWindows = windows.filter { tallies[.window($0.key)] != nil }
+        bytes.append(ids: openWindows.map { (TallyKey.window($0.key).savedText, $0.value.after ?? 0) })
         bytes.append(ids: droppedThrough.map { ($0.key.text, $0.value) })
         bytes += state.encodedAsCheckpoint
         return bytes
@@ -56,33 +71,39 @@ extension UsageLedger {
             throw ByteCodingError("another release has saved the usage")
         }
         let precision = Int(try reader.number(bytes: 1))
-        if encoding == .release4 { _ = try reader.number(bytes: 1) }
-        let agedThrough = try encoding == .current ? reader.number(bytes: 8) : 0
+        if encoding.hasFlagAfterPrecision { _ = try reader.number(bytes: 1) }
+        let agedThrough = try encoding.hasAgedThrough ? reader.number(bytes: 8) : 0
         let time = try reader.number(bytes: 8)
         let lastErasableRecord = try reader.number(bytes: 8)
         let tallies = try Self.tallies(from: &reader, encoding)
         let deadlines = try Self.deadlines(from: &reader)
-        let openWindows = try encoding == .current ? reader.savedIDs() : []
-        let dropped = try encoding == .current ? reader.savedIDs() : []
+        let openWindows = try encoding.hasWindows ? reader.savedIDs() : []
+        let dropped = try encoding.hasWindows ? reader.savedIDs() : []
         let state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
 
         self.init(state: state, precision: precision, time: time, tallies: tallies, deadlines: deadlines)
         self.agedThrough = agedThrough
         self.lastErasableRecord = lastErasableRecord
+        try restoreWindows(openWindows)
+        for (recipient, id) in dropped {
+            droppedThrough.set(ExactText(recipient), id)
+            dirtyRecipients.set(ExactText(recipient), ())
+        }
+        if encoding != .current { keepOnlyNeededTallies() }
+        // The file does not say which windows were in place, so all are checked again.
+        for (key, _) in self.tallies {
+            if let recipient = key.ownRecipient { markDirty(recipient) }
+        }
+    }
+
+    /// Opens the saved windows, each at its saved old end.
+    private mutating func restoreWindows(_ openWindows: [(String, UInt64)]) throws(ByteCodingError) {
         for (text, after) in openWindows {
             guard case .window(let key) = TallyKey(savedText: text) else {
                 throw ByteCodingError("a window has the key of another kind of tally")
             }
             windows.set(key, LimitWindow(after: after, cutoff: after, newer: tallies[.window(key)] ?? Tally()))
             lastCutoff = max(lastCutoff, after)
-        }
-        for (recipient, id) in dropped {
-            droppedThrough.set(ExactText(recipient), id)
-            dirtyRecipients.set(ExactText(recipient), ())
-        }
-        if encoding != .current { keepOnlyNeededTallies() }
-        for (key, _) in self.tallies {
-            if let recipient = key.ownRecipient { markDirty(recipient) }
         }
     }
 
@@ -94,18 +115,20 @@ extension UsageLedger {
             let key = TallyKey(savedText: try reader.text(lengthBytes: 2))
             var tally = Tally()
             tally.firstID = try reader.number(bytes: 8)
-            let categoryBits: UInt64 =
-                switch encoding {
-                case .release4: 0x3F
-                case .release5: 0x7F
-                case .current: try reader.number(bytes: 1)
-                }
-            for category in RetentionCategory.allCases where categoryBits >> category.rawValue & 1 == 1 {
+            let categoryBits = try Self.categoryBits(from: &reader, encoding)
+            for category in RetentionCategory.allCases where categoryBits & UInt64(category.savedBit) != 0 {
                 tally[category] = try reader.amount()
             }
             tallies.set(key, tally)
         }
         return tallies
+    }
+
+    private static func categoryBits(from reader: inout ByteReader, _ encoding: Encoding) throws(ByteCodingError)
+        -> UInt64
+    {
+        if let bits = encoding.fixedCategoryBits { return bits }
+        return try reader.number(bytes: 1)
     }
 
     private static func deadlines(from reader: inout ByteReader) throws(ByteCodingError) -> SortedMap<Deadline, Amount>
@@ -122,7 +145,8 @@ extension UsageLedger {
         return deadlines
     }
 
-    /// Converts an earlier ledger, so that its limits stay in force while the other recipients are counted again.
+    /// Converts the ledger of an earlier release. It keeps the tallies that are never pooled and whose categories are
+    /// still right, so that their limits stay in force. A recount fills the others.
     private mutating func keepOnlyNeededTallies() {
         let state = state
         let rules = ChargeRules(state, precision: precision)
@@ -130,34 +154,15 @@ extension UsageLedger {
             guard let recipient = key.ownRecipient else { return false }
             let effect = RuleEffect(on: recipient, rules: state.broker.compaction.rules, [state.consumers])
             let mayHaveRejected = effect.mayReject && tally[.unclaimed].messages > 0
-            return rules.pool(of: recipient) == nil && !mayHaveRejected && !recipient.isJobResult
+            let isNeverPooled = rules.pool(of: recipient) == nil
+            return isNeverPooled && !mayHaveRejected && !recipient.isJobResult
         }
     }
 }
 
-/// A saved key is a recipient, or a name after a control character. No recipient begins with one.
-extension TallyKey {
-    var savedText: String {
-        switch self {
-        case .pool(let rule): "\u{0}" + rule.text
-        case .resultPool(let rule): "\u{1}" + rule.text
-        case .queue(let name): "\u{2}" + name.text
-        case .window(let key): (key.kind == .regular ? "\u{3}" : "\u{4}") + key.recipient.text
-        case .recipient(let name): name.text
-        }
-    }
-
-    init(savedText text: String) {
-        var name: ExactText { ExactText(String(text.unicodeScalars.dropFirst())) }
-        switch text.utf8.first {
-        case nil, 0: self = .pool(rule: name)
-        case 1: self = .resultPool(rule: name)
-        case 2: self = .queue(name)
-        case 3: self = .window(WindowKey(kind: .regular, recipient: name))
-        case 4: self = .window(WindowKey(kind: .expendable, recipient: name))
-        default: self = .recipient(ExactText(text))
-        }
-    }
+extension RetentionCategory {
+    /// The bit that says that a saved tally has an amount in this category.
+    fileprivate var savedBit: UInt8 { 1 << rawValue }
 }
 
 extension [UInt8] {

@@ -9,6 +9,9 @@ import TandemStateMachine
 ///
 /// All counted messages of a recipient are in one primary tally: its own if it has one, and otherwise its pool. It
 /// always has its own if a decision needs that. Others get one only while there are few tallies, for the usage report.
+///
+/// To change the tallies, collect charges in a `LedgerChanges` (`UsageLedger+Charging.swift`), and then `apply` them.
+/// Only passing deadlines and resets change them directly.
 struct UsageLedger: Sendable {
     /// Names the messages of one tally and category that become `finished` at the same time.
     struct Deadline: Comparable, Hashable, Sendable {
@@ -21,9 +24,10 @@ struct UsageLedger: Sendable {
         }
     }
 
-    /// Results get tallies of their own only below this fraction of `talliesMax`, so that they displace no recipient.
-    private static let resultsDivisor = 50
+    /// The `precision` of a new ledger.
     static let precisionMax = 12
+
+    // MARK: Tallies
 
     /// The state under which the items are charged.
     var state: ReplicatedState
@@ -38,7 +42,7 @@ struct UsageLedger: Sendable {
     /// Grows with the bytes of all charges, so it tells whether and how much the ledger has changed.
     private(set) var version: UInt64 = 0
 
-    // Times are in milliseconds since 1970.
+    // MARK: Deadlines, in milliseconds since 1970
 
     /// The amounts that become `finished` in the future, earliest first.
     private(set) var deadlines = SortedMap<Deadline, Amount>()
@@ -51,6 +55,8 @@ struct UsageLedger: Sendable {
     /// No exact deadline passes before this time; nil if there is none. It is not saved.
     var nextAging: UInt64?
 
+    // MARK: Windows
+
     /// The windows of the recipients that fill a size limit.
     var windows = SortedMap<WindowKey, LimitWindow>()
     /// No window has a later cutoff.
@@ -61,6 +67,8 @@ struct UsageLedger: Sendable {
     var dirtyRecipients = SortedMap<ExactText, Void>()
     /// The last dirty recipient that `WindowUpdate` has visited; nil if it has visited all.
     var windowCursor: ExactText?
+
+    // MARK: Creating
 
     /// An empty ledger that must count everything stored.
     init(rebuilding state: ReplicatedState, precision: Int, after previous: UsageLedger?) {
@@ -86,10 +94,12 @@ struct UsageLedger: Sendable {
         finishedCount = tallies.reduce(0) { $0 + $1.value[.finished].messages }
     }
 
+    // MARK: Reading
+
     /// The index of the last entry that the ledger includes.
     var basis: UInt64 { state.broker.appliedIndex }
 
-    /// Whether `advance(to:)` would finish any message.
+    /// Whether `passDeadlines(through:)` would finish any message. `now` is nil while the clock may be wrong.
     func hasDeadline(by now: Timestamp?) -> Bool {
         let first: UInt64? = deadlines.first?.key.time
         return first.isReached(at: now?.millisecondsSinceEpoch ?? 0)
@@ -134,80 +144,9 @@ struct UsageLedger: Sendable {
         return found
     }
 
-    // MARK: Collecting changes
-
-    /// Adds a charge to the primary tally of its recipient. A sign of -1 cancels one that `changes` already has.
-    func addPrimary(
-        _ charge: Charge,
-        of id: UInt64,
-        sign: Int = 1,
-        by rules: ChargeRules,
-        to changes: inout LedgerChanges
-    ) {
-        let slot = slot(for: charge.recipient, rules, &changes)
-        changes.add(charge, of: id, sign: sign, hasEnded: hasEnded(charge), in: slot)
-        guard rules.isPlain(charge), windowKeys(of: charge.recipient).isEmpty else { return }
-        changes.markPlain(slot, of: charge.recipient)
-    }
-
-    /// Adds a charge to the tallies of the queues and windows that include it. A sign of -1 subtracts it.
-    func addSecondary(_ charge: Charge, of id: UInt64, sign: Int, to changes: inout LedgerChanges) {
-        for key in queues(counting: charge, of: id) where recount.isCounted(id, in: key) {
-            add(charge, of: id, sign: sign, to: &changes, under: key)
-        }
-        guard charge.category != .scheduled else { return }
-        for key in windowKeys(of: charge.recipient, containing: id) {
-            add(charge, of: id, sign: sign, to: &changes, under: .window(key))
-        }
-    }
-
-    /// Adds a charge to one tally. A sign of -1 subtracts it.
-    func add(_ charge: Charge, of id: UInt64, sign: Int, to changes: inout LedgerChanges, under key: TallyKey) {
-        let slot = changes.slot(for: key)
-        changes.add(charge, of: id, sign: sign, hasEnded: hasEnded(charge), in: slot)
-    }
-
-    /// Replaces the charge of an item that the ledger's state has. Nil stands for no charge.
-    func replace(
-        _ old: Charge?,
-        with new: Charge?,
-        of id: UInt64,
-        by rules: ChargeRules,
-        in changes: inout LedgerChanges
-    ) {
-        if let old { addSecondary(old, of: id, sign: -1, to: &changes) }
-        if let new { addSecondary(new, of: id, sign: 1, to: &changes) }
-        guard let recipient = (old ?? new)?.recipient else { return }
-        // A recount will charge the item when it gets there.
-        guard recount.isCounted(id, in: .recipient(recipient)) else { return }
-        if let old { add(old, of: id, sign: -1, to: &changes, under: key(of: recipient)) }
-        if let new { addPrimary(new, of: id, by: rules, to: &changes) }
-    }
-
-    /// Chooses between a recipient's own tally and its pool.
-    private func slot(for recipient: ExactText, _ rules: ChargeRules, _ changes: inout LedgerChanges) -> Int {
-        let own = TallyKey.recipient(recipient)
-        if let slot = changes.existingSlot(for: own) { return slot }
-        // Far below the bound, the recipient gets a tally in any case. That saves the search for it.
-        let count = tallies.count + changes.newCount
-        let isCrowded = count >= changes.talliesMax / 2
-        let mayBePooled = isCrowded || hasOrdinaryPool || recipient.isJobResult
-        if mayBePooled, tallies[own] != nil { return changes.slot(for: own) }
-        if mayBePooled, let pool = rules.pool(of: recipient) {
-            // A pool that is not empty may have earlier messages of this recipient.
-            if let slot = changes.existingSlot(for: pool) { return slot }
-            let most = changes.talliesMax / (recipient.isJobResult ? Self.resultsDivisor : 1)
-            if tallies[pool] != nil || count >= most { return changes.slot(for: pool) }
-        }
-        changes.newCount += 1
-        return changes.slot(for: own)
-    }
-
-    /// Whether there is a pool for other recipients than those of results.
-    private var hasOrdinaryPool: Bool { if case .pool? = tallies.first?.key { true } else { false } }
-
     // MARK: Changing
 
+    /// Adds the collected charges to the tallies and deadlines.
     mutating func apply(_ changes: LedgerChanges) {
         version += UInt64(changes.bytes)
         for (key, change) in changes.tallies { update(key) { $0.add(change) } }
@@ -220,7 +159,7 @@ struct UsageLedger: Sendable {
     }
 
     /// Finishes the messages whose deadlines have passed.
-    mutating func advance(to now: Timestamp) {
+    mutating func passDeadlines(through now: Timestamp) {
         time = max(time, now.millisecondsSinceEpoch)
         while let (deadline, amount) = deadlines.first, deadline.time <= time {
             deadlines.remove(deadline)
@@ -266,19 +205,20 @@ struct UsageLedger: Sendable {
         for (deadline, _) in deadlines where keys.contains(deadline.key) { deadlines.remove(deadline) }
     }
 
+    /// Changes one tally, removes it if that empties it, and keeps `finishedCount` and `dirtyRecipients` in step.
     private mutating func update(_ key: TallyKey, _ body: (inout Tally) -> Void) {
-        var finished = 0
+        var newlyFinished = 0
         let isComplete = recount.isIdle
         tallies.update(key, default: Tally()) { [version] tally in
-            finished -= tally[.finished].messages
+            newlyFinished -= tally[.finished].messages
             body(&tally)
             if key.isSecondary { tally[.finished] = .zero }
             assert(key.isSecondary || !isComplete || tally.stored.messages >= 0, "a charge was subtracted twice")
-            finished += tally[.finished].messages
+            newlyFinished += tally[.finished].messages
             tally.version = version
             return !tally.isEmpty
         }
-        finishedCount += finished
+        finishedCount += newlyFinished
         if let recipient = key.ownRecipient { markDirty(recipient) }
     }
 }

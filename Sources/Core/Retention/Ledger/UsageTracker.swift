@@ -6,7 +6,7 @@ import TandemStorage
 
 /// Keeps a `UsageLedger` close to the applied state, on every data node, so that a new primary starts with it.
 ///
-/// At most one `UsageUpdate` is in flight. One begins with each periodic check, after many entries, and when a quota or
+/// At most one `UsageUpdate` is in flight. One begins with each tick, after many entries, and when a quota or
 /// a trim waits for it. None begins while nothing has changed.
 final class UsageTracker: RetentionComponent {
     let context: RetentionContext
@@ -33,7 +33,7 @@ final class UsageTracker: RetentionComponent {
     /// Recounts and saves are paced by their size. These are the ends of the pauses.
     private var nextRecount = Instant.zero
     private var nextSave = Instant.zero
-    /// The applied index at recent periodic checks, oldest first.
+    /// The applied index at recent ticks, oldest first.
     private var recentIndexes: [(at: Instant, index: UInt64)] = []
     /// The last id that is old enough for a size limit to hide it.
     private var lastDisplaceable: UInt64 = 0
@@ -46,7 +46,7 @@ final class UsageTracker: RetentionComponent {
     private static let bufferedBytesMax = 8 << 20
     /// Bounds the memory that one update needs for its changes.
     private static let bytesPerUpdateMax = 16 << 20
-    /// The entries that make it worth visiting a tally again before the periodic check.
+    /// The entries that make it worth visiting a tally again before the tick.
     private static let bytesPerTally = 2 << 10
     /// Bounds the work of `overdue` in one turn.
     private static let overdueMax = 2000
@@ -141,11 +141,11 @@ final class UsageTracker: RetentionComponent {
         if isDue || isNextRequested || isFarBehind { begin() }
     }
 
-    /// A size limit hides a message only after two periodic checks, so that a subscriber that keeps up gets all of a
-    /// burst.
+    /// A size limit hides a message only after two ticks, so that a subscriber that keeps up gets all of a burst.
     private func advanceDisplaceable() {
         let grace = tuning.tickInterval * 3 / 2
         if recentIndexes.last?.index != broker.appliedIndex { recentIndexes.append((now, broker.appliedIndex)) }
+        // If even the newest entry is old, as after a restart, no id needs to wait.
         let isAllOld = Expiry.after(grace * 2).moment(since: broker.latestStamp.timestamp) < host.time
         while let first = recentIndexes.first, isAllOld || now.since(first.at) >= grace {
             lastDisplaceable = recentIndexes.removeFirst().index
@@ -161,13 +161,7 @@ final class UsageTracker: RetentionComponent {
         isDue = false
         defer { discardOffered() }
         let mayBeginRecount = now >= nextRecount
-        let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
-        let needsSaving = snapshot?.needsSaving ?? false
-        let canSave = needsSaving && now >= nextSave && !disk.isShortOfSpace
-        let canMove = movesWindows && hasDirtyRecipients
-        let nextAging: UInt64? = ledger?.nextAging
-        let canAge = nextAging.isReached(at: host.trustedTime?.millisecondsSinceEpoch ?? 0)
-        guard isTracking, isBehind || canRecount || canSave || canMove || canAge else { return }
+        guard isTracking, hasWork(mayBeginRecount: mayBeginRecount, movesWindows: movesWindows) else { return }
         isUpdating = true
         let update = UsageUpdate(
             snapshot: snapshot,
@@ -183,9 +177,20 @@ final class UsageTracker: RetentionComponent {
         host.begin(update)
     }
 
+    /// Whether an update would change the ledger or its file.
+    private func hasWork(mayBeginRecount: Bool, movesWindows: Bool) -> Bool {
+        let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
+        let needsSaving = snapshot?.needsSaving ?? false
+        let canSave = needsSaving && now >= nextSave && !disk.isShortOfSpace
+        let canMove = movesWindows && hasDirtyRecipients
+        let nextAging: UInt64? = ledger?.nextAging
+        let canAge = nextAging.isReached(at: host.trustedTime?.millisecondsSinceEpoch ?? 0)
+        return isBehind || canRecount || canSave || canMove || canAge
+    }
+
     /// Returns whether the update was a periodic one.
     ///
-    /// - Parameter result: nil if the log could not be read. The next periodic check retries.
+    /// - Parameter result: nil if the log could not be read. The next tick retries.
     func finish(_ result: UsageUpdate.Result?) -> Bool {
         assert(isUpdating, "a result needs an update")
         isUpdating = false

@@ -26,8 +26,6 @@ struct WindowUpdate {
     private var bytesLeft: Int
 
     private static let messagesPerSearch = 1000
-    /// The size that an empty window assumes for its messages.
-    private static let assumedBytes = 100
     /// How many more messages a search returns, in case some don't count towards the limit.
     private static let extraMessagesMax = 32
     /// The budget that a search or a random read uses, in addition to the message's size.
@@ -40,12 +38,14 @@ struct WindowUpdate {
         rules = ChargeRules(previous.state, precision: previous.precision)
         bytesLeft = bytesMax
         ledger.windowCursor = nil
+        // Continue after the recipient at which the last update ran out of budget.
         for (recipient, _) in previous.dirtyRecipients.elements(after: previous.windowCursor) {
             guard !previous.recount.covers(.recipient(recipient)) else { continue }
             if try settle(recipient) { ledger.dirtyRecipients.remove(recipient) }
-            guard bytesLeft <= 0 else { continue }
-            ledger.windowCursor = recipient
-            break
+            if bytesLeft <= 0 {
+                ledger.windowCursor = recipient
+                break
+            }
         }
         ledger.apply(changes)
         ledger.removeTallies(closing)
@@ -87,6 +87,7 @@ struct WindowUpdate {
 
     /// Moves a window by one search. Returns whether it is in place.
     private mutating func move(_ edge: inout Edge) throws -> Bool {
+        // A window is *flooded* if half of its messages would fill it, and one search can't remove the rest.
         let half = Amount(messages: edge.amount.messages / 2, bytes: edge.amount.bytes / 2)
         let isFlooded = half.messages > Self.messagesPerSearch && half.fills(edge.rule.limits)
         if isFlooded {
@@ -117,7 +118,7 @@ struct WindowUpdate {
             guard let (charges, checked) = page else { return false }
             for (id, charge) in charges {
                 for key in charge.queues where ledger.recount.isCounted(id, in: key) {
-                    ledger.add(charge, of: id, sign: restores ? 1 : -1, to: &changes, under: key)
+                    ledger.add(charge, of: id, sign: restores ? .plus : .minus, to: &changes, under: key)
                 }
             }
             // A search from the newest message has checked the ids down to `checked`, so the boundary lies before it.
@@ -132,37 +133,13 @@ struct WindowUpdate {
         return reached == target
     }
 
-    /// A window while it moves: its old end, and the tally of the messages after that.
-    private struct Edge {
-        let key: WindowKey
-        let rule: RetentionRule
-        var after: UInt64
-        var tally = Tally()
-
-        var amount: Amount { key.kind.amount(of: tally, under: rule) }
-        var isFull: Bool { amount.fills(rule.limits) }
-
-        /// Estimates how many messages must enter or leave.
-        var distance: Int {
-            let averageSize = amount.messages > 0 ? max(1, amount.bytes / amount.messages) : WindowUpdate.assumedBytes
-            let countLimits = [rule.limits.maxMessages, rule.limits.maxBytes.map { $0 / UInt64(averageSize) }]
-            let fitting = countLimits.compactMap { $0 }.min() ?? 0
-            return abs(Int(clamping: fitting) - amount.messages)
-        }
-
-        mutating func add(_ charge: Charge, sign: Int, in ledger: UsageLedger) {
-            guard charge.category != .finished, !ledger.hasEnded(charge) else { return }
-            tally[charge.category] += Amount(messages: sign, bytes: sign * charge.bytes)
-        }
-    }
-
     /// Adds older messages until the window is full. Returns whether it is in place.
     private mutating func grow(_ edge: inout Edge) throws -> Bool {
         guard edge.after > 0 else { return true }
         guard let (charges, checked) = try read(1...edge.after, at: edge, newestFirst: true) else { return false }
         for (id, charge) in charges {
-            ledger.add(charge, of: id, sign: 1, to: &changes, under: .window(edge.key))
-            edge.add(charge, sign: 1, in: ledger)
+            ledger.add(charge, of: id, sign: .plus, to: &changes, under: .window(edge.key))
+            edge.add(charge, sign: .plus, in: ledger)
             edge.after = id - 1
             if edge.isFull { return true }
         }
@@ -178,10 +155,10 @@ struct WindowUpdate {
         else { return false }
         for (id, charge) in charges {
             var shorter = edge
-            shorter.add(charge, sign: -1, in: ledger)
+            shorter.add(charge, sign: .minus, in: ledger)
             shorter.after = id
             guard shorter.isFull else { return true }
-            ledger.add(charge, of: id, sign: -1, to: &changes, under: .window(edge.key))
+            ledger.add(charge, of: id, sign: .minus, to: &changes, under: .window(edge.key))
             edge = shorter
         }
         edge.after = checked

@@ -13,7 +13,8 @@ package enum RetentionCategory: UInt8, CaseIterable, Sendable {
     case scheduled = 4
     /// The message would be removed as handled, but a consumer without `keep` has not handled it.
     case held = 5
-    /// No queue's filter matches the message, and `removeHandled` would remove it but for a quota with `untilHandled`.
+    /// The recipient has a queue with `removeHandled`, but no queue's filter matches the message. It stays only because
+    /// the recipient also has a quota with `untilHandled`.
     case rejected = 6
 
     /// Whether the message uses only the space that others leave: under a size limit, it never displaces them.

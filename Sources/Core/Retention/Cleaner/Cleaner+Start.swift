@@ -1,0 +1,138 @@
+import Messaging
+import TandemRaft
+import TandemStateMachine
+import TandemStorage
+
+// Begins the cleaner's next task: observes what is due, lets `CleanerTask` choose, and prepares the run.
+extension Cleaner {
+    /// A run carries this fraction of the debt. A client's write waits for the carries ahead of it, so many small runs
+    /// delay it less than one run that catches up after a burst.
+    private static let debtDivisor = 32
+
+    /// Begins the next task. Returns whether it proposed an entry.
+    func start() -> Bool {
+        assert(!isRunning, "only one run may be in flight")
+        guard isAwake, fence.isCurrent(broker.appliedIndex) else { return false }
+        checkLeadership()
+        let wakeups = wakeups
+        self.wakeups = []
+        let recoveryTarget = term.recovery.nextTarget(for: state, appended: term.measurements.appended, on: disk)
+        updatePass(recoveryTarget: recoveryTarget)
+        let situation = observe(after: wakeups)
+        let hasReviewedGrowth = !wakeups.isDisjoint(with: [.tick, .growth])
+        if hasReviewedGrowth { term.reviewedGrowth = term.measurements.appended }
+        let hasNothingToRemove = pass == nil && !broker.hasPolicyLimits
+        if hasNothingToRemove { term.obstacle = nil }
+
+        switch CleanerTask.next(in: situation) {
+        case .rest: return false
+        case .run(let steps):
+            isRunning = true
+            host.begin(makeRun(steps, recoveryTarget: recoveryTarget))
+            return false
+        case .beginErasure:
+            guard fence.propose(term.erasure.begin(under: broker.compaction.options, host)) else { return true }
+            term.measurements.recordErasure()
+        case .announceFloor:
+            guard fence.propose(.cut(through: broker.floor)) else { return true }
+            term.announcedFloor = broker.floor
+        }
+        wake(for: .progress)
+        return true
+    }
+
+    /// Collects what `CleanerTask` needs for its choice.
+    private func observe(after wakeups: Set<CleanerTask.Wakeup>) -> CleanerTask.Situation {
+        let measurements = term.measurements
+        let hasTime = host.trustedTime != nil
+        var due: Set<CleanerTask.Step> = []
+        if measurements.isSurveyDue() { due.insert(.survey) }
+        if measurements.isScanDue() { due.insert(.scan) }
+        let isBusy = measurements.appended > term.reviewedGrowth
+        if measurements.isSampleDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
+        if broker.hasPolicyLimits, term.isPolicyDue { due.insert(.enforcePolicy) }
+        if pass != nil { due.insert(.compact) }
+        let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
+        let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
+        return CleanerTask.Situation(
+            wakeups: wakeups,
+            due: due,
+            isErasureDue: term.erasure.isDue(broker, hasRemovedContent: isMissed ? true : hasRemovedContent, now: now),
+            isFloorUnannounced: hasWitness && LogContents(broker).isCompacted && broker.floor > term.announcedFloor,
+            isBlocked: term.obstacle != nil,
+            isBehind: isBehind
+        )
+    }
+
+    /// Records that these steps begin, and copies what the run needs.
+    private func makeRun(_ steps: Set<CleanerTask.Step>, recoveryTarget: UInt64) -> CleaningRun {
+        let measurements = term.measurements
+        let settings = RetentionSettings(broker)
+        if settings != term.policySettings {
+            term.policySettings = settings
+            term.policyCursor = 0
+        }
+        if steps.contains(.sample) { measurements.beginSample(hasTime: host.trustedTime != nil) }
+        if steps.contains(.compact) { measurements.repeatSample() }
+        if steps.contains(.enforcePolicy) {
+            term.isPolicyDue = false
+            term.policyCursor = measurements.rewound(term.policyCursor)
+        }
+        return CleaningRun(
+            steps: steps,
+            judge: makeJudge(),
+            tuning: tuning,
+            position: .init(policyCursor: term.policyCursor, target: term.target, recoveryTarget: recoveryTarget),
+            allowance: .init(
+                mayCarry: obstacleToCarrying == nil,
+                writeBudget: writeBudget,
+                spareBytes: disk.isReserveLow ? disk.spareBytes : nil,
+                isDiskFull: disk.isRefusingWrites
+            ),
+            ledger: steps.contains(.survey) ? measurements.beginSurvey() : nil,
+            scan: steps.contains(.scan) ? measurements.continueScan() : nil
+        )
+    }
+
+    private func makeJudge() -> RetentionJudge {
+        var judge = RetentionJudge(state, now: host.trustedTime, cutoffs: term.measurements.cutoffs, tuning: tuning)
+        judge.keysEvictedThrough = host.keysEvictedThrough
+        judge.isShortOfSpace = disk.isShortOfSpace
+        judge.allowsSafeQueues = node.membership.format.allows(.safeQueues)
+        judge.reportTime = host.time
+        return judge
+    }
+
+    /// Begins or continues a pass if a target lies beyond `cutThrough`, and ends it otherwise.
+    private func updatePass(recoveryTarget: UInt64) {
+        term.target = max(term.target, broker.compaction.eraseThrough)
+        guard max(term.target, recoveryTarget) > LogContents(broker).cutThrough else {
+            term.pass = nil
+            return
+        }
+        let stored = log.uncutBytes(of: broker)
+        // The log may have twice its live size, plus a segment and a half.
+        let bound = 2 * (term.measurements.liveBytes ?? stored) + log.largestSegmentBytes * 3 / 2
+        // Slowing down the clients would not help a pass that has an obstacle.
+        term.pass = Pass(debt: pass?.debt ?? 0, isBehind: stored > bound && term.obstacle == nil)
+    }
+
+    /// How many bytes the next run may copy.
+    private var writeBudget: Int {
+        // A pass that is behind copies as much as any run may.
+        let usual = isBehind ? .max : (pass?.debt ?? 0) / Self.debtDivisor
+        // On a full disk, a run must be small compared with a new segment, whose end it could leave unused.
+        let bytes = disk.isReserveLow ? min(disk.spareBytes / 4, log.largestSegmentBytes) / 64 : usual
+        return min(max(bytes, tuning.writeBytes.lowerBound), tuning.writeBytes.upperBound)
+    }
+
+    /// Why a run may not copy survivors. It may still remove the garbage before the first one.
+    var obstacleToCarrying: CleaningStatus.Obstacle? {
+        if hasWitness, node.status.isDegraded { return .degradedPair }
+        let contents = LogContents(broker)
+        let untrimmed = log.bytes(after: 0, through: contents.cutThrough)
+        let isTrimDelayed = untrimmed > 2 * log.largestSegmentBytes + 4 * state.trimBytes
+        // Don't pause an erasure for a delayed trim, because the erasure has a deadline.
+        return isTrimDelayed && !contents.isErasing ? .trimDelayed : nil
+    }
+}

@@ -1,0 +1,43 @@
+import Messaging
+
+// A key in the file `usage` is a recipient, or a name after a tag.
+extension TallyKey {
+    /// The first byte of a saved key. No recipient begins with one of these control characters.
+    private enum Tag: UInt8 {
+        case pool = 0
+        case resultPool = 1
+        case queue = 2
+        case regularWindow = 3
+        case expendableWindow = 4
+
+        func followed(by name: ExactText) -> String { String(Unicode.Scalar(rawValue)) + name.text }
+    }
+
+    var savedText: String {
+        switch self {
+        case .pool(let rule): Tag.pool.followed(by: rule)
+        case .resultPool(let rule): Tag.resultPool.followed(by: rule)
+        case .queue(let name): Tag.queue.followed(by: name)
+        case .window(let key) where key.kind == .regular: Tag.regularWindow.followed(by: key.recipient)
+        case .window(let key): Tag.expendableWindow.followed(by: key.recipient)
+        case .recipient(let name): name.text
+        }
+    }
+
+    init(savedText text: String) {
+        // Version 0.4.0 had a single pool, whose key was empty.
+        let firstByte = text.utf8.first ?? Tag.pool.rawValue
+        guard let tag = Tag(rawValue: firstByte) else {
+            self = .recipient(ExactText(text))
+            return
+        }
+        let name = ExactText(String(text.unicodeScalars.dropFirst()))
+        switch tag {
+        case .pool: self = .pool(rule: name)
+        case .resultPool: self = .resultPool(rule: name)
+        case .queue: self = .queue(name)
+        case .regularWindow: self = .window(WindowKey(kind: .regular, recipient: name))
+        case .expendableWindow: self = .window(WindowKey(kind: .expendable, recipient: name))
+        }
+    }
+}
