@@ -1,8 +1,13 @@
 import DequeModule
 
-/// The active flows of one priority, in two lists: the newly active ones, and the old ones.
+/// Chooses which flow of one priority supplies the next job. A `Flow` is a source of jobs, such as one group of a
+/// queue, and is *active* while it can supply any. `DeficitRoundRobin` takes it from here, and puts it back afterwards.
 ///
-/// In a *pass*, each new flow supplies one job. The old flows then supply as many, so that new ones can't starve them.
+/// A flow that has just become active is *new*, and goes before the *old* ones. So that new flows can't starve those,
+/// the two lists alternate in *passes*: each new flow supplies one job, and then the old flows supply as many, but at
+/// most one for each old flow. With 5 new and 3 old flows, a pass is 5 jobs from new flows and then 3 from old ones.
+///
+/// These are rules 8 and 9 in `docs/develop/leasing.md`.
 struct ActiveLists<Member: Flow> {
     /// How many jobs each list may still supply before the next pass.
     private struct Credit {
@@ -51,24 +56,28 @@ struct ActiveLists<Member: Flow> {
     mutating func popFirst() -> Member? {
         guard !isEmpty else { return nil }
         let oldFlowsHadTheirShare = credit.old <= 0 || old.isEmpty
-        if credit.new == 0, oldFlowsHadTheirShare { beginPass() }
+        let isPassOver = credit.new == 0 && oldFlowsHadTheirShare
+        if isPassOver { beginPass() }
         if credit.new > 0, let flow = new.popFirst() {
             credit.new -= 1
             return flow
         }
+        // The new flows have had their share, or have left the list before using it.
         credit.new = 0
         chargeOld(1)
         precondition(!old.isEmpty, "a pass has skipped a new flow")
         return old.removeFirst()
     }
 
-    /// The debt is limited to the largest quantum, so that it does not grow while no flow is new.
+    /// Counts jobs that old flows have supplied. The debt is limited to the most jobs that one visit of a flow can
+    /// take, so that it does not grow without bound while no flow is new.
     mutating func chargeOld(_ jobs: Int) { credit.old = max(credit.old - jobs, -Flow.quantumMax) }
 
     mutating func saveCredit() { savedCredit = credit }
 
     mutating func restoreCredit() { credit = savedCredit }
 
+    /// Gives each list its share, less what the old flows have supplied in advance.
     private mutating func beginPass() {
         let debt = max(-credit.old, 0)
         credit.new = new.count

@@ -169,14 +169,14 @@ final class GroupLimits: DispatcherPart {
             window = RateWindow()
             return nil
         }
-        if let start = window.first, start.adding(rate.period) <= time { forgetOldest(in: &window, of: name) }
-        return window.first?.adding(rate.period)
+        if let start = window.oldestTime, start.adding(rate.period) <= time { forgetOldest(in: &window, of: name) }
+        return window.oldestTime?.adding(rate.period)
     }
 
     /// Stops counting a window's oldest lease, which allows one more.
     private func forgetOldest(in window: inout RateWindow<Timestamp>, of name: ExactText) {
         queues.wake(queues[name])
-        guard let group = window.removeFirst() else { return }
+        guard let group = window.removeOldest() else { return }
         queues[name]?.lanes.unblock(group)
         tracker.index.unblockOne(in: group, of: name)
     }

@@ -79,7 +79,9 @@ struct LeaseSelector {
     }
 
     private func commit(_ plan: LeasePlan) {
-        if context.environment.tuning.checksPlans { LeasingInvariants(context: context, limits: limits).check(plan) }
+        if context.environment.tuning.checksPlans {
+            LeasingInvariants(context: context, limits: limits).requireValid(plan)
+        }
         plan.commit()
         recordCollapse(of: plan.collapsed, from: plan.consumer.name)
         limits.record(plan.messages, leasedTo: plan.consumer)

@@ -1,9 +1,12 @@
 import DequeModule
 import Messaging
 
-/// Checks the primary's lanes and plans against each other and against the state.
+/// Checks what the primary keeps in memory for leasing against the replicated state. Only the simulator and tests do.
 ///
-/// Only the simulator and tests evaluate this. A check of lanes describes a broken invariant, or returns nil.
+/// A `Lane` caches a queue's unread messages of one group and priority. A `LeasePlan` holds the messages chosen for one
+/// lease request so far. `docs/develop/leasing.md` has the other terms.
+///
+/// The methods that return a string describe a broken invariant, or return nil if all hold.
 struct LeasingInvariants {
     let context: DispatchContext
     let limits: GroupLimits
@@ -16,25 +19,32 @@ struct LeasingInvariants {
             if message.until.millisecondsSinceEpoch != deadline.time { return "\(message) has a stale deadline" }
         }
         for (_, queue) in context.queues.byName {
-            if let broken = check(queue) { return "in \(queue.name.text), \(broken)" }
+            if let broken = checkLanes(of: queue) { return "in \(queue.name.text), \(broken)" }
         }
         return nil
     }
 
-    private func check(_ queue: DeliveryQueue) -> String? {
+    private func checkLanes(of queue: DeliveryQueue) -> String? {
         guard let consumer = context[queue.name] else { return "the queue has outlived its consumer" }
         let lanes = queue.lanes.all.sorted { $0.key < $1.key }
         let cache = queue.cache
+        // `LaneSet.count` omits the plain lane, which holds the messages without a group or priority.
         guard lanes.count == queue.lanes.count + 1 else { return "the lanes are miscounted" }
-        let cached = lanes.flatMap(\.unread) + cache.loaded.values
-        let bytes = cached.reduce(0) { $0 + $1.approximateBytes }
-        guard bytes == cache.bytes else { return "\(bytes) bytes are cached, but \(cache.bytes) are counted" }
+        if let broken = checkSize(of: cache, with: lanes) { return broken }
         for lane in lanes {
             let isListed = cache.lanes[ObjectIdentifier(lane)] != nil
             if !lane.unread.isEmpty, !isListed { return "eviction would miss a lane" }
             let broken = checkState(of: lane, in: queue.lanes, consumer) ?? checkMessages(of: lane, consumer)
             if let broken { return "\(lane.key) \(broken)" }
         }
+        return nil
+    }
+
+    /// The cache counts the size of all messages that it or a lane holds.
+    private func checkSize(of cache: MessageCache, with lanes: [Lane]) -> String? {
+        let cached = lanes.flatMap(\.unread) + cache.loaded.values
+        let bytes = cached.reduce(0) { $0 + $1.approximateBytes }
+        guard bytes == cache.bytes else { return "\(bytes) bytes are cached, but \(cache.bytes) are counted" }
         return nil
     }
 
@@ -56,7 +66,8 @@ struct LeasingInvariants {
     private func checkMessages(of lane: Lane, _ consumer: Consumer) -> String? {
         var previous: UInt64 = 0
         for message in lane.unread {
-            guard previous < message.id, message.id <= lane.scanned else { return "has \(message.id) out of order" }
+            let isWithinScannedIDs = message.id <= lane.scanned
+            guard previous < message.id, isWithinScannedIDs else { return "has \(message.id) out of order" }
             previous = message.id
             guard message.lane == lane.key else { return "has \(message.id) of another lane" }
             // The lane drops the messages before the consumer's position only at its next visit.
@@ -66,12 +77,13 @@ struct LeasingInvariants {
         return nil
     }
 
-    /// What must hold for a plan that is about to be committed.
-    func check(_ plan: LeasePlan) {
+    /// Ends the process unless a plan that is about to be committed takes each message once, and keeps lanes in order.
+    func requireValid(_ plan: LeasePlan) {
         let consumer = plan.consumer
         let lanes = plan.queue.lanes
         let ids = plan.messages.map(\.id)
-        precondition(plan.remaining >= 0 && Set(ids).count == ids.count, "a plan takes too much: \(ids)")
+        precondition(plan.remaining >= 0, "a plan takes too much: \(ids)")
+        precondition(Set(ids).count == ids.count, "a plan takes a message twice: \(ids)")
         var lastByLane: [LaneKey: UInt64] = [:]
         for message in plan.messages {
             precondition(plan.waiter.isInRange(message.id), "a plan takes \(message.id), which is too recent")

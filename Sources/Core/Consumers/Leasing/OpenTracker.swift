@@ -39,15 +39,16 @@ final class OpenTracker: DispatcherPart {
     }
 
     /// Closes a retry that has expired or is beyond a limit of its retention rule. Returns whether it did.
+    /// A retry is never deleted, because a deletion closes the message at once.
     func closeIfLost(_ message: Message, of name: ExactText) -> Bool {
         // Check the exact expiry, because the state has only a rounded one for a packed message.
-        guard !context.hasExpired(message.expires) else {
-            expire([message.id], of: name)
-            return true
+        switch context.visibility(of: message, isDeleted: false) {
+        case .visible, .deleted: return false
+        case .expired: expire([message.id], of: name)
+        case .beyondLimit:
+            context.recordDrop(of: [message.id], from: name)
+            close([message.id], of: name)
         }
-        guard context.isBeyondLimit(message) else { return false }
-        context.recordDrop(of: [message.id], from: name)
-        close([message.id], of: name)
         return true
     }
 

@@ -2,6 +2,9 @@ import DequeModule
 import Messaging
 
 /// Supplies the messages of lanes: from newly applied messages while a consumer keeps up, and from the log otherwise.
+///
+/// A `Lane` caches the next unread messages of one group and priority. If it runs low, the prefetcher starts a read,
+/// whose result arrives in a later turn (`Prefetcher+Results.swift`). `docs/develop/leasing.md` has the other terms.
 struct Prefetcher {
     /// What a lane can supply next.
     enum Next {
@@ -48,10 +51,7 @@ struct Prefetcher {
     /// Why a message is lost, so that it can no longer be leased; nil if it is not.
     func loss(of message: Message) -> JobOutcome? {
         let isDeleted = context.state.deleted.contains(message.id)
-        let visibility = Visibility(isDeleted: isDeleted, expires: message.expires, now: context.trustedNow) {
-            context.isBeyondLimit(message) ? .beyondLimit(isGap: true) : nil
-        }
-        switch visibility {
+        switch context.visibility(of: message, isDeleted: isDeleted) {
         case .visible: return nil
         case .deleted: return .deleted
         case .expired: return .expired
@@ -134,84 +134,9 @@ struct Prefetcher {
         read(.unread(spans, limit: limit), for: queue)
     }
 
-    private func collapses(_ queue: DeliveryQueue) -> Bool {
+    func collapses(_ queue: DeliveryQueue) -> Bool {
         guard let consumer = context[queue.name] else { return false }
         return consumer.settings.collapse
-    }
-
-    // MARK: The results of reads
-
-    /// Caches what a read has found, and wakes its queue.
-    func complete(_ read: CandidateRead, with found: Candidates) {
-        guard let queue = end(read) else { return }
-        context.queues.wake(queue)
-        switch read.selection {
-        case .unread(let spans, let limit):
-            let isCollapsing = collapses(queue)
-            for (span, result) in zip(spans, found.spans) {
-                cache(result, of: span, limit: limit, in: queue.lanes, isCollapsing: isCollapsing)
-            }
-        case .lanes(let after, let through, _):
-            let isCurrent = after == queue.lanes.discovered && queue.lanes.isRestored
-            if isCurrent { queue.lanes.completeDiscovery(of: found.lanes, through: found.through, wanted: through) }
-        case .ids(let ids):
-            cache(found, ofOpen: ids, in: queue)
-        case .schedules:
-            break
-        }
-    }
-
-    /// Ends a read that has failed. Removes its queue's lease requests, and returns their calls.
-    func fail(_ read: CandidateRead) -> [UInt64] {
-        guard let queue = end(read) else { return [] }
-        queue.wasUsed = true
-        return queue.takeWaiters()
-    }
-
-    /// Returns the read's queue, unless that no longer wants the result.
-    private func end(_ read: CandidateRead) -> DeliveryQueue? {
-        guard let queue = context.queues[read.consumer], queue.reads.contains(read) else { return nil }
-        queue.reads.removeAll { $0 == read }
-        return queue
-    }
-
-    /// Adds the unread messages of one span to their lane, and decides whether the lane is searching.
-    private func cache(
-        _ result: Candidates,
-        of span: CandidateRead.Span,
-        limit: Int,
-        in lanes: LaneSet,
-        isCollapsing: Bool
-    ) {
-        guard let lane = lanes[span.lane] else { return }
-        // Discard the result if a seek or an ack moved the lane's position during the read.
-        guard lane.scanned == span.after, span.through <= lane.lastMatch else { return }
-        lane.append(removals.survivors(of: result.messages), through: min(result.through, span.through))
-
-        // A full result is not enough if it ends in an expired or dropped message, because many more may follow.
-        let lastLoss = result.messages.last.flatMap(loss)
-        let mayEndInManyLosses = lastLoss != nil && lastLoss != .deleted
-        let hasFoundEnough = result.isFull(limit: limit) && !mayEndInManyLosses
-        let needsLatest = isCollapsing && lane.hasGroup
-        let hasMoreToRead = result.through < span.through
-        let wasSearching = lane.isSearching
-        lane.isSearching = hasMoreToRead && (needsLatest || !hasFoundEnough)
-        guard wasSearching || lane.isSearching else { return }
-        lanes.markChanged(lane)
-        lanes.hasUnsavedSearch = true
-    }
-
-    /// Caches the contents of retries and dead letters, and closes those that are no longer in the log.
-    private func cache(_ found: Candidates, ofOpen ids: [UInt64], in queue: DeliveryQueue) {
-        func isWaitingOrDead(_ id: UInt64) -> Bool {
-            guard let message = context.state.open[queue.name]?[id] else { return false }
-            return message.state != .leased
-        }
-        for message in removals.survivors(of: found.messages) where isWaitingOrDead(message.id) {
-            queue.cache.load(message)
-        }
-        let missing = ids.filter { $0 <= found.through && queue.cache.loaded[$0] == nil }
-        tracker.close(missing.filter(isWaitingOrDead), of: queue.name)
     }
 }
 

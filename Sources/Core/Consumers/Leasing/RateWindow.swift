@@ -2,7 +2,10 @@ import DequeModule
 package import Messaging
 import TandemCoding
 
-/// The recent leases or requests that count towards a rate, each until its own end. It reads no clock.
+/// A sliding window that enforces a rate. Each *use*, such as a lease or a push request, counts until its own end.
+///
+/// For 3 uses a minute, the caller adds each use with an end one minute later, and allows another while `count(at:)` is
+/// below 3. A use may name the group of its job, for a rate that applies to each group. The window reads no clock.
 package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
     /// In the order of their ends.
     private var uses: Deque<(end: Instant, group: ExactText?)> = []
@@ -13,8 +16,8 @@ package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
 
     /// Includes the uses that have ended, but are not removed yet.
     var count: Int { uses.count }
-    /// The end of the oldest use.
-    var first: Instant? { uses.first?.end }
+    /// The time with which the oldest use was added.
+    var oldestTime: Instant? { uses.first?.end }
 
     /// Includes the uses that have ended, but are not removed yet.
     func count(of group: ExactText) -> Int { countByGroup[group] ?? 0 }
@@ -35,11 +38,11 @@ package struct RateWindow<Instant: Comparable & Sendable>: Sendable {
 
     /// Removes the uses that have ended.
     package mutating func remove(through now: Instant) {
-        while let first, first <= now { _ = removeFirst() }
+        while let oldestTime, oldestTime <= now { _ = removeOldest() }
     }
 
-    /// Removes the oldest use, and returns its group.
-    mutating func removeFirst() -> ExactText? {
+    /// Removes the oldest use, which must exist. Returns its group; nil if it has none.
+    mutating func removeOldest() -> ExactText? {
         guard let group = uses.removeFirst().group else { return nil }
         let remaining = count(of: group) - 1
         countByGroup[group] = remaining > 0 ? remaining : nil

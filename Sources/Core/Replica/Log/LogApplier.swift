@@ -66,7 +66,12 @@ package final class LogApplier: ReplicaComponent {
             let deleted = consumers.deleted
             shell.hide(deleted)
             // Omit deleted messages. A node that catches up may apply a message and its deletion in one turn.
-            if !deleted.isEmpty { messages?.removeAll { deleted.contains($0.id) } }
+            // `MessageFeed` checks the expiry later, when it passes the messages on.
+            if !deleted.isEmpty {
+                messages?.removeAll {
+                    !Visibility(isDeleted: deleted.contains($0.id), expires: nil, now: nil).isVisible
+                }
+            }
         }
         if let limits, limits.protectionVersion != consumers.protectionVersion { publishLimits() }
         if cutoverVersion != consumers.cutoverVersion {
