@@ -42,14 +42,43 @@ __attribute__((noinline)) static uint32_t by_tables(uint32_t remainder, const ui
 
 #if defined(__x86_64__)
 
+/* The instruction takes three cycles, but a new one can start in each. Three lanes of a block therefore take the time
+   of one. */
+#define LANE_BYTES 4096
+#define BLOCK_BYTES (3 * LANE_BYTES)
+/* x^(8 * LANE_BYTES - 32) modulo the polynomial, with its bits reversed like a remainder's. */
+#define LANE_FACTOR 0xC38A7543u
+
+__attribute__((target("sse4.2"))) static uint64_t add_word(uint64_t remainder, const uint8_t *bytes) {
+  uint64_t word;
+  memcpy(&word, bytes, 8);
+  return __builtin_ia32_crc32di(remainder, word);
+}
+
+/* The remainder after a lane of zeros. The instruction reduces the carry-less product, and multiplies it by x^32. */
+__attribute__((target("sse4.2"))) static uint64_t skip_lane(uint64_t remainder) {
+  uint64_t product = 0;
+  for (int bit = 0; bit < 32; bit++) {
+    if (LANE_FACTOR >> bit & 1) product ^= remainder << (bit + 1);
+  }
+  return __builtin_ia32_crc32di(0, product);
+}
+
+__attribute__((target("sse4.2"))) static uint64_t add_block(uint64_t remainder, const uint8_t *bytes) {
+  uint64_t first = remainder, second = 0, third = 0;
+  for (size_t offset = 0; offset < LANE_BYTES; offset += 8) {
+    first = add_word(first, bytes + offset);
+    second = add_word(second, bytes + LANE_BYTES + offset);
+    third = add_word(third, bytes + 2 * LANE_BYTES + offset);
+  }
+  return skip_lane(skip_lane(first) ^ second) ^ third;
+}
+
 __attribute__((target("sse4.2"))) static uint32_t by_instruction(uint32_t remainder, const uint8_t *bytes,
                                                                  size_t count) {
   uint64_t wide = remainder;
-  for (; count >= 8; bytes += 8, count -= 8) {
-    uint64_t word;
-    memcpy(&word, bytes, 8);
-    wide = __builtin_ia32_crc32di(wide, word);
-  }
+  for (; count >= BLOCK_BYTES; bytes += BLOCK_BYTES, count -= BLOCK_BYTES) wide = add_block(wide, bytes);
+  for (; count >= 8; bytes += 8, count -= 8) wide = add_word(wide, bytes);
   remainder = (uint32_t)wide;
   for (; count > 0; bytes++, count--) remainder = __builtin_ia32_crc32qi(remainder, *bytes);
   return remainder;

@@ -26,6 +26,20 @@ final class BasicTypeTests: XCTestCase {
         }
     }
 
+    /// Blocks of 12 KiB are summed in three lanes, which are then combined.
+    func testCRC32COfLongInputsMatchesThatOfSingleBytes() {
+        let block = 12 << 10
+        let bytes = (0..<3 * block + 21).map { UInt8(truncatingIfNeeded: $0 * $0 >> 3 + $0 % 251) }
+        for length in [block - 1, block, block + 1, 2 * block, 3 * block + 20] {
+            let input = bytes[1...length]
+            var whole = CRC32C(seed: 0xDEAD_BEEF)
+            var stepwise = whole
+            whole.update(input)
+            for byte in input { stepwise.update(byte: byte) }
+            XCTAssertEqual(whole.value, stepwise.value, "\(length) bytes")
+        }
+    }
+
     func testChainValueCoversEveryFieldAndThePreviousChainValue() {
         let entry = Entry(id: EntryID(term: 2, index: 3), kind: .command, payload: [1, 2], after: ChainValue(9))
         XCTAssertTrue(entry.follows(ChainValue(9)))
