@@ -49,6 +49,18 @@ final class RealDiskTests: StorageTestCase {
         try again.close()
     }
 
+    /// A long write is split at multiples of 64 KiB in the file.
+    func testLongWritesAtAnyOffsetKeepTheirBytes() throws {
+        let disk = try RealDisk(path: path)
+        let bytes = (0..<200_000).map { UInt8($0 % 251) }
+        for offset in [0, 1, 65_535, 65_536] {
+            let file = try disk.open("segment", creating: true)
+            defer { file.close() }
+            try file.write(bytes, at: offset)
+            XCTAssertTrue(try file.read(at: offset, count: bytes.count + 1) == bytes, "offset \(offset)")
+        }
+    }
+
     func testDeallocationFreesBlocksAndKeepsTheContents() throws {
         let disk = try RealDisk(path: path)
         let file = try disk.open("segment", creating: true)

@@ -50,7 +50,8 @@ final class SegmentPreparationTests: StorageTestCase {
             return most
         }
         // Filling takes a write and a sync for each of the seven further MiB, instead of one allocation.
-        XCTAssertEqual(try mostOperations(batchBytes: 32 << 10) - mostOperations(batchBytes: 128 << 10), 13)
+        // The large batch itself takes two more writes, because its payload is not copied.
+        XCTAssertEqual(try mostOperations(batchBytes: 32 << 10) - (mostOperations(batchBytes: 128 << 10) - 2), 13)
     }
 
     func testPowerCutDuringOnDemandSegmentCreationLosesNoAcknowledgedWrite() throws {

@@ -159,6 +159,10 @@ private final class RealFile: DiskFile {
     /// The file descriptor, or -1 once the file is closed.
     private let descriptor: Atomic<Int32>
 
+    /// The maximum size of one write call. Linux sizes a page cache folio by the write that creates it, and a later
+    /// sync of one block scans the whole folio.
+    private static let chunkBytes = 64 << 10
+
     init(path: String, shownPath: String, descriptor: Int32, bytesPerCallMax: Int) {
         self.path = path
         self.shownPath = shownPath
@@ -201,9 +205,10 @@ private final class RealFile: DiskFile {
     func write(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
         var written = 0
         while written < bytes.count {
-            // Write in small chunks. Linux sizes a page cache folio by the write that creates it, and a later sync of
-            // one block scans the whole folio.
-            let length = min(bytes.count - written, bytesPerCallMax, 64 << 10)
+            // A chunk that is aligned in the file fills one folio instead of several smaller ones.
+            let rest = bytes.count - written
+            let chunk = rest <= Self.chunkBytes ? rest : Self.chunkBytes - (offset + written) % Self.chunkBytes
+            let length = min(chunk, bytesPerCallMax)
             let done = written
             let count = try System.call("write", shownPath) {
                 bytes.withUnsafeBytes { pwrite(open, $0.baseAddress.map { $0 + done }, length, offset + done) }

@@ -92,7 +92,7 @@ package final class SegmentedLog: Sendable {
         }
     }
 
-    /// Appends all steps as one batch, with one write and one sync. Durable on return.
+    /// Appends all steps as one batch, with one sync. Durable on return.
     ///
     /// A non-fatal error leaves the log unchanged, and the caller may then append the same or different steps.
     package func append(_ steps: [LogStep]) throws(StorageError) {
@@ -150,7 +150,7 @@ package final class SegmentedLog: Sendable {
         if !writer.fits(size) { try roll(&writer, forBatchOf: size) }
         // Grow the buffer in one step, instead of copying a large batch at each doubling.
         writer.buffer.removeAll(keepingCapacity: true)
-        writer.buffer.reserveCapacity(size + BatchEncoder.baseRecordSize)
+        writer.buffer.reserveCapacity(size - BatchEncoder.sizeOfLargePayloads(in: steps) + BatchEncoder.baseRecordSize)
         try write(&writer, .commit) { encoder throws(StorageError) in
             for step in steps { try encode(step, into: &encoder) }
         }
@@ -174,21 +174,21 @@ package final class SegmentedLog: Sendable {
         var encoder = BatchEncoder(key: segment.header.key, start: start, tip: writer.tip, buffer: consume buffer)
         try contents(&encoder)
         encoder.encodeMark(mark)
-        let end = start + encoder.bytes.count
+        let end = encoder.end
         encoder.encodeZeros(max(0, writer.dirtyEnd - end))
         do throws(StorageError) {
-            try segment.file.write(encoder.bytes, at: start)
+            try encoder.write(to: segment.file)
             try latencies.sync(segment.file)
         } catch {
             // Any part of the batch may have reached the disk, so the next write must overwrite all of it.
-            writer.dirtyEnd = max(writer.dirtyEnd, start + encoder.bytes.count)
+            writer.dirtyEnd = max(writer.dirtyEnd, encoder.end)
             throw error
         }
         writer.position = end
         writer.dirtyEnd = 0
         writer.tip = encoder.tip
         writer.isSealed = mark == .seal
-        if encoder.bytes.count <= LogTail.bufferBytesMax { writer.buffer = encoder.bytes }
+        if encoder.buffer.count <= LogTail.bufferBytesMax { writer.buffer = encoder.buffer }
         positions.withLock { $0.apply(encoder.changes, end: end) }
     }
 

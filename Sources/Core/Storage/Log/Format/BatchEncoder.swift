@@ -6,18 +6,44 @@ struct BatchEncoder {
     private let key: UInt64
     /// The offset of the batch in its segment.
     private let start: Int
-    private(set) var bytes: [UInt8]
+    /// The parts of the batch that precede `buffer`. A large payload is a part of its own, so that it is not copied.
+    private var parts: [[UInt8]] = []
+    /// The offset of `buffer` in the segment.
+    private var bufferStart: Int
+    /// The last part of the batch.
+    private(set) var buffer: [UInt8]
     private(set) var changes: [LogChange] = []
     private(set) var tip: LogTip
 
-    /// - Parameter buffer: an array whose storage is reused for `bytes`.
+    /// From this size on, a copy of a payload costs more than a separate write.
+    static let largePayloadBytes = 64 << 10
+
+    /// - Parameter buffer: an array whose storage is reused.
     init(key: UInt64, start: Int, tip: LogTip, buffer: consuming [UInt8]) {
         self.key = key
         self.start = start
         self.tip = tip
-        bytes = buffer
-        bytes.removeAll(keepingCapacity: true)
+        bufferStart = start
+        self.buffer = buffer
+        self.buffer.removeAll(keepingCapacity: true)
         if start == SegmentHeader.byteCount { encodeTip(.base) }
+    }
+
+    /// The offset in the segment after everything that is encoded so far.
+    var end: Int { bufferStart + buffer.count }
+
+    /// The whole batch.
+    var bytes: [UInt8] { (parts + [buffer]).reduce(into: []) { $0 += $1 } }
+
+    /// Writes the batch to its place in the segment's file, without a sync.
+    func write(to file: any DiskFile) throws(StorageError) {
+        var offset = start
+        for part in parts {
+            try file.write(part, at: offset)
+            offset += part.count
+        }
+        precondition(offset == bufferStart, "the parts end at \(offset), but the buffer starts at \(bufferStart)")
+        try file.write(buffer, at: offset)
     }
 
     /// The encoded size of a batch, including its mark but not the base record that starts a segment.
@@ -29,6 +55,17 @@ struct BatchEncoder {
                 for entry in entries { size += RecordHeader.size(payloadLength: entry.payload.count) }
             case .truncate, .reset: size += RecordHeader.byteCount
             case .number: size += Self.baseRecordSize
+            }
+        }
+        return size
+    }
+
+    /// How much of `size(of:)` needs no space in the buffer.
+    static func sizeOfLargePayloads(in steps: [LogStep]) -> Int {
+        var size = 0
+        for case .append(let entries) in steps {
+            for index in entries.indices where entries[index].payload.count >= largePayloadBytes {
+                size += entries[index].payload.count
             }
         }
         return size
@@ -51,7 +88,7 @@ struct BatchEncoder {
             entry.payloadElsewhere ? entry.payload.isEmpty : entry.follows(tip.chain),
             "entry \(entry.id) has chain value \(entry.chain), not one after \(tip.chain)"
         )
-        let offset = start + bytes.count
+        let offset = end
         let header = RecordHeader(
             kind: .entry(entry.kind),
             id: entry.id,
@@ -60,9 +97,9 @@ struct BatchEncoder {
             continues: entry.continues,
             payloadElsewhere: entry.payloadElsewhere
         )
-        header.encode(into: &bytes, key: key, offset: offset)
-        bytes.append(contentsOf: entry.payload)
-        bytes.appendZeros(header.size - RecordHeader.byteCount - entry.payload.count)
+        header.encode(into: &buffer, key: key, offset: offset)
+        append(payload: entry.payload)
+        buffer.appendZeros(header.size - RecordHeader.byteCount - entry.payload.count)
         changes.append(.appended(entry.id, entry.kind, entry.chain, offset: UInt32(offset)))
         tip.id = entry.id
         tip.chain = entry.chain
@@ -104,17 +141,25 @@ struct BatchEncoder {
     mutating func encodeMark(_ kind: CommitMark.Kind) {
         tip.batch += 1
         CommitMark(kind: kind, sequence: tip.batch, batchStart: start, last: tip.id, chain: tip.chain)
-            .encode(into: &bytes, key: key, offset: start + bytes.count)
+            .encode(into: &buffer, key: key, offset: end)
     }
 
     /// Appends zeros after the mark, to overwrite any remains of a failed write.
     mutating func encodeZeros(_ count: Int) {
-        bytes.appendZeros(count)
+        buffer.appendZeros(count)
+    }
+
+    private mutating func append(payload: [UInt8]) {
+        guard payload.count >= Self.largePayloadBytes else { return buffer.append(contentsOf: payload) }
+        bufferStart = end + payload.count
+        parts.append(buffer)
+        parts.append(payload)
+        buffer = []
     }
 
     private mutating func encodeState(_ kind: RecordHeader.Kind, _ id: EntryID, _ chain: ChainValue) {
         RecordHeader(kind: kind, id: id, chain: chain, payloadLength: 0)
-            .encode(into: &bytes, key: key, offset: start + bytes.count)
+            .encode(into: &buffer, key: key, offset: end)
         tip.id = id
         tip.chain = chain
     }
@@ -123,7 +168,7 @@ struct BatchEncoder {
         let header = RecordHeader(kind: kind, id: tip.id, chain: tip.chain, payloadLength: 8)
         var payload: [UInt8] = []
         payload.append(littleEndian: tip.batch + 1)
-        header.encode(into: &bytes, key: key, offset: start + bytes.count, controlPayload: payload)
-        bytes.append(contentsOf: payload)
+        header.encode(into: &buffer, key: key, offset: end, controlPayload: payload)
+        buffer.append(contentsOf: payload)
     }
 }

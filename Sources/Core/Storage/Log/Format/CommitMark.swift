@@ -1,7 +1,7 @@
 import TandemCoding
 import TandemRaft
 
-/// The 56 bytes that end a batch. A mark shows that the batch was submitted as one write. It also records the log's
+/// The 56 bytes that end a batch. A mark shows that the batch was submitted as a whole. It also records the log's
 /// state after the batch, which remains known even if the preceding bytes become corrupt.
 ///
 ///      0  the segment's key                       8
