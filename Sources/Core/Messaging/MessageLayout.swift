@@ -36,6 +36,11 @@ extension Command {
         return layout.recipient
     }
 
+    /// The payload of a message with an empty content; nil for other commands.
+    package static func removingContent(from payload: [UInt8]) throws(ByteCodingError) -> [UInt8]? {
+        try MessageLayout(payload)?.removingContent(from: payload)
+    }
+
     /// Reads the message in a range of some storage, and returns its payload with an empty content. Nil if a read
     /// fails, or if the range holds something else.
     package static func payloadWithoutContent(in range: Range<Int>, read: (Range<Int>) -> [UInt8]?) -> [UInt8]? {
