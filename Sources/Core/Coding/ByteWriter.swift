@@ -36,6 +36,19 @@
         write(bytes: UnsafeRawBufferPointer(bytes))
     }
 
+    /// Writes a short run by copying a block of fixed size, which needs no call of `memcpy`. Returns false, and writes
+    /// nothing, if the run is longer than a block, or if the source or the buffer ends within the block.
+    @inline(__always) mutating func write(short run: Range<Int>, of source: UnsafeBufferPointer<UInt8>) -> Bool {
+        typealias Block = SIMD16<UInt8>
+        let size = MemoryLayout<Block>.size
+        let isWithinSource = run.lowerBound >= 0 && size <= source.count &- run.lowerBound
+        guard run.count <= size, isWithinSource, size <= buffer.count &- count else { return false }
+        let block = UnsafeRawBufferPointer(source).loadUnaligned(fromByteOffset: run.lowerBound, as: Block.self)
+        UnsafeMutableRawBufferPointer(buffer).storeBytes(of: block, toByteOffset: count, as: Block.self)
+        count &+= run.count
+        return true
+    }
+
     /// Copies from `start` up to the first marked byte or the end, and returns that position. For short runs, this is
     /// much faster than a search and a `memcpy`. The rest of the source must fit into the buffer.
     @inline(__always)

@@ -33,12 +33,10 @@ extension JSONScanner {
     @inline(never) private mutating func skipRestOfString(from start: Int) throws(JSONSyntaxError) -> Bool {
         var hasEscapes = false
         var isUTF8 = true
-        while let byte = next {
-            if byte >= 0x80 {
-                let length = bytes.withUnsafeBufferPointer { [position] in $0.lengthOfMultibyteScalar(at: position) }
-                if length == nil { isUTF8 = false }
-                position += length ?? 1
-            } else if byte == UInt8(ascii: "\\") {
+        while true {
+            position = bytes.withUnsafeBufferPointer { [position] in $0.endOfUnescapedJSON(from: position) }
+            guard let byte = next else { throw error("unterminated string", at: start) }
+            if byte == UInt8(ascii: "\\") {
                 _ = try escape()
                 hasEscapes = true
             } else if byte == UInt8(ascii: "\"") {
@@ -46,11 +44,11 @@ extension JSONScanner {
                 guard isUTF8 else { throw error("the string is not UTF-8", at: start) }
                 return hasEscapes
             } else {
-                guard byte >= 0x20 else { throw error("a control character in a string must be escaped") }
-                position = endOfPlainText(from: position + 1)
+                guard byte >= 0x80 else { throw error("a control character in a string must be escaped") }
+                isUTF8 = false
+                position += 1
             }
         }
-        throw error("unterminated string", at: start)
     }
 
     /// Decodes the text of a validated string. No character is longer than its escape sequence.

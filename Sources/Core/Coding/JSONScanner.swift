@@ -94,12 +94,18 @@ package struct JSONScanner {
 
     @inline(never) private mutating func skipRunOfWhitespace() {
         copyToCompacted()
-        while let byte = next, byte.isJSONWhitespace { position += 1 }
+        skip { $0.isJSONWhitespace }
         uncopied = position
     }
 
+    @inline(__always) private mutating func skip(while isSkipped: (UInt8) -> Bool) {
+        var end = position
+        while end < bytes.count, isSkipped(bytes[end]) { end += 1 }
+        position = end
+    }
+
     @inline(__always) private mutating func copyToCompacted() {
-        bytes.withUnsafeBufferPointer { compacted?.append($0.extracting(uncopied..<position)) }
+        bytes.withUnsafeBufferPointer { compacted?.append(uncopied..<position, of: $0) }
     }
 
     mutating func take(_ byte: UInt8) -> Bool {
@@ -204,7 +210,8 @@ package struct JSONScanner {
         return name
     }
 
-    @inline(__always) private func requireName() throws(JSONSyntaxError) {
+    /// It is `mutating` only because the compiler would otherwise copy the scanner for each name.
+    @inline(__always) private mutating func requireName() throws(JSONSyntaxError) {
         guard next == UInt8(ascii: "\"") else { throw expected("a name in double quotes") }
     }
 
@@ -264,7 +271,7 @@ package struct JSONScanner {
 
     @inline(__always) private mutating func digits() throws(JSONSyntaxError) {
         let start = position
-        while let byte = next, byte >= UInt8(ascii: "0"), byte <= UInt8(ascii: "9") { position += 1 }
+        skip { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
         guard position > start else { throw error("a digit was expected") }
     }
 }

@@ -50,14 +50,37 @@ extension ByteWriter {
         var position = chunk.lowerBound
         while true {
             position = copy(source, from: position) { word in
-                // Line ends start with 0xC2 or 0xE2, which differ in one bit.
-                let lineEnds = (word | UInt64(repeating: 0x20)).marks(of: 0xE2)
-                if onlyLineEnds { return lineEnds }
-                return lineEnds | word.marks(below: 0x20) | word.marks(of: 0x22) | word.marks(of: 0x5C)
+                onlyLineEnds ? word.lineEndMarks : word.escapeMarksExceptQuotes | word.quoteMarks
             }
             guard position < source.count else { return position }
+            let isQuote = source[position] == UInt8(ascii: "\"")
             position += write(markedAt: position, of: text)
+            if isQuote { position = write(denseQuotesOf: source, from: position) }
         }
+    }
+
+    /// Writes eight bytes at a time while they have quotes and no other marks, and returns the position after them. In
+    /// JSON content, quotes are so close together that a search for each costs more than a step for each byte.
+    @inline(__always)
+    private mutating func write(denseQuotesOf source: UnsafeBufferPointer<UInt8>, from start: Int) -> Int {
+        let output = buffer
+        var end = count
+        var position = start
+        while position &+ 8 <= source.count, end &+ 16 <= output.count {
+            let word = UnsafeRawBufferPointer(source).loadUnaligned(fromByteOffset: position, as: UInt64.self)
+            guard word.quoteMarks != 0, word.escapeMarksExceptQuotes == 0 else { break }
+            for offset in 0..<8 {
+                let byte = source[position &+ offset]
+                // Any byte but a quote overwrites its backslash.
+                output[end] = UInt8(ascii: "\\")
+                end &+= byte == UInt8(ascii: "\"") ? 1 : 0
+                output[end] = byte
+                end &+= 1
+            }
+            position &+= 8
+        }
+        count = end
+        return position
     }
 
     /// Writes a byte or the escape sequence of its character, and returns the number of bytes that it consumed.
@@ -81,5 +104,15 @@ extension ByteWriter {
         default: write(littleEndian: text[start])
         }
         return 1
+    }
+}
+
+/// Marks the bytes that may need an escape sequence.
+extension UInt64 {
+    /// Line ends start with 0xC2 or 0xE2, which differ in one bit.
+    @inline(__always) fileprivate var lineEndMarks: UInt64 { (self | UInt64(repeating: 0x20)).marks(of: 0xE2) }
+    @inline(__always) fileprivate var quoteMarks: UInt64 { marks(of: UInt8(ascii: "\"")) }
+    @inline(__always) fileprivate var escapeMarksExceptQuotes: UInt64 {
+        lineEndMarks | marks(below: 0x20) | marks(of: UInt8(ascii: "\\"))
     }
 }

@@ -7,7 +7,11 @@ struct RunCollector {
     /// - Parameter buffer: must outlive the collector.
     init(buffer: UnsafeMutableBufferPointer<UInt8>) { pending = ByteWriter(buffer) }
 
-    @inline(__always) mutating func append(_ run: UnsafeBufferPointer<UInt8>) {
+    @inline(__always) mutating func append(_ run: Range<Int>, of source: UnsafeBufferPointer<UInt8>) {
+        if !pending.write(short: run, of: source) { append(source.extracting(run)) }
+    }
+
+    @inline(never) private mutating func append(_ run: UnsafeBufferPointer<UInt8>) {
         let fits = run.count <= pending.buffer.count - pending.count
         if fits { return pending.write(bytes: UnsafeRawBufferPointer(run)) }
         flush()

@@ -84,9 +84,22 @@ extension UnsafeBufferPointer<UInt8> {
         return position
     }
 
+    /// Like `endOfPlainJSON(from:)`, but also passes over valid UTF-8 that is not ASCII.
+    @inline(__always) func endOfUnescapedJSON(from start: Int) -> Int {
+        var position = start
+        while true {
+            while position < count, self[position] >= 0x80 {
+                guard let length = lengthOfMultibyteScalar(at: position) else { return position }
+                position &+= length
+            }
+            position = endOfPlainJSON(from: position)
+            guard position < count, self[position] >= 0x80 else { return position }
+        }
+    }
+
     /// The length of the UTF-8 sequence at `start`, whose first byte is not ASCII. Nil if it is invalid (RFC 3629 §4).
     @inline(__always) func lengthOfMultibyteScalar(at start: Int) -> Int? {
-        func continues(_ offset: Int, from lowest: UInt8 = 0x80, to highest: UInt8 = 0xBF) -> Bool {
+        @inline(__always) func continues(_ offset: Int, from lowest: UInt8 = 0x80, to highest: UInt8 = 0xBF) -> Bool {
             start + offset < count && self[start + offset] >= lowest && self[start + offset] <= highest
         }
         // The narrower ranges exclude overlong forms, surrogates and values above U+10FFFF.

@@ -69,6 +69,17 @@ final class JSONScannerTests: XCTestCase {
         XCTAssertTrue(compare(Array("[\(values.joined(separator: ", "))]".utf8)))
     }
 
+    /// Runs of up to 16 bytes are copied as a block, except near the end of the text or of a buffer of 4096 bytes.
+    func testRunsOfEveryLengthBetweenWhiteSpaceMatchTheReference() {
+        for length in 1...20 {
+            let number = String("12345678901234567890".prefix(length))
+            for count in [1, 2, 3, 4096 / length + 2] {
+                let elements = [String](repeating: number, count: count).joined(separator: ", ")
+                XCTAssertTrue(compare(Array("[ \(elements) ]".utf8)), "\(count) of \(length) bytes")
+            }
+        }
+    }
+
     func testReferenceReadsWhatTheWriterEscaped() {
         for seed in 1...100 as ClosedRange<UInt64> {
             var texts = Texts(state: seed)

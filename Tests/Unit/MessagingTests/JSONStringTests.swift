@@ -20,6 +20,23 @@ final class JSONStringTests: XCTestCase {
         XCTAssertEqual(longest.count, 6 * 8193 + 2)
     }
 
+    /// After a quote, the writer takes eight bytes at a time while they need no other escape.
+    func testEveryEscapeIsFoundAmongDenseQuotes() {
+        let escapes = [
+            "\"": #"\""#, "\\": #"\\"#, "\n": #"\n"#, "\u{1}": #"\u0001"#, "\u{2028}": #"\u2028"#, "ü": "ü",
+        ]
+        for (plain, escaped) in [("\"", #"\""#), ("\"a", #"\"a"#), ("\"abcdef#", #"\"abcdef#"#)] {
+            for count in Array(0...17) + [4096 / plain.utf8.count - 1, 4096] {
+                for (character, sequence) in escapes {
+                    var json: [UInt8] = []
+                    json.append(json: String(repeating: String(repeating: plain, count: count) + character, count: 2))
+                    let expected = String(repeating: String(repeating: escaped, count: count) + sequence, count: 2)
+                    XCTAssertEqual(json, Array("\"\(expected)\"".utf8))
+                }
+            }
+        }
+    }
+
     /// Strings are scanned eight bytes at a time, so the position of a character matters.
     func testEveryKindOfCharacterRoundTripsAtEveryPosition() throws {
         let lineEnds: [UInt32] = [0x85, 0x2028, 0x2029]
