@@ -6,16 +6,23 @@ package import TandemStorage
 
 /// The replica's interface to retention. It passes events on to the components, and starts the work that is due.
 ///
-/// `docs/develop/retention.md` describes the components and defines their terms. `RetentionComponent` gives each of
-/// them `node`, `log`, `host` and the applied state.
+/// The replica calls `check` in each turn. Most other methods only forward a call. `docs/develop/retention.md` defines
+/// the terms, and `RetentionComponent` gives each component `node`, `log`, `host` and the applied state.
 package final class RetentionController: RetentionComponent {
     let context: RetentionContext
+    /// Tells whether a decision to remove messages is still safe.
     let fence: RemovalFence
+    /// Keeps the ledger up to date.
     let usage: UsageTracker
+    /// Refuses writes for full recipients and queues.
     let quotas: Quotas
+    /// Proposes carries, on the primary.
     let cleaner: Cleaner
+    /// Deletes the segments that the carries have made unnecessary.
     private let trimmer: LogTrimmer
+    /// Proposes the cluster's first policy.
     private let setup: PolicySetup
+    /// Decides when a tick is due.
     private var schedule = RetentionSchedule()
     package private(set) var unhandledRemovals = UnhandledRemovals()
 
@@ -59,14 +66,21 @@ package final class RetentionController: RetentionComponent {
         let isTick = !isBusy && isTickDue(isLeading: isLeading)
         if isTick || trimmer.isDue, !isInstallingSnapshot { trimmer.begin() }
         if isTick { tick() }
-
-        // An operator who has changed a rule may look at the usage next.
-        let lacksRuleChange = usage.basis < fence.lastRuleChange && fence.lastRuleChange <= appliedIndex
-        // `tick` makes an update due, and `check` begins it.
-        if lacksRuleChange, !usage.hasFailed { usage.tick() }
-        if !isInstallingSnapshot { usage.check() }
-
+        checkLedger(isInstallingSnapshot: isInstallingSnapshot)
         guard isLeading, !isBusy else { return false }
+        return proposePolicyOrClean(isTick: isTick)
+    }
+
+    /// Begins an update of the ledger if one is due.
+    private func checkLedger(isInstallingSnapshot: Bool) {
+        // An operator who has changed a rule may look at the usage next, so don't wait for a tick.
+        let lacksRuleChange = usage.basis < fence.lastRuleChange && fence.lastRuleChange <= appliedIndex
+        if lacksRuleChange, !usage.hasFailed { usage.makeUpdateDue() }
+        if !isInstallingSnapshot { usage.check() }
+    }
+
+    /// The primary's part of a turn. Returns whether it proposed an entry.
+    private func proposePolicyOrClean(isTick: Bool) -> Bool {
         if isTick, let policy = setup.policyToPropose {
             // Until the policy is applied, it may be proposed more than once.
             propose(setup.directive(setting: policy, RetentionOptions()), for: host.ownTicket)
@@ -90,7 +104,7 @@ package final class RetentionController: RetentionComponent {
         unhandledRemovals.expire(now: now)
         host.measureDisk(broker)
         quotas.tick()
-        usage.tick()
+        usage.makeUpdateDue()
         cleaner.tick()
     }
 
@@ -179,7 +193,7 @@ package final class RetentionController: RetentionComponent {
         if usage.releasedThrough != released { trimmer.isDue = true }
         // If a carry has moved messages during the update, its windows could not find them. Repeat it at once.
         let wasOvertaken = usage.releasedThrough < LogContents(broker).cutThrough
-        if wasOvertaken, usage.hasDirtyRecipients { usage.tick() }
+        if wasOvertaken, usage.hasDirtyRecipients { usage.makeUpdateDue() }
     }
 
     /// Proposes the carries of a run, if they are still safe.

@@ -41,7 +41,7 @@ extension Cleaner {
     /// Adopts the shares, the estimate, the target and the obstacle.
     private func adoptFindings(of result: CleaningRun.Result) {
         if let survey = result.survey, survey.settings == RetentionSettings(broker) {
-            quotas.beyondShare = survey.beyondShare
+            quotas.beyondShare = survey.exceeded.beyondShare
         }
         if let estimate = result.estimate { term.measurements.liveBytes = estimate.liveBytes }
         term.target = result.target

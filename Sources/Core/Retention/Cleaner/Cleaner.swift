@@ -101,7 +101,7 @@ final class Cleaner: RetentionComponent {
     var status: CleaningStatus {
         var status = totals
         status.usage = term.measurements.survey?.usage
-        status.overbookedRecipients = term.measurements.survey?.overbooked ?? []
+        status.overbookedRecipients = term.measurements.survey?.exceeded.overbooked ?? []
         status.liveBytes = term.measurements.liveBytes
         status.isCleaning = pass != nil
         // Hide a short trim delay. It is normal while a member catches up after a restart, and needs no operator.

@@ -1,18 +1,5 @@
 import Messaging
 
-/// The operator's settings that decide what retention removes.
-struct RetentionSettings: Equatable, Sendable {
-    let rules: RetentionRules
-    let policy: RetentionPolicy?
-    let options: RetentionOptions
-
-    init(_ broker: Broker = Broker()) {
-        rules = broker.compaction.rules
-        policy = broker.retention
-        options = broker.compaction.options
-    }
-}
-
 /// For each size limit that is exceeded, the id of the newest message that it displaces. A `LimitScan` finds these ids.
 struct Cutoffs: Sendable {
     /// The settings under which the scan began.

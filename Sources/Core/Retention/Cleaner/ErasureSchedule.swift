@@ -9,10 +9,8 @@ struct ErasureSchedule {
     /// - Parameter hasRemovedContent: whether the log holds content to erase; nil while that is unknown.
     func isDue(_ broker: Broker, hasRemovedContent: Bool?, now: Instant) -> Bool {
         let compaction = broker.compaction
-        guard let eraseWithin = compaction.options.eraseWithin, let hasRemovedContent, !LogContents(broker).isErasing
-        else {
-            return false
-        }
+        guard let eraseWithin = compaction.options.eraseWithin, let hasRemovedContent else { return false }
+        guard !LogContents(broker).isErasing else { return false }
         // An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
         if let lastBegan, now.since(lastBegan) < .milliseconds(eraseWithin / 3) { return false }
         // The ledger does not show what a carry has already removed, but that stays in its entry until a trim. Before
@@ -24,7 +22,8 @@ struct ErasureSchedule {
     /// Returns the directive to propose.
     mutating func begin(under options: RetentionOptions, _ host: any RetentionHost) -> Directive {
         assert(options.eraseWithin != nil, "an erasure needs eraseWithin")
-        // A node that has not trimmed by this deadline reports `erasure-overdue`. Waiting took the other half.
+        // A node that has not trimmed by this deadline reports `erasure-overdue`.
+        // It gets half of `eraseWithin`, because finding the content and the pause above may have taken the other half.
         let allowed = (options.eraseWithin ?? 0) / 2
         lastBegan = host.now
         let deadline = Timestamp(millisecondsSinceEpoch: host.time.millisecondsSinceEpoch + allowed)

@@ -11,6 +11,8 @@ final class LogTrimmer: RetentionComponent {
     /// Whether more of the log may have become unnecessary, so that a trim should not wait for the next tick.
     var isDue = true
 
+    private static let trimNothing = LogIndex.zero
+
     init(usage: UsageTracker) {
         context = usage.context
         self.usage = usage
@@ -23,7 +25,7 @@ final class LogTrimmer: RetentionComponent {
         guard let wanted = log.possibleBeginning(through: LogIndex(LogContents(broker).cutThrough)) else { return }
         // The ledger must first read the removed messages, to learn whose they were.
         let released = min(wanted, LogIndex(usage.releasedThrough))
-        if released < wanted { usage.tick() }
+        if released < wanted { usage.makeUpdateDue() }
         let unneeded = min(released, trimLimitForPeers() ?? released)
         guard let index = log.possibleBeginning(through: unneeded) else { return }
         assert(index <= wanted, "a trim deletes only entries that are cut")
@@ -39,11 +41,17 @@ final class LogTrimmer: RetentionComponent {
         guard let newestBlock = broker.directory.newestIndex else { return nil }
         let membership = node.membership
         let isPair = membership.members.contains { $0.kind == .witness }
-        // In a pair, a commit does not prove that a second copy exists. A backup can rely on its primary's copy.
-        guard node.role == .leader else { return isPair && node.leader == nil ? .zero : nil }
+        // In a pair, a commit does not prove that a second copy exists.
+        guard node.role == .leader else {
+            // A backup can rely on its primary's copy, but only while it has a primary.
+            let mayHaveOnlyCopy = isPair && node.leader == nil
+            return mayHaveOnlyCopy ? Self.trimNothing : nil
+        }
         let peers = node.status.peers.filter { membership[$0.id]?.kind != .witness }
         let backups = peers.filter { membership[$0.id]?.kind == .voter }
-        if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return .zero }
+        // The primary of a pair waits until a backup has all blocks.
+        if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return Self.trimNothing }
+        // Otherwise waiting only saves a peer a snapshot, which is not worth delaying an erasure or filling the disk.
         guard !log.holdsErasedEntries(of: broker), disk.hasPlenty else { return nil }
         // Waiting for a lagging peer would let this log grow without bound. After a snapshot, it has less to copy.
         return peers.filter { $0.isAvailable && !$0.isLagging }.map(\.match).min()

@@ -10,6 +10,9 @@ import TandemStorage
 /// - A `GarbageEstimate` samples the log, to find a part that is worth compacting.
 /// - A `Survey` of the ledger gives the usage report, and finds the limits that are exceeded.
 /// - A `LimitScan` finds the cutoffs of those limits, over many runs.
+///
+/// Each has a section below. Its `is…Due` method asks whether enough has changed, and whether the pause since the last
+/// one is over. The cleaner then calls its `begin…` or `continue…` method, and passes the run's result to `adopt`.
 final class Measurements: RetentionComponent {
     let context: RetentionContext
     private let usage: UsageTracker
@@ -78,6 +81,7 @@ final class Measurements: RetentionComponent {
     /// - Parameter isBusy: whether clients are writing.
     func isSampleDue(isBusy: Bool, hasTime: Bool) -> Bool {
         guard let last = lastSample else { return true }
+        // Growth matters only if new entries can become garbage.
         let keepsAll = broker.compaction.rules.isEmpty && !broker.hasPolicyLimits
         let mayHaveRecords = usage.ledger?.state.hasRecords ?? true
         let hasOnlyLiveMessages = keepsAll && !usage.mayHaveExpired && !mayHaveRecords
@@ -122,8 +126,8 @@ final class Measurements: RetentionComponent {
         let mayNeedErasure = broker.compaction.options.eraseWithin != nil && survey.basis != ledger.basis
         // Without a trusted clock, the ledger does not change when messages age.
         let time = host.time.millisecondsSinceEpoch
-        let hasAged = host.trustedTime == nil && time >= survey.validity.upperBound
-        let isClockSetBack = time < survey.validity.lowerBound
+        let hasAged = host.trustedTime == nil && time >= survey.usageValidity.upperBound
+        let isClockSetBack = time < survey.usageValidity.lowerBound
         guard version != last.version || mayNeedErasure || hasAged || isClockSetBack else { return false }
         let cost = Self.surveyBytesPerTally * ledger.tallies.count
         let pause = tuning.pause(afterScanOf: cost, under: broker.compaction.options)
@@ -147,11 +151,11 @@ final class Measurements: RetentionComponent {
 
     /// Whether a limit is exceeded, and its messages may have changed since the latest scan began.
     private var needsScan: Bool {
-        guard let survey, !survey.limits.isEmpty else { return false }
+        guard let survey, !survey.exceeded.limits.isEmpty else { return false }
         guard let lastScan else { return true }
         let hasNewErasure = survey.finishedErasure != nil && survey.finishedErasure != scannedErasure
         let hasNewSettings = survey.settings != cutoffs.settings
-        return survey.limitsVersion > lastScan.version || hasNewSettings || hasNewErasure
+        return survey.exceeded.version > lastScan.version || hasNewSettings || hasNewErasure
     }
 
     func isScanDue() -> Bool {
@@ -168,12 +172,14 @@ final class Measurements: RetentionComponent {
     /// Returns the scan in progress, or else a new one.
     func continueScan() -> LimitScan? {
         guard scan == nil, let survey else { return scan }
-        scan = LimitScan(survey.limits, under: survey.settings)
+        scan = LimitScan(survey.exceeded.limits, under: survey.settings)
         hasExcess = false
         scannedErasure = survey.finishedErasure
-        lastScan = Mark(at: now, appended: appended, version: survey.limitsVersion)
+        lastScan = Mark(at: now, appended: appended, version: survey.exceeded.version)
         return scan
     }
+
+    // MARK: The policy's cursor
 
     /// Moves the policy's cursor before the first id that it may have skipped, but can now remove. That reads the
     /// blocks after it again, so it is done at the pace of a scan.
@@ -201,7 +207,7 @@ final class Measurements: RetentionComponent {
         }
         guard let new = result.survey else { return }
         survey = new
-        if new.limits.isEmpty, scan == nil {
+        if new.exceeded.limits.isEmpty, scan == nil {
             cutoffs = Cutoffs()
             hasExcess = false
         }
@@ -217,7 +223,8 @@ final class Measurements: RetentionComponent {
     func hasRemovedContent(hasTime: Bool) -> Bool? {
         guard let survey, survey.finishedErasure == broker.compaction.erasureIndex else { return nil }
         // An erasure removes the excess that an earlier scan has found.
-        let isExcessStored = hasExcess && !survey.limits.isEmpty && scannedErasure == broker.compaction.erasureIndex
+        let isScanAfterErasure = scannedErasure == broker.compaction.erasureIndex
+        let isExcessStored = hasExcess && !survey.exceeded.limits.isEmpty && isScanAfterErasure
         // Without a trusted clock, an erasure keeps the messages that the ledger counts as aged. So would the next one.
         let awaitsClock = !hasTime && survey.version == erasedVersion
         return survey.hasRemovedText || isExcessStored || (survey.hasRemovedMessages && !awaitsClock)

@@ -13,15 +13,19 @@ struct PolicyCutoff {
     ///
     /// - Parameter now: nil if the clock may be wrong.
     func last(under policy: RetentionPolicy, now: Timestamp?) throws -> UInt64 {
-        let excess = try policy.maxMessages.map { try scanned ?? last(keeping: $0) } ?? 0
-        guard let age = policy.maxAge, let now = now?.millisecondsSinceEpoch, age < now else { return excess }
+        var lastByCount: UInt64 = 0
+        if let most = policy.maxMessages { lastByCount = try scanned ?? last(keeping: most) }
+        guard let age = policy.maxAge, let now = now?.millisecondsSinceEpoch, age < now else { return lastByCount }
         let oldest = Timestamp(millisecondsSinceEpoch: now - age)
-        return max(excess, try LogContents(broker).place(before: oldest, through: broker.appliedIndex, in: log))
+        let lastByAge = try LogContents(broker).place(before: oldest, through: broker.appliedIndex, in: log)
+        return max(lastByCount, lastByAge)
     }
 
     /// The last id to remove so that `most` messages remain.
     private func last(keeping most: UInt64) throws -> UInt64 {
-        guard broker.messageCount - broker.directory.messageCount < most else { return broker.excess(over: most) }
+        // The messages in blocks are the oldest. If the others fill the limit, the cutoff lies among those.
+        let originalCount = broker.messageCount - broker.directory.messageCount
+        guard originalCount < most else { return broker.excess(over: most) }
         guard broker.messageCount > most else { return 0 }
         // Count from the oldest block, because the excess is usually small.
         var excess = Int(broker.messageCount - most)

@@ -3,7 +3,8 @@ import TandemStateMachine
 
 /// Decides when the cleaner reclaims the reserve of a full disk.
 ///
-/// The records that use the reserve are garbage, but they are at the end of the log and too few for a sample to find.
+/// When messages no longer fit, consumer records such as acks may still use a *reserve*, so that workers can go on.
+/// Those records become garbage, but they are at the end of the log and too few for a sample to find.
 /// So once the reserve is low, a pass compacts the log regardless of the estimate, and pauses when space is back.
 struct ReserveRecovery {
     /// The index through which the latest pass compacts; 0 before the first.
@@ -24,11 +25,14 @@ struct ReserveRecovery {
         // Only new entries justify another pass, so that an idle cluster writes nothing.
         let hasGrown = target == 0 || appended - appendedBefore > disk.recordHeadroom / 8
         let mayHaveGarbage = state.hasRecords || !state.broker.compaction.rules.isEmpty
-        if target <= cutThrough, hasGrown, mayHaveGarbage {
+        if !isUnfinished(at: cutThrough), hasGrown, mayHaveGarbage {
             target = state.broker.appliedIndex
             appendedBefore = appended
         }
-        lendsReserve = !disk.hasCarryReserve && (target <= cutThrough || isStuck)
+        lendsReserve = !disk.hasCarryReserve && (!isUnfinished(at: cutThrough) || isStuck)
         return target
     }
+
+    /// Whether the latest pass has yet to reach its target.
+    private func isUnfinished(at cutThrough: UInt64) -> Bool { target > cutThrough }
 }

@@ -61,11 +61,13 @@ struct RetentionJudge: Sendable {
     /// - Parameter payload: the encoded message or consumer record.
     func verdict(on id: UInt64, _ payload: [UInt8]) throws -> Verdict {
         guard let envelope = try Command.envelope(of: payload) else {
+            // Only messages have an envelope, so this is a record.
             return Verdict(fate: state.consumers.needsRecord(id) ? .kept : .finished)
         }
         guard !state.consumers.deleted.contains(id) else { return Verdict(fate: .finished) }
         let expires = try Command.expiry(of: payload)
         if let expires, hasPassed(0, since: expires) {
+            // An expired message stays for a grace period, unless the policy removes it anyway.
             let isBeyondPolicy = id <= policyThrough && classifier.rules.rule(for: envelope.recipient) == nil
             let isRemoved = isBeyondPolicy || hasPassed(expiredGracePeriod, since: expires)
             return Verdict(fate: isRemoved ? .finished : .kept, hasExpired: true)
@@ -91,6 +93,7 @@ struct RetentionJudge: Sendable {
     /// The consumers that must learn of a message's removal, because they have not handled it; nil if there are none.
     func affectedConsumers(of item: Carry.Item, _ verdict: Verdict) throws -> (envelope: Envelope, names: [ExactText])?
     {
+        // No consumer misses a message that stays, or that is finished without having expired.
         let isOrdinary = verdict.fate == .kept || (verdict.fate == .finished && !verdict.hasExpired)
         let mayAffectConsumers = state.consumers.hasWatchedConsumer || verdict.fate == .abandoned
         guard !isOrdinary, mayAffectConsumers, let envelope = try item.envelope else { return nil }
@@ -101,6 +104,8 @@ struct RetentionJudge: Sendable {
             }
         return names.isEmpty ? nil : (envelope, names)
     }
+
+    // MARK: Idempotency keys
 
     /// Whether this is the key of a webhook's delivery, which is remembered for days.
     func isLasting(_ stored: StoredKey) -> Bool { allowsSafeQueues && stored.key.scope == IdempotencyKey.hookScope }

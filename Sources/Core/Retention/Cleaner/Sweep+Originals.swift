@@ -4,7 +4,7 @@ import TandemRaft
 import TandemStateMachine
 import TandemStorage
 
-// Sweeps the items after the floor, which are in their original entries. It adds their survivors to the `open` carry,
+// Sweeps the items after the floor, which are in their original entries. It adds their survivors to `openCarry`,
 // one batch at a time, and closes that carry whenever it has a block's worth.
 extension Sweep {
     /// The most bytes that one read takes. It is small, because the next run reads again what this one leaves unused.
@@ -34,10 +34,10 @@ extension Sweep {
 
     /// Finishes the open carry at this id, unless it covers no id yet.
     mutating func closeCarry(at last: UInt64) {
-        guard last >= open.ids.lowerBound else { return }
-        open.ids = open.ids.lowerBound...last
-        add(open)
-        open = Carry(ids: last + 1...last + 1)
+        guard last >= openCarry.ids.lowerBound else { return }
+        openCarry.ids = openCarry.ids.lowerBound...last
+        add(openCarry)
+        openCarry = Carry(ids: last + 1...last + 1)
         openBytes = 0
     }
 
@@ -66,8 +66,8 @@ extension Sweep {
         let overflowsBlock = bytes > 0 && openBytes > 0 && openBytes + bytes > blockBytes
         if overflowsBlock { closeCarry(at: item.id - 1) }
         let affectedConsumers = try recordLosses(of: item, verdict)
-        open.add(item, verdict, affectedConsumers: affectedConsumers, storedAt: item.id)
-        if let stub { open.stubs.append(stub) }
+        openCarry.add(item, verdict, affectedConsumers: affectedConsumers, storedAt: item.id)
+        if let stub { openCarry.stubs.append(stub) }
         openBytes += bytes
         writeBudget -= bytes
         if !isKept, item.isMessage { removedMessages += 1 }

@@ -45,7 +45,7 @@ struct Sweep {
     var floor: UInt64
     /// The unfinished carry for the latest originals, and the size of its survivors. Its ids are a placeholder
     /// until `closeCarry` sets the last one.
-    var open: Carry
+    var openCarry: Carry
     var openBytes = 0
     /// The log indexes of the blocks that these carries replace.
     var replaced: Set<UInt64> = []
@@ -59,7 +59,7 @@ struct Sweep {
         self.writeBudget = writeBudget
         contents = LogContents(judge.state.broker)
         floor = contents.floor
-        open = Carry(ids: floor + 1...floor + 1)
+        openCarry = Carry(ids: floor + 1...floor + 1)
         blockBytes = tuning.blockBytes
         readBudget = tuning.readBytes
     }
@@ -78,8 +78,8 @@ struct Sweep {
         _ = try compactOriginals(through: target)
     }
 
-    /// Records the jobs that a verdict removes unhandled, and returns the consumers whose count of dropped jobs grows.
-    /// An expired job is a casualty too, but is not dropped.
+    /// Adds a casualty for each consumer that has not handled a message that the verdict removes. Returns those
+    /// consumers for `Carry.losses`, which counts only what a limit removes. So it returns none for an expired message.
     mutating func recordLosses(of item: Carry.Item, _ verdict: RetentionJudge.Verdict) throws -> [ExactText] {
         guard let (envelope, names) = try judge.affectedConsumers(of: item, verdict) else { return [] }
         // Carries before format 5 have no space for casualties.
@@ -97,7 +97,7 @@ struct Sweep {
         var carry = carry
         // The cluster's first carries inherit what the `forget` directives of earlier releases have left.
         if !contents.isCompacted {
-            // Without a policy, only expired messages were removed, and those are not reported as a gap.
+            // Readers must still learn of that gap. Without a policy there is none: only expired messages were removed.
             carry.prefixGap = judge.state.broker.retention == nil ? 0 : contents.lastRemoved(for: nil)
             carry.lastEntryToErase = max(carry.lastEntryToErase, contents.floor)
         }

@@ -6,6 +6,9 @@ import TandemStateMachine
 
 /// Refuses writes for recipients and queues that are full. Each holds what the `UsageLedger` has counted, plus the
 /// proposals that the ledger does not include yet.
+///
+/// The ledger lags behind the log. If that could change a verdict, `check` requests an update and answers `unknown`,
+/// and the replica holds the write until then.
 final class Quotas: RetentionComponent {
     /// What a write adds to one tally, which is that of a recipient or a queue.
     private struct Demand {
@@ -75,7 +78,7 @@ final class Quotas: RetentionComponent {
             let tally = usage.ledger?.tallies[key] ?? Tally()
             let proposed = recentTotals[key] ?? .zero
             let total = tally.kept(under: rule) + proposed + amount
-            // `overdue` is costly, so it is subtracted only from a total that exceeds the quota.
+            // Messages that are too old by an untrusted clock take no space. Finding them is costly, so it comes last.
             let isOver =
                 total.exceeds(rule.limits) && (total - usage.overdue(in: key, under: rule)).exceeds(rule.limits)
             guard isOver else {
@@ -99,10 +102,12 @@ final class Quotas: RetentionComponent {
         broker.compaction.rules.quotaCount > 0 || consumers.hasLimitedQueue
     }
 
-    /// Whether some entries are neither in the ledger nor in `recent`.
+    /// Whether some entries are neither in the ledger nor in `recent`. `recent` lacks what an earlier primary has
+    /// proposed, and what this one has proposed before a new quota or limited queue was applied.
     private func lacksEntries() -> Bool {
         let change = max(fence.lastRuleChange, consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
-        if change != lastChange, change <= appliedIndex {
+        let isNewlyApplied = change != lastChange && change <= appliedIndex
+        if isNewlyApplied {
             lastChange = change
             unrecordedThrough = node.lastIndex.rawValue
         }

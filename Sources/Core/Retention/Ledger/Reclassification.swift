@@ -50,10 +50,12 @@ struct Reclassification {
         guard before[name] != after[name] else { return }
         let states = [ledger.state.consumers, new.consumers]
         let versions = [before[name], after[name]].compactMap { $0 }
-        // A rule that limits sizes has no pool, so a change of its limits moves no recipient out of one.
+        // Whether the rule exists before and after, for the same recipients. One version then stands for both.
         let keepsScope = before[name]?.filter == after[name]?.filter
+        // A rule that limits sizes has no pool, so a change of its limits moves no recipient out of one.
         let affectsPools = !(keepsScope && versions[0].limitsSize)
         for rule in versions.prefix(keepsScope ? 1 : 2) {
+            // Most changes, such as a new size limit, leave every charge as it is.
             let recipients = ledger.recipients(matching: rule.filter).filter {
                 RuleEffect(on: $0, rules: before, states) != RuleEffect(on: $0, rules: after, states)
             }

@@ -53,6 +53,7 @@ struct Tally: Sendable {
                 sole = (newValue, category)
                 return
             }
+            // A second category needs the array, which stays until the tally is empty again.
             if amounts.isEmpty { amounts = RetentionCategory.allCases.map { self[$0] } }
             amounts[Int(category.rawValue)] = newValue
             sole.amount = .zero

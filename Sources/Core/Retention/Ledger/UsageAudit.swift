@@ -3,6 +3,8 @@ import TandemConsumers
 import TandemStateMachine
 package import TandemStorage
 
+// Checks a ledger for the simulator and tests: counts the whole log again in a simpler way, and compares the results.
+
 extension UsageUpdate.Result {
     /// The index of the last entry that the ledger includes.
     package var basis: UInt64 { snapshot.ledger.basis }
@@ -15,6 +17,7 @@ extension UsageUpdate.Result {
 }
 
 extension UsageLedger {
+    /// What is compared for each primary tally.
     private struct Figures: Equatable {
         var stored = Amount()
         var kept = Amount()

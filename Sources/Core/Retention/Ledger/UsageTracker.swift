@@ -55,6 +55,8 @@ final class UsageTracker: RetentionComponent {
 
     init(_ context: RetentionContext) { self.context = context }
 
+    // MARK: Questions about the ledger
+
     var ledger: UsageLedger? { snapshot?.ledger }
     var basis: UInt64 { snapshot?.ledger.basis ?? 0 }
     /// Whether the first update since the node started is in flight. Until it ends, every recipient looks empty.
@@ -111,8 +113,10 @@ final class UsageTracker: RetentionComponent {
         return ledger.basis < appliedIndex || ledger.hasDeadline(by: host.trustedTime)
     }
 
-    /// Called with each tick, and when a trim waits.
-    func tick() { isDue = true }
+    // MARK: Updating
+
+    /// Makes the next `check` begin a periodic update. Called with each tick, and when a trim waits.
+    func makeUpdateDue() { isDue = true }
 
     /// Buffers consecutive entries that were just applied.
     func offer(_ entries: [Entry]) {
@@ -153,7 +157,7 @@ final class UsageTracker: RetentionComponent {
     }
 
     private func begin() {
-        // An update that a quota waits for must be quick.
+        // Only a periodic update moves windows, because one that a quota waits for must be quick.
         let movesWindows = isDue
         if movesWindows { advanceDisplaceable() }
         isCurrentRequested = isNextRequested
@@ -203,11 +207,15 @@ final class UsageTracker: RetentionComponent {
         if isCurrentRequested { refreshedAt = now }
         if wasIdle, !ledger.recount.isIdle { recountBegan = now }
         firstReleased = earlier(firstReleased, result.firstReleased)
+
+        // Pause in proportion to the work done.
         let options = ledger.state.broker.compaction.options
         if let bytes = result.recountedBytes {
             nextRecount = now + tuning.pause(afterScanOf: bytes / 10, under: options)
         }
         if let bytes = result.savedBytes { nextSave = now + tuning.pause(afterScanOf: bytes, under: options) }
+
+        // Continue at once while a recount or a round over the windows is unfinished.
         if result.hasMovingWindow { hasMovingWindow = true }
         let hasMoreWork = !ledger.recount.isIdle || hasMovingWindow || ledger.windowCursor != nil
         if hasMoreWork, !result.isAhead { isDue = true }

@@ -52,6 +52,7 @@ package struct RemovalTerms: Sendable {
         let limits = rule?.limits(removing: category) ?? RetentionPolicy()
         let exceedsSize = isDisplaced && limits.limitsSize
         let exceedsLimit = exceedsSize || tooOldAt.isReached(at: time)
+        // A handled message under a cleanup or `untilHandled` goes at its release, unless another consumer holds it.
         if let releasedAt {
             assert(awaiting.isEmpty, "a job is never released while a keep consumer awaits it")
             guard releasedAt <= time else { return .kept }
@@ -64,7 +65,12 @@ package struct RemovalTerms: Sendable {
 }
 
 extension RetentionRule {
-    /// The limits that remove messages of this category. The others refuse senders, or give way to `keep`.
+    /// The limits that remove messages of this category. A paused rule has none.
+    ///
+    ///     category      size limits remove it                 `maxAge` removes it
+    ///     unhandled     only with `whenFull: drop`            no
+    ///     expendable    always                                yes
+    ///     any other     unless the rule refuses senders       yes
     package func limits(removing category: RetentionCategory) -> RetentionPolicy {
         guard !isPaused else { return RetentionPolicy() }
         let isProtected = category == .unhandled

@@ -41,10 +41,12 @@ package final class MessageClassifier: Sendable {
         }
         let isClaimed = terms.cleanupAge != nil || keeping.receive(envelope, id: id)
         guard isClaimed else {
+            // The recipient has a queue, but no queue's filter matches. Such a message must not fill the queue's quota.
             if cleanupAge != nil, let rule = terms.rule, rule.isQueueQuota { terms.category = .rejected }
             return
         }
         terms.category = .handled
+        // If being handled would remove the message, a consumer without `keep` can still hold it.
         guard terms.releaseAge != nil else { return }
         if !keeping.othersAwaiting(id, envelope).isEmpty { terms.category = .held }
     }

@@ -3,8 +3,13 @@ import TandemConsumers
 import TandemRaft
 import TandemStateMachine
 
-/// Decides what to write when the cluster's policy is set: by an operator, from this node's `--retain` options, or to
-/// upgrade a policy of version 0.2.0.
+/// Makes the directive that sets the cluster's policy, and decides when the primary proposes one by itself:
+///
+/// - A cluster without a policy or messages adopts this node's `--retain` options.
+/// - A policy of version 0.2.0 is upgraded. Under it, a `keep` consumer *holds the log*: it protects every message
+///   after its first unhandled one. The option `keepsPerMessage` makes it protect only its own jobs.
+///
+/// `RetentionComponent` provides `broker`, `consumers`, `node` and `host`.
 final class PolicySetup: RetentionComponent {
     let context: RetentionContext
     private let fence: RemovalFence
@@ -22,7 +27,7 @@ final class PolicySetup: RetentionComponent {
         self.fence = fence
     }
 
-    /// The directive that sets a policy. It also makes `keep` apply per message, unless `keep` already holds the log.
+    /// The directive that sets a policy. It adds `keepsPerMessage` if that is safe and the operator has not chosen.
     func directive(setting policy: RetentionPolicy, _ options: RetentionOptions) -> Directive {
         var options = options
         if !policy.isUnlimited, options.keepsPerMessage == nil, mayKeepPerMessage {
@@ -34,9 +39,9 @@ final class PolicySetup: RetentionComponent {
     /// The policy that the primary should propose without an operator's request, if any.
     var policyToPropose: RetentionPolicy? {
         guard let current = broker.retention else { return mayUseConfigured ? configured : nil }
-        // Upgrade a policy from an earlier format by setting it again, once no consumer depends on holding the log.
+        // Setting the same policy again upgrades it, because `directive(setting:_:)` adds `keepsPerMessage`.
         let isUpgradable = broker.keepHoldsLog && mayKeepPerMessage
-        return isUpgradable && fence.isCurrent(appliedIndex) ? current : nil
+        return isUpgradable && hasNoPendingChange ? current : nil
     }
 
     /// Warns if this node's options differ from the cluster's policy, because an operator may assume that they apply.
@@ -58,11 +63,18 @@ final class PolicySetup: RetentionComponent {
     private var mayKeepPerMessage: Bool {
         let isUndecided = broker.compaction.options.keepsPerMessage == nil
         let isLogHeld = broker.keepHoldsLog && consumers.hasKeepingConsumer
-        return fence.leads(since: appliedIndex) && isEnabled && isUndecided && !isLogHeld
+        // A new primary may not have applied a `keep` consumer yet, and the option needs the format of carries.
+        let isEstablishedPrimary = fence.leads(since: appliedIndex)
+        return isEstablishedPrimary && isEnabled && isUndecided && !isLogHeld
     }
 
     /// Whether this node's options may set the cluster's policy. They may not if that could delete existing messages.
-    private var mayUseConfigured: Bool { isNewCluster || (broker.lastID == nil && hasAppliedEverything) }
+    private var mayUseConfigured: Bool { isNewCluster || hasNoMessages }
+
+    private var hasNoMessages: Bool { broker.lastID == nil && hasAppliedEverything }
+
+    /// Whether no unapplied entry removes messages, or changes the policy, a rule or a `keep` consumer.
+    private var hasNoPendingChange: Bool { fence.isCurrent(appliedIndex) }
 
     private var hasAppliedEverything: Bool { appliedIndex >= node.commit.rawValue }
 }

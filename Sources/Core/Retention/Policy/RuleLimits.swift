@@ -4,9 +4,15 @@ import TandemStateMachine
 
 /// Hides the messages beyond the limits of rules from readers and leases, until compaction frees their space.
 ///
+/// It is an immutable copy for any thread. `visibility` and `excludes` judge one message by its age and by the cutoffs
+/// of the ledger's windows. `extent` tells a read which ids it can skip, or need not judge.
+///
 /// The rules and the protection of `keep` consumers are current. The cutoffs and the acks can be a few seconds old.
 package final class RuleLimits: LeaseLimits, Sendable {
     /// Where the hidden messages of a filter are.
+    ///
+    ///     all are hidden │ each must be judged │ none is hidden ──▶ ids
+    ///              `allThrough`          `someThrough`
     package struct Extent {
         /// All messages up to this id are hidden.
         package var allThrough: UInt64 = 0
@@ -39,13 +45,15 @@ package final class RuleLimits: LeaseLimits, Sendable {
         classifier.rules.rules(overlapping: filter).contains(where: \.hasLimits)
     }
 
+    // MARK: One message
+
     /// What these limits mean for a reader.
     ///
     /// - Parameter filter: the reader's, if it must be told of the messages that it misses.
     package func visibility(of message: Message, at now: Timestamp, reportingGapsTo filter: MessageFilter? = nil)
         -> Visibility
     {
-        switch fate(of: message, at: now, under: { classifier }) {
+        switch fate(of: message, at: now, makeClassifier: { classifier }) {
         case .kept: return .visible
         case .finished, .abandoned: return .beyondLimit(isGap: false)
         case .beyondLimit(let rule):
@@ -54,12 +62,13 @@ package final class RuleLimits: LeaseLimits, Sendable {
         }
     }
 
+    /// Whether a job must be dropped instead of leased. Unlike a reader, a lease considers the latest acks.
     package func excludes(_ message: Message, at now: Timestamp?, consumers: () -> ConsumerState) -> Bool {
         fate(of: message, at: now) { MessageClassifier(consumers(), classifier.rules) } != .kept
     }
 
-    /// - Parameter latest: returns the classifier to use. It is called only if a limit may reach the message.
-    private func fate(of message: Message, at now: Timestamp?, under latest: () -> MessageClassifier) -> Fate {
+    /// - Parameter makeClassifier: is called only if a limit may reach the message, because classifying is costly.
+    private func fate(of message: Message, at now: Timestamp?, makeClassifier: () -> MessageClassifier) -> Fate {
         guard let rule = classifier.rules.rule(for: message.recipient), rule.hasLimits else { return .kept }
         let recipient = ExactText(message.recipient)
         let cutoffs = cutoffs(of: recipient, under: rule)
@@ -68,42 +77,63 @@ package final class RuleLimits: LeaseLimits, Sendable {
                 if case .expendable = scope { cutoffs.expendable } else { cutoffs.regular }
             }
         }
-        // If even an expendable message would stay, this one does. So a handled message within the limits stays
-        // readable until compaction removes it.
-        let weakest = RemovalTerms(sent: message.timestamp, rule: rule, category: .rejected)
-        guard result(under: weakest) != .kept else { return .kept }
-        return result(
-            under: latest().terms(of: message.id, message.envelope, stamp: message.hlc, expires: message.expires)
+        // No category has less protection from limits than `rejected`. A message that would stay even then is within
+        // all limits. It is readable, even if it is handled and only waits for compaction.
+        let leastProtected = RemovalTerms(sent: message.timestamp, rule: rule, category: .rejected)
+        let isWithinLimits = result(under: leastProtected) == .kept
+        if isWithinLimits { return .kept }
+        let terms = makeClassifier().terms(
+            of: message.id,
+            message.envelope,
+            stamp: message.hlc,
+            expires: message.expires
         )
+        return result(under: terms)
     }
 
+    /// The last displaced id of each kind. Whatever displaces a regular message also displaces an expendable one.
     private func cutoffs(of recipient: ExactText, under rule: RetentionRule) -> (regular: UInt64, expendable: UInt64) {
         let regular = windows.cutoff(.regular, of: recipient, under: rule)
         return (regular, max(regular, windows.cutoff(.expendable, of: recipient, under: rule)))
     }
 
+    // MARK: Ranges of ids
+
     /// Bounds the hidden messages of a filter, so that a read can skip them without checking each one.
     package func extent(of filter: MessageFilter, lastOlder: AgeSearch) throws -> Extent {
-        let named = try filter.possibleRecipients.map { try extent(ofRecipient: $0, lastOlder: lastOlder) }
-        if let all = named.map(\.allThrough).min(), let some = named.map(\.someThrough).max() {
-            return Extent(allThrough: all, someThrough: some)
-        }
-        let rules = classifier.rules.rules(overlapping: filter)
-        let aged = try rules.compactMap(\.activeMaxAge).min().map(lastOlder) ?? 0...0
-        let hasOneRule =
-            rules.count == 1 && rules[0].isPrefix && (filter.commonPrefix ?? "").hasPrefix(rules[0].recipient)
-        return Extent(
-            allThrough: hasOneRule && !classifier.hasClaims ? aged.lowerBound : 0,
-            someThrough: max(aged.upperBound, rules.contains(where: \.limitsSize) ? lastCutoff : 0)
-        )
+        let extents = try filter.possibleRecipients.map { try extent(ofRecipient: $0, lastOlder: lastOlder) }
+        guard let allThrough = extents.map(\.allThrough).min(), let someThrough = extents.map(\.someThrough).max()
+        else { return try extent(ofUnlistedRecipients: filter, lastOlder: lastOlder) }
+        return Extent(allThrough: allThrough, someThrough: someThrough)
     }
 
     private func extent(ofRecipient recipient: ExactText, lastOlder: AgeSearch) throws -> Extent {
         guard let rule = classifier.rules.rule(for: recipient.text) else { return Extent() }
-        let aged = try rule.activeMaxAge.map(lastOlder) ?? 0...0
+        let lastTooOld = try rule.activeMaxAge.map(lastOlder) ?? 0...0
         let cutoffs = cutoffs(of: recipient, under: rule)
-        let unprotected = min(max(aged.lowerBound, cutoffs.regular), classifier.keeping.handledThrough(of: recipient))
-        let dropped = windows.cutoff(ofUnhandled: recipient, under: rule)
-        return Extent(allThrough: max(unprotected, dropped), someThrough: max(aged.upperBound, cutoffs.expendable))
+        // The limits hide a message for certain if no `keep` consumer awaits it, or if the rule drops it anyway.
+        let beyondLimitsThrough = max(lastTooOld.lowerBound, cutoffs.regular)
+        let unprotectedThrough = min(beyondLimitsThrough, classifier.keeping.handledThrough(of: recipient))
+        let droppedThrough = windows.cutoff(ofUnhandled: recipient, under: rule)
+        return Extent(
+            allThrough: max(unprotectedThrough, droppedThrough),
+            someThrough: max(lastTooOld.upperBound, cutoffs.expendable)
+        )
+    }
+
+    /// For a filter that does not list its recipients, such as a prefix. Any rule that overlaps it may apply.
+    private func extent(ofUnlistedRecipients filter: MessageFilter, lastOlder: AgeSearch) throws -> Extent {
+        let rules = classifier.rules.rules(overlapping: filter)
+        let shortestAge = rules.compactMap(\.activeMaxAge).min()
+        let lastTooOld = try shortestAge.map(lastOlder) ?? 0...0
+        let lastDisplaced = rules.contains(where: \.limitsSize) ? lastCutoff : 0
+        // All old messages are hidden only if one rule covers the whole filter, and no consumer protects any.
+        let isCoveredByOneRule =
+            rules.count == 1 && rules[0].isPrefix && (filter.commonPrefix ?? "").hasPrefix(rules[0].recipient)
+        let hidesAllOld = isCoveredByOneRule && !classifier.hasClaims
+        return Extent(
+            allThrough: hidesAllOld ? lastTooOld.lowerBound : 0,
+            someThrough: max(lastTooOld.upperBound, lastDisplaced)
+        )
     }
 }

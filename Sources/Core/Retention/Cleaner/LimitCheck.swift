@@ -1,0 +1,122 @@
+import Messaging
+import TandemConsumers
+import TandemStateMachine
+
+/// The size limits that the stored messages exceed, according to a `Survey`.
+struct ExceededLimits: Sendable {
+    /// The limits that remove messages. A `LimitScan` must find their cutoffs.
+    var limits: [LimitScope: LimitScan.Limit] = [:]
+    /// The latest version of a tally on which `limits` depend. A scan is repeated when it grows.
+    var version: UInt64 = 0
+    /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`, if that refuses senders.
+    var beyondShare: Set<ExactText> = []
+    /// Some of the recipients whose scheduled messages don't fit in their quotas.
+    var overbooked: [ExactText] = []
+}
+
+/// Finds the `ExceededLimits`. Call `add` for each primary tally of a ledger, and then `finish`.
+///
+/// A rule limits each recipient separately, so `add` checks it at once. The cluster policy limits many recipients
+/// together, so `add` only collects their tallies for `finish`.
+struct LimitCheck {
+    private let state: ReplicatedState
+    private let hasPolicyLimits: Bool
+    private var exceeded = ExceededLimits()
+    /// The sum of the tallies under the policy.
+    private var underPolicy = Tally()
+    /// The recipients under the policy that have unhandled messages.
+    private var protected: [(recipient: ExactText, tally: Tally)] = []
+
+    private static let overbookedMax = 100
+
+    init(of state: ReplicatedState) {
+        self.state = state
+        hasPolicyLimits = state.broker.hasPolicyLimits
+    }
+
+    mutating func add(_ tally: Tally, of key: TallyKey, under rule: RetentionRule?) {
+        if let rule {
+            // A pool has no size limit.
+            if let recipient = key.ownRecipient { check(rule, of: recipient, tally) }
+        } else if hasPolicyLimits {
+            addUnderPolicy(tally, of: key)
+        }
+    }
+
+    mutating func finish() -> ExceededLimits {
+        checkPolicyCount()
+        if !state.broker.keepHoldsLog { checkShares() }
+        return exceeded
+    }
+
+    private mutating func record(_ limit: LimitScan.Limit, for scope: LimitScope, version: UInt64) {
+        exceeded.limits[scope] = limit
+        exceeded.version = max(exceeded.version, version)
+    }
+
+    // MARK: Rules
+
+    private mutating func check(_ rule: RetentionRule, of recipient: ExactText, _ tally: Tally) {
+        for kind in WindowKind.allCases {
+            var limit = LimitScan.Limit(rule.limits)
+            limit.removable = kind.removable(in: tally, under: rule)
+            limit.dropsUnhandled = kind == .regular && rule.limits(removing: .unhandled).limitsSize
+            guard limit.removable > 0 else { continue }
+            record(limit, for: kind.scope(of: recipient), version: tally.version)
+        }
+        guard rule.isQuota, tally[.scheduled].messages > 0 else { return }
+        guard exceeded.overbooked.count < Self.overbookedMax else { return }
+        let booked = tally.kept(under: rule) + tally[.scheduled]
+        if booked.exceeds(rule.limits) { exceeded.overbooked.append(recipient) }
+    }
+
+    // MARK: The cluster policy
+
+    private mutating func addUnderPolicy(_ tally: Tally, of key: TallyKey) {
+        if let recipient = key.ownRecipient {
+            // A cleanup replaces the policy.
+            guard !state.consumers.hasCleanup(for: recipient) else { return }
+            if tally[.unhandled].bytes > 0 { protected.append((recipient, tally)) }
+        }
+        underPolicy.add(tally)
+        underPolicy.version = max(underPolicy.version, tally.version)
+    }
+
+    /// Checks the policy's `maxMessages`.
+    private mutating func checkPolicyCount() {
+        // Without a rule or a cleanup, every message counts, and `PolicyCutoff` needs no scan.
+        guard state.exemptsFromPolicy else { return }
+        let countLimit = RetentionPolicy(maxMessages: state.broker.retention?.maxMessages)
+        guard underPolicy.kept(under: nil).exceeds(countLimit) else { return }
+        record(LimitScan.Limit(countLimit), for: .policy, version: underPolicy.version)
+    }
+
+    /// Divides half of the policy's `maxBytes` among the recipients with unhandled messages.
+    private mutating func checkShares() {
+        guard let maxBytes = state.broker.retention?.maxBytes else { return }
+        let sizes = protected.map { $0.tally[.unhandled].bytes }
+        guard let share = Self.fairShare(of: Int(clamping: maxBytes / 2), among: sizes) else { return }
+        let refusesWhenFull = state.broker.compaction.options.refusesWhenFull ?? false
+        // The share depends on the tallies of all these recipients.
+        let version = protected.reduce(0) { max($0, $1.tally.version) }
+        for (recipient, tally) in protected where tally[.unhandled].bytes > share {
+            if refusesWhenFull {
+                exceeded.beyondShare.insert(recipient)
+            } else {
+                let limit = LimitScan.Limit(RetentionPolicy(maxBytes: UInt64(share)))
+                record(limit, for: .share(recipient), version: version)
+            }
+        }
+    }
+
+    /// The per-recipient size cap that makes all sizes fit in `total`; nil if they fit already.
+    private static func fairShare(of total: Int, among sizes: [Int]) -> Int? {
+        var remaining = total
+        for (position, size) in sizes.sorted().enumerated() {
+            let share = remaining / (sizes.count - position)
+            if size > share { return share }
+            remaining -= size
+        }
+        return nil
+    }
+}

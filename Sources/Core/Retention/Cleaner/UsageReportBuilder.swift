@@ -1,0 +1,103 @@
+import Messaging
+import TandemConsumers
+import TandemStateMachine
+
+/// Sums a ledger's primary tallies into the `StorageUsage` of a `Survey`. Call `add` for each one, and then `finish`.
+///
+/// The report counts what readers see. So it omits the messages that a size limit hides, and those that are too old by
+/// this node's clock, even if that clock is not trusted.
+struct UsageReportBuilder {
+    private let ledger: UsageLedger
+    /// A copy of the ledger at the report's time; nil unless a deadline has passed only by an untrusted clock.
+    private let aged: UsageLedger?
+    private var usage: StorageUsage
+    /// Once the report is full, the size of its smallest recipient.
+    private var smallestListedBytes = Int.min
+
+    init(of ledger: UsageLedger, at time: Timestamp, isTimeTrusted: Bool) {
+        self.ledger = ledger
+        usage = StorageUsage(measuredAt: time)
+        var aged = !isTimeTrusted && ledger.hasDeadline(by: time) ? ledger : nil
+        aged?.passDeadlines(through: time)
+        self.aged = aged
+    }
+
+    /// The times at which the report stays right, in milliseconds since 1970.
+    var validity: Range<UInt64> {
+        let nextDeadline = (aged ?? ledger).deadlines.first?.key.time
+        return (aged?.time ?? 0)..<(nextDeadline ?? .max)
+    }
+
+    mutating func add(_ stored: Tally, of key: TallyKey, under rule: RetentionRule?) {
+        var tally = aged?.tallies[key] ?? stored
+        // A pool has no size limit.
+        if let rule, let recipient = key.ownRecipient { tally = withoutHidden(tally, of: recipient, under: rule) }
+
+        let kept = tally.kept(under: rule) + tally[.rejected]
+        let unhandled = tally[.unhandled]
+        usage.total.add(kept, unhandled: unhandled, held: tally[.held])
+        var amount = StorageUsage.Amount()
+        amount.add(kept, unhandled: unhandled, held: tally[.held])
+        guard amount.messages > 0, amount.bytes > smallestListedBytes, let name = key.ownRecipient else { return }
+        usage.recipients.append(StorageUsage.Recipient(name: name, amount: amount))
+        // Sort only now and then, which bounds both the memory and the time.
+        if usage.recipients.count >= 4 * StorageUsage.recipientsMax { keepLargest() }
+    }
+
+    mutating func finish() -> StorageUsage {
+        keepLargest()
+        addFullQueues(in: aged ?? ledger)
+        return usage
+    }
+
+    /// For each category that the size limit removes, replaces the recipient's amount with that in its window.
+    private func withoutHidden(_ tally: Tally, of recipient: ExactText, under rule: RetentionRule) -> Tally {
+        var visible = tally
+        for kind in WindowKind.allCases where ledger.windows.cutoff(kind, of: recipient, under: rule) > 0 {
+            let key = WindowKey(kind: kind, recipient: recipient)
+            guard let window = ledger.windows[key] else { continue }
+            // Messages in the window may have aged since it was last in place.
+            let remaining = aged.map { $0.tallies[.window(key)] ?? Tally() } ?? window.newer
+            for category in RetentionCategory.allCases where kind == .regular || category.isExpendable {
+                let terms = RemovalTerms(sent: .latest, rule: rule, category: category)
+                let isRemovedIfDisplaced = terms.fate(at: nil, isDisplaced: true) != .kept
+                guard isRemovedIfDisplaced else { continue }
+                let hasShrunk = window.after != nil && remaining[category].messages < window.newer[category].messages
+                visible[category] = hasShrunk ? remaining[category] : window.newer[category]
+            }
+        }
+        return visible
+    }
+
+    /// A queue is full if another job of its average size would not fit.
+    private mutating func addFullQueues(in ledger: UsageLedger) {
+        for name in ledger.state.consumers.limitedQueueNames {
+            let jobs = ledger.tallies[.queue(name)]?[.unhandled] ?? .zero
+            guard jobs.messages > 0, let limits = ledger.state.consumers.sizeLimits(of: name) else { continue }
+            let average = Amount(messages: 1, bytes: jobs.bytes / jobs.messages)
+            if (jobs + average).exceeds(limits) { usage.fullQueues.insert(name) }
+        }
+    }
+
+    /// Shortens the report to its largest recipients.
+    private mutating func keepLargest() {
+        usage.recipients.sort { ($1.amount.bytes, $0.name) < ($0.amount.bytes, $1.name) }
+        usage.recipients = Array(usage.recipients.prefix(StorageUsage.recipientsMax))
+        guard usage.recipients.count == StorageUsage.recipientsMax, let smallest = usage.recipients.last else { return }
+        smallestListedBytes = smallest.amount.bytes
+    }
+}
+
+extension StorageUsage.Amount {
+    fileprivate mutating func add(
+        _ kept: TandemRetention.Amount,
+        unhandled: TandemRetention.Amount,
+        held: TandemRetention.Amount
+    ) {
+        messages += kept.messages + held.messages
+        bytes += kept.bytes + held.bytes
+        heldMessages += held.messages
+        unhandledMessages += unhandled.messages
+        unhandledBytes += unhandled.bytes
+    }
+}

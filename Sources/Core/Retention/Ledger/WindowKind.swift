@@ -1,0 +1,31 @@
+import Messaging
+
+/// Which messages take space in a `LimitWindow`. A recipient has a window for each `LimitScope` of its rule, so that
+/// the expendable messages (`held` and `rejected`) get only the space that the others leave.
+enum WindowKind: CaseIterable, Comparable, Sendable {
+    /// Expendable messages take no space in this window.
+    case regular
+    /// All messages take space in this window, but it hides only the expendable ones.
+    case expendable
+
+    func scope(of recipient: ExactText) -> LimitScope { self == .regular ? .rule(recipient) : .expendable(recipient) }
+
+    /// Whether the rule's size limit removes the messages that a window of this kind hides.
+    func applies(under rule: RetentionRule) -> Bool {
+        let typicalCategory: RetentionCategory = self == .expendable ? .held : .unclaimed
+        return rule.limits(removing: typicalCategory).limitsSize
+    }
+
+    /// The part of a tally that takes space in a window of this kind.
+    func amount(of tally: Tally, under rule: RetentionRule) -> Amount {
+        tally.kept(under: rule) + (self == .expendable ? tally.expendable : .zero)
+    }
+
+    /// How many messages of a tally the size limit could remove from outside a window of this kind.
+    func removable(in tally: Tally, under rule: RetentionRule) -> Int {
+        guard applies(under: rule), amount(of: tally, under: rule).exceeds(rule.limits) else { return 0 }
+        guard self == .regular else { return tally.expendable.messages }
+        let protected = rule.limits(removing: .unhandled).limitsSize ? 0 : tally[.unhandled].messages
+        return tally.kept(under: rule).messages - protected
+    }
+}
