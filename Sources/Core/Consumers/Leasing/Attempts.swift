@@ -29,15 +29,17 @@ final class Attempts: DispatcherPart {
     /// - Parameter wasCutOff: whether the member between the worker and this primary had an outage of its own.
     func timedOut(_ leased: OpenMessage, of consumer: Consumer, wasCutOff: Bool) -> OpenMessage? {
         var message = leased
+        // 1. If the cluster had an outage during the lease, the lease may have time left.
         let timeLost = outages.timeLost(since: message.since)
         if let timeLost, let end = outages.end, message.until.adding(timeLost) > now {
             // Extend the lease by the time lost. Restart it at the outage's end, so that the time is added only once.
             return message.entering(.leased, at: end, until: message.until.adding(timeLost))
         }
         guard !context.hasExpired(message.expires) else { return nil }
+        // 2. A handler that has run for the consumer's `timeout` loses its lease for good.
         let timeout = reachedTimeout(of: message, consumer)
         if timeout != nil { message.revokeLease() }
-        // After an outage, the lease's response may have been lost, so that no handler ran.
+        // 3. Count the attempt, unless an outage may have lost the lease's response, so that no handler ran.
         // A `LeaseExpiry` says how the lease ran out, and has nothing to do with the message's own expiry.
         let expiry: LeaseExpiry = timeLost != nil || wasCutOff ? .interrupted : .counted
         if expiry == .interrupted {

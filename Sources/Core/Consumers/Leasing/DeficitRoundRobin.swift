@@ -26,8 +26,12 @@ class Flow {
 
 /// Deficit round robin. Newly active flows go first. It chooses the next flow, and how many jobs that may supply.
 ///
+/// The flows wait in line. A *visit* lets the first one supply up to a *quantum* of jobs. If the lease fills up before
+/// that, the rest is the flow's *deficit*, which it supplies to the next lease.
+///
 /// Each lease calls `begin`, then `next` for each visit, and finally `commit` or `rollBack`. A visit ends with
-/// `charge`, `suspend` or `postpone`. `docs/develop/leasing.md` has the rules and an example.
+/// `charge`, `suspend` or `postpone`. A visited flow stays out of the line until the lease ends, so that a rollback can
+/// restore the order. `docs/develop/leasing.md` has the rules and an example.
 final class DeficitRoundRobin<Member: Flow> {
     /// One flow's turn to supply jobs.
     struct Visit {
@@ -49,7 +53,8 @@ final class DeficitRoundRobin<Member: Flow> {
     private var lists: [ActiveLists<Member>]
     /// How many jobs a full visit may take.
     private(set) var quantum = 1
-    /// The quantum shrinks only after a round. Otherwise small leases could always give the same flows a short visit.
+    /// How many jobs must be leased until every flow has had the current quantum. Only then may the quantum shrink.
+    /// Otherwise small leases could always give the same flows a short visit.
     private var jobsLeftInRound = 0
     /// False until a quantum exceeds 1, because a round of single jobs is short enough to wait for.
     private var prefersNewFlows = false
@@ -95,14 +100,18 @@ final class DeficitRoundRobin<Member: Flow> {
     func begin(size: Int, flowLimit: Int?, flowCount: Int) {
         precondition(visited.isEmpty, "the previous lease was neither committed nor rolled back")
         for priority in lists.indices { lists[priority].saveCredit() }
-        // A quarter of the lease, so that several flows share it.
-        var wanted = min(size / 4, Flow.quantumMax)
-        if let flowLimit { wanted = min(wanted, flowLimit) }
-        wanted = max(wanted, 1)
+        let wanted = Self.idealQuantum(forLeaseOf: size, flowLimit: flowLimit)
         let hasFinishedRound = jobsLeftInRound <= 0
         guard wanted >= quantum || hasFinishedRound else { return }
         quantum = wanted
         jobsLeftInRound = size + quantum * flowCount
+    }
+
+    /// A quarter of the lease, so that several flows share it.
+    private static func idealQuantum(forLeaseOf size: Int, flowLimit: Int?) -> Int {
+        var quantum = min(size / 4, Flow.quantumMax)
+        if let flowLimit { quantum = min(quantum, flowLimit) }
+        return max(quantum, 1)
     }
 
     /// Starts a visit. Every flow is visited once before any is visited again.
@@ -116,6 +125,7 @@ final class DeficitRoundRobin<Member: Flow> {
             let allowance = flow.deficit > 0 ? min(flow.deficit, quantum) : quantum
             return Visit(flow: flow, allowance: allowance, isFirst: true)
         }
+        // The line is empty or must wait, so a flow that has supplied jobs to this lease gets another visit.
         guard let earlier = served.popFirst() else { return nil }
         return Visit(flow: earlier.flow, allowance: quantum, isFirst: false)
     }
@@ -124,7 +134,7 @@ final class DeficitRoundRobin<Member: Flow> {
     func charge(_ visit: Visit, jobs: Int, isLeaseFull: Bool) {
         precondition(jobs <= visit.allowance, "a flow has exceeded its allowance")
         guard jobs > 0 else { return }
-        // `ActiveLists.popFirst` charges for the first job.
+        // `ActiveLists.popFirst` has charged for one job. Any further ones count towards the old flows' share.
         lists[visit.flow.priority].chargeOld(jobs - 1)
         let deficit = isLeaseFull ? visit.allowance - jobs : 0
         served.append(ServedVisit(flow: visit.flow, deficit: deficit))
@@ -156,6 +166,7 @@ final class DeficitRoundRobin<Member: Flow> {
         if let last, let position = visited.lastIndex(where: { $0 === last.flow }) { start = position + 1 }
         for offset in visited.indices {
             let flow = visited[(start + offset) % visited.count]
+            // Only the last served flow can have had its visit cut short.
             flow.deficit = 0
             if let last, last.flow === flow { flow.deficit = last.deficit }
             requeue(flow, hasJobs: hasJobs(flow))

@@ -2,6 +2,8 @@ import DequeModule
 import Messaging
 
 /// The primary's cache for one active consumer: its waiting lease requests and the messages to lease next.
+///
+/// It only holds the data, and `QueueServer` acts on it. Nothing here is replicated, so an idle queue can be dropped.
 final class DeliveryQueue {
     /// A lease request that has no messages yet.
     struct Waiter {
@@ -11,7 +13,7 @@ final class DeliveryQueue {
         var duration: Duration?
         /// The id of the newest message when the request arrived. The reply must consider all messages up to it.
         let horizon: UInt64
-        /// A move task takes no message after this id. Nil for a worker's request.
+        /// A *move task* moves a backlog elsewhere, and takes no message after this id. Nil for a worker's request.
         var lastID: UInt64?
         /// The name that the worker has given itself.
         var worker: String?
@@ -35,20 +37,26 @@ final class DeliveryQueue {
     var prefetch = 1
     /// How many messages of one group the latest lease request could take or collapse; nil before the first request.
     var groupBatch: Int?
+    /// The running reads whose results the queue wants: at most one of messages, and one of lanes.
+    var reads: [CandidateRead] = []
+
+    // The maintenance that `QueueServer` does before and after leasing.
+
     /// Whether a lease request has started to move dead letters, in a consumer with `movesDeadOnLease`.
     var isMovingDead: Bool = false
     /// How many messages the move task has moved in this second, for its rate limit.
     var moveRate: (second: UInt32, count: Int) = (0, 0)
-    /// The running reads whose results the queue wants: at most one of messages, and one of lanes.
-    var reads: [CandidateRead] = []
-    /// Whether the queue was woken and not served yet. Only `DeliveryQueues` changes this.
-    var isPending = false
-    /// Whether the queue was used since the last sweep. A sweep removes unused queues.
-    var wasUsed = true
     /// Whether to check if the consumer's retention hold can advance past messages that don't match its filter.
     var checksHold = false
     /// The last lane that `LanePositions.checkCursors` has checked; nil if no check is due.
     var cursorCheck: LaneKey?
+
+    // The relation to the other queues.
+
+    /// Whether the queue was woken and not served yet. Only `DeliveryQueues` changes this.
+    var isPending = false
+    /// Whether the queue was used since the last sweep. A sweep removes unused queues.
+    var wasUsed = true
     /// The value of `DeliveryQueues.removalCount` when the cache last dropped what compaction had removed.
     var removalCount: Int
     private unowned let queues: DeliveryQueues
@@ -74,17 +82,8 @@ final class DeliveryQueue {
     /// Each lane's share of `prefetch`.
     var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch ?? 1) }
 
-    /// How many messages to read for a lane. They cover at least its next visit.
-    func share(of lane: Lane) -> Int {
-        // A lane has a deficit of 1 before its first visit, for example.
-        let nextVisit = lane.deficit == 1 ? 1 : lanes.scheduler.quantum
-        return max(lanePrefetch, nextVisit)
-    }
-
-    /// Whether the lane has more to read, and less than half of its share of the cache.
-    func runsLow(_ lane: Lane) -> Bool { lane.isBehind && 2 * lane.unread.count < share(of: lane) }
-
-    /// Whether what a lane has left after its visit would keep the next lanes out of the cache for a long round.
+    /// Whether the cache is full, and the lane holds more than twice its share of `prefetch`. It would then keep the
+    /// next lanes out of the cache until its next visit.
     func exceedsShare(_ lane: Lane) -> Bool {
         let hasTwiceItsShare = lane.unread.count * lanes.count > 2 * prefetch
         return hasTwiceItsShare && !mayPrefetch

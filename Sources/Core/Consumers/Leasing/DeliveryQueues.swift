@@ -3,8 +3,11 @@ import Messaging
 
 /// The queues of all active consumers. Idle consumers have none, so they add no cost to a send.
 ///
-/// An event that concerns all queues visits none of them. Each catches up when `activate` or `nextPending` returns it,
-/// so only such a queue's cached messages may be used.
+/// It finds a queue by name or by a message that it receives, and lists the woken ones for `QueueServer`.
+///
+/// Two events concern all queues: messages were applied without being offered (`missed`), or compaction has removed
+/// some (`evict`). To keep turns short, both are only recorded. A queue *catches up* with them when `activate`,
+/// `nextPending` or `forEach` hands it out, so only such a queue's cached messages may be used.
 final class DeliveryQueues {
     /// A queue that has missed more of compaction's removals than this drops its whole cache.
     static let removalsMax = 64
@@ -86,6 +89,7 @@ final class DeliveryQueues {
         return queue
     }
 
+    /// Visits the queues whose filter matches this message.
     func forEach(matching envelope: Envelope, id: UInt64, _ body: (DeliveryQueue) -> Void) {
         byFilter.forEach(matching: envelope, id: id) { queue in
             catchUp(queue)
@@ -95,7 +99,7 @@ final class DeliveryQueues {
 
     // MARK: Events for all queues
 
-    /// Wakes the first queues. `continueWaking` wakes the others.
+    /// Wakes all queues, over several turns: the first ones now, and the others in `continueWaking`.
     func wakeAll() {
         wakesAgain = waking.isRunning
         waking.start()
@@ -126,9 +130,15 @@ final class DeliveryQueues {
     /// Applies the events for all queues that this one has not seen.
     private func catchUp(_ queue: DeliveryQueue) {
         if queue.lanes.unobserved < missedThrough {
+            // The missed messages may belong to the plain lane or to any other, so both kinds must be read.
             queue.lanes.extend(queue.lanes.plain, through: missedThrough)
             queue.lanes.dropArrivals(through: missedThrough)
         }
+        evictRemoved(from: queue)
+    }
+
+    /// Drops the cached messages that compaction has removed since the queue last caught up.
+    private func evictRemoved(from queue: DeliveryQueue) {
         let unseenRemovals = removalCount - queue.removalCount
         guard unseenRemovals > 0 else { return }
         queue.removalCount = removalCount

@@ -1,6 +1,9 @@
 import Messaging
 
 /// Decides whether a group may lease, and unblocks it when a rate or `delay` stops holding it back.
+///
+/// `maxLeasedPerGroup` and `ordered` need only the open messages in the replicated state. `rate` and `ratePerGroup`
+/// need the `RecentLeases`, which this type keeps. Its timers mark the end of a rate's period or of a `delay`.
 final class GroupLimits: DispatcherPart {
     /// The kind of message that a group wants to lease.
     enum Candidate {
@@ -20,20 +23,18 @@ final class GroupLimits: DispatcherPart {
     }
 
     /// The leases that count towards one consumer's rates.
-    ///
-    /// The windows hold the starts of leases, and `update` adds the period, so that a new period applies to them too.
-    private final class RecentLeases {
+    private final class Rates {
         /// Those that count towards `rate`.
-        var all = RateWindow<Timestamp>()
+        var all = RecentLeases()
         /// Those that count towards `ratePerGroup`.
-        var byGroup = RateWindow<Timestamp>()
+        var byGroup = RecentLeases()
         /// When the first of them stops counting. It is a key of `timers`.
         var deadline: Deadline?
     }
 
     /// By consumer. Only in the primary's memory, so a failover allows one extra burst. They are not part of a
     /// `DeliveryQueue`, because an idle queue is dropped long before a period may end.
-    private var recentLeases: [ExactText: RecentLeases] = [:]
+    private var rates: [ExactText: Rates] = [:]
     private var timers = SortedMap<Deadline, Timer>()
     private let tracker: OpenTracker
 
@@ -49,9 +50,10 @@ final class GroupLimits: DispatcherPart {
     /// - Parameter planned: how many other messages of the group are about to be leased.
     func mayLease(_ candidate: Candidate, in group: ExactText, of consumer: Consumer, planned: Int) -> Bool {
         if let rate = consumer.settings.ratePerGroup, candidate.countsTowardsRate {
-            let used = recentLeases[consumer.name]?.byGroup.count(of: group) ?? 0
+            let used = rates[consumer.name]?.byGroup.count(of: group) ?? 0
             guard planned < rate.count - used else { return false }
         }
+        // An ordered consumer always has a `groupLimit`.
         guard let limit = consumer.settings.groupLimit else { return true }
         let activity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
         guard consumer.settings.ordered else { return activity.leased + planned < limit }
@@ -89,7 +91,7 @@ final class GroupLimits: DispatcherPart {
     /// How many more leases the consumer's `rate` allows; nil if it has none.
     func rateAllowance(of consumer: Consumer) -> Int? {
         guard let rate = consumer.settings.rate else { return nil }
-        let used = recentLeases[consumer.name]?.all.count ?? 0
+        let used = rates[consumer.name]?.all.count ?? 0
         return rate.count - used
     }
 
@@ -104,6 +106,7 @@ final class GroupLimits: DispatcherPart {
 
     // MARK: Timers
 
+    /// Unblocks the group when its first message has waited for `delay`.
     func unblock(_ group: ExactText, at end: Deadline) { timers.set(end, .delayEnds(group: group)) }
 
     override var timeUntilDue: Duration? { timers.timeUntilFirst(from: now) }
@@ -129,12 +132,13 @@ final class GroupLimits: DispatcherPart {
         let hasRate = consumer.settings.rate != nil
         let hasGroupRate = consumer.settings.ratePerGroup != nil
         guard hasRate || hasGroupRate else { return }
-        let recent = recentLeases[consumer.name] ?? RecentLeases()
-        recentLeases[consumer.name] = recent
+        let recent = rates[consumer.name] ?? Rates()
+        rates[consumer.name] = recent
         for message in messages {
-            if hasRate { recent.all.add(leaseStartedAt: now) }
-            if hasGroupRate { recent.byGroup.add(leaseStartedAt: now, group: message.lane.group) }
+            if hasRate { recent.all.add(startedAt: now) }
+            if hasGroupRate { recent.byGroup.add(startedAt: now, group: message.lane.group) }
         }
+        // Bound the memory, at the price of allowing the oldest groups a lease early.
         while recent.byGroup.count > ConsumerLimits.rememberedLeases {
             forgetOldest(in: &recent.byGroup, of: consumer.name)
         }
@@ -144,13 +148,13 @@ final class GroupLimits: DispatcherPart {
     /// Stops counting each rate's oldest lease if its period has ended, and sets the timer for the next one. Also call
     /// this after the consumer was removed or its rates have changed.
     func updateRates(of name: ExactText, at time: Timestamp) {
-        guard let recent = recentLeases[name] else { return }
+        guard let recent = rates[name] else { return }
         if let deadline = recent.deadline { timers.remove(deadline) }
         let settings = context[name]?.settings
         let rateEnd = update(&recent.all, under: settings?.rate, of: name, at: time)
         let groupRateEnd = update(&recent.byGroup, under: settings?.ratePerGroup, of: name, at: time)
         guard let end = lesser(rateEnd, groupRateEnd) else {
-            recentLeases[name] = nil
+            rates[name] = nil
             return
         }
         let deadline = Deadline(end, Deadline.wholeConsumer, name)
@@ -158,34 +162,24 @@ final class GroupLimits: DispatcherPart {
         timers.set(deadline, .periodEnds)
     }
 
-    /// Updates one window, and returns when its oldest remaining lease stops counting.
-    private func update(
-        _ window: inout RateWindow<Timestamp>,
-        under rate: LeaseRate?,
-        of name: ExactText,
-        at time: Timestamp
-    ) -> Timestamp? {
+    /// Updates the leases of one rate, and returns when the oldest remaining one stops counting.
+    private func update(_ leases: inout RecentLeases, under rate: LeaseRate?, of name: ExactText, at time: Timestamp)
+        -> Timestamp?
+    {
         guard let rate else {
-            window = RateWindow()
+            leases = RecentLeases()
             return nil
         }
-        if let start = window.oldestTime, start.adding(rate.period) <= time { forgetOldest(in: &window, of: name) }
-        return window.oldestTime?.adding(rate.period)
+        if let start = leases.oldestStart, start.adding(rate.period) <= time { forgetOldest(in: &leases, of: name) }
+        return leases.oldestStart?.adding(rate.period)
     }
 
-    /// Stops counting a window's oldest lease, which allows one more.
-    private func forgetOldest(in window: inout RateWindow<Timestamp>, of name: ExactText) {
+    /// Stops counting a rate's oldest lease, which allows one more.
+    private func forgetOldest(in leases: inout RecentLeases, of name: ExactText) {
         queues.wake(queues[name])
-        guard let group = window.removeOldest() else { return }
+        guard let group = leases.removeOldest() else { return }
         queues[name]?.lanes.unblock(group)
         tracker.index.unblockOne(in: group, of: name)
-    }
-}
-
-extension RateWindow<Timestamp> {
-    /// Stores a lease's start in place of its end. See `RecentLeases`.
-    fileprivate mutating func add(leaseStartedAt start: Timestamp, group: ExactText? = nil) {
-        add(until: start, group: group)
     }
 }
 

@@ -2,6 +2,9 @@ import DequeModule
 import Messaging
 
 /// The primary's cache of a consumer's next unread messages with one group and priority.
+///
+///     leased or skipped │ cached in `unread` │ still on disk │ not of this lane ──▶ ids
+///                  `position`            `scanned`      `lastMatch`
 final class Lane: Flow {
     let key: LaneKey
     /// Every unread message of the lane up to `scanned`.
@@ -52,6 +55,9 @@ final class Lane: Flow {
         scanned = id
         if !unread.isEmpty { cache.lanes[ObjectIdentifier(self)] = self }
     }
+
+    /// Records that the lane has no further message up to this id.
+    func markScanned(through id: UInt64) { append([], through: max(scanned, id)) }
 
     func removeFirst(_ count: Int = 1) {
         for _ in 0..<count { cache.bytes -= unread.removeFirst().approximateBytes }

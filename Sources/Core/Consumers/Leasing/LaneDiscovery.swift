@@ -1,9 +1,10 @@
 import Messaging
 
-/// The progress of a series of reads that discover a consumer's lanes.
+/// The progress of a series of reads that *discover* a consumer's lanes: they find which groups and priorities its
+/// backlog has. `LaneSet` has a diagram.
 struct LaneDiscovery {
     /// When a lease request first depended on it. From then on, the discovery continues without requests.
-    var start: Timestamp?
+    var firstNeededAt: Timestamp?
     /// How many lanes the next read may return.
     private(set) var readLimit = Self.newLanesMax
     /// Whether a read has ended without completing the discovery.
@@ -16,8 +17,8 @@ struct LaneDiscovery {
 
     /// Whether the discovery has taken so long that lease requests should use the lanes that are known.
     func isOverdue(after wait: Duration, at now: Timestamp) -> Bool {
-        guard takesSeveralReads, let start else { return false }
-        return now >= start.adding(wait)
+        guard takesSeveralReads, let firstNeededAt else { return false }
+        return now >= firstNeededAt.adding(wait)
     }
 
     /// Adjusts `readLimit` after a read that did not complete the discovery.

@@ -8,6 +8,7 @@ extension LanePositions {
     func retire(_ lane: Lane, of queue: DeliveryQueue) {
         // A removed lane may still be scheduled, and another one may have its key.
         if queue.lanes[lane.key] === lane { queue.lanes.markChanged(lane) }
+        // An erasure that has already begun leaves this name on the disks, so another one must follow.
         let mayMissErasure = context.erasure.isRunning || hasWork || queue.cursorCheck != nil
         guard mayMissErasure, lane.hasGroup else { return }
         if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
@@ -28,7 +29,7 @@ extension LanePositions {
     /// Checks the next cursors, or starts the read that this requires.
     func checkCursors(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let cursors = context.state.lanes[consumer.name]?.byLane ?? SortedMap()
-        let keys = cursors.elements(after: queue.cursorCheck).prefix(Prefetcher.spansMax).map { $0.key }
+        let keys = cursors.elements(after: queue.cursorCheck).prefix(ReadAhead.lanesPerReadMax).map { $0.key }
         guard !keys.isEmpty else {
             queue.cursorCheck = nil
             return
@@ -45,13 +46,14 @@ extension LanePositions {
                     lanesToRead.append(lane)
                 }
             }
+            // The next check repeats everything from the first lane that must be read.
             if lanesToRead.isEmpty { queue.cursorCheck = key }
         }
         savePosition(of: &consumer, queue)
         if lanesToRead.isEmpty {
             context.queues.wake(queue)
         } else {
-            prefetcher.read(lanesToRead, for: queue)
+            prefetcher.read(ReadAhead(queue: queue, context: context).selection(of: lanesToRead), for: queue)
         }
     }
 }

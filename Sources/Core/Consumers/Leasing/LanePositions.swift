@@ -1,11 +1,16 @@
 import DequeModule
 import Messaging
 
-/// Keeps a queue's lanes in step with the log and with the stored cursors.
+/// Stores how far a queue has leased, and builds its lanes in memory from that.
 ///
-/// A `Lane` holds the unread messages of one group and priority, in the primary's memory. Its *cursor* is its position
-/// in the replicated state, from which a new primary restores it. The *frontier* is the id up to which all lanes are
-/// known.
+/// A consumer that has only the plain lane stores one id, `Consumer.after`. Any other stores a *frontier*, and a
+/// *cursor* for each lane that still has unread messages up to the frontier:
+///
+///     messages    a1  b2  a3  b4 │ c5  a6        a1, b2 and b4 were leased
+///     stored      a: after 2     │ frontier 4    b needs no cursor, and everything after 4 is unread
+///
+/// A new primary *restores* the lane `a` from its cursor. It then *discovers* the lane `c`, by looking at the messages
+/// after the frontier. `LaneSet` holds the lanes, and `LanePositions+Erasure.swift` removes cursors for an erasure.
 struct LanePositions {
     /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
     private static let unsavedIDsMax: UInt64 = 1000
@@ -14,6 +19,8 @@ struct LanePositions {
 
     let context: DispatchContext
     let prefetcher: Prefetcher
+
+    // MARK: Building lanes
 
     /// Creates the lanes of the stored cursors, and skips to the floor. Returns false if that takes another turn.
     func restoreLanes(of consumer: Consumer, _ queue: DeliveryQueue) -> Bool {
@@ -24,9 +31,9 @@ struct LanePositions {
         }
         queue.lanes.countsExpired = consumer.isWatched && context.allows(.safeQueues)
         let floor = unreadFloor(of: consumer)
-        // Before the fourth format, every message is plain.
-        let mayHaveLanes = context.allows(.extendedConsumers)
-        queue.lanes.markDiscovered(through: mayHaveLanes ? floor : max(floor, queue.lanes.unobserved))
+        queue.lanes.markDiscovered(through: floor)
+        // Before the fourth format, every message is plain, so no read needs to look for other lanes.
+        if !context.allows(.extendedConsumers) { queue.lanes.markDiscovered(through: queue.lanes.unobserved) }
         prefetcher.refresh(queue.lanes.plain, of: queue.lanes, floor: floor)
         return true
     }
@@ -48,9 +55,12 @@ struct LanePositions {
 
     /// Continues a discovery while the workers are busy, so that their next requests see all priorities.
     func continueDiscovery(of queue: DeliveryQueue) {
-        if !queue.lanes.needsDiscoveryRead { queue.lanes.discovery.start = nil }
-        guard queue.lanes.discovery.start != nil else { return }
-        _ = discoverLanes(of: queue)
+        guard queue.lanes.needsDiscoveryRead else {
+            queue.lanes.discovery.firstNeededAt = nil
+            return
+        }
+        let hasRequestNeededIt = queue.lanes.discovery.firstNeededAt != nil
+        if hasRequestNeededIt { _ = discoverLanes(of: queue) }
     }
 
     // MARK: Storing positions
@@ -59,49 +69,41 @@ struct LanePositions {
     ///
     /// - Parameter leased: the greatest id that was just leased for the first time, or 0.
     func savePosition(of consumer: inout Consumer, _ queue: DeliveryQueue, leased: UInt64 = 0) {
-        let name = consumer.name
         let lanes = queue.lanes
-        let hasOnlyPlainLane = lanes.count == 0 && context.state.lanes[name] == nil
+        let hasOnlyPlainLane = lanes.count == 0 && context.state.lanes[consumer.name] == nil
         if !hasOnlyPlainLane {
             lanes.markDiscovered(through: leased)
             saveCursors(of: &consumer, queue, savesFrontier: leased > 0)
         } else if leased > 0 {
-            context.write(.advance(name, to: leased, gap: isPassedByRetention(consumer)))
-            consumer.after = leased
-            countLosses(through: leased, of: queue)
+            saveSingleID(leased, of: &consumer, queue)
         }
     }
 
-    /// Counts the lost messages that the stored position has just passed.
-    func countLosses(through last: UInt64, of queue: DeliveryQueue) {
-        guard !queue.lanes.losses.isEmpty else { return }
-        let losses = queue.lanes.takeLosses(through: last)
-        let dropped = losses[.beyondLimit] ?? []
-        // These messages were never open. Closing them only tells the usage ledger that they are no longer needed.
-        if !dropped.isEmpty { context.write(.close(queue.name, dropped, isAck: false)) }
-        context.recordDrop(of: dropped, from: queue.name)
-        guard let ids = losses[.expired] else { return }
-        // The ledger's time may lag. It notices the expiry of the ids beyond the limit itself, once it trusts its time.
-        context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
-        context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)
-        context.count(Departures(expired: UInt64(ids.count)), for: queue.name)
+    /// Stores the position of a consumer that has only the plain lane.
+    private func saveSingleID(_ position: UInt64, of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        context.write(.advance(consumer.name, to: position, gap: isPassedByRetention(consumer)))
+        consumer.after = position
+        countLosses(through: position, of: queue)
     }
 
     /// Stores how far the consumer has passed messages that don't match, so that no primary reads them again.
+    ///
+    /// That is due after a read has skipped messages, or once an idle consumer's stored position is far behind.
     func saveSearch(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let lanes = queue.lanes
-        // A read must check each message if the index has no list for a condition.
+        // The message index can't evaluate these conditions, so a read must check each message.
         let mayNeedScan = !lanes.filter.match.isEmpty || lanes.filter.recipientPrefix != nil
         guard queue.hasWorkers, lanes.hasUnsavedSearch || mayNeedScan else { return }
-        let end = min(lanes.frontier, context.log.lastMessage)
-        let saved = max(context.frontier(of: consumer), context.unreadAfter(consumer))
-        let hasPassedMany = lanes.plain.isFinished && end >= saved + Self.unsavedIDsMax
+        let knownThrough = min(lanes.frontier, context.log.lastMessage)
+        let storedThrough = max(context.frontier(of: consumer), context.unreadAfter(consumer))
+        let hasPassedMany = lanes.plain.isFinished && knownThrough >= storedThrough + Self.unsavedIDsMax
         guard lanes.hasUnsavedSearch || hasPassedMany else { return }
         lanes.hasUnsavedSearch = false
         if context.allows(.extendedConsumers) {
-            lanes.markDiscovered(through: end)
-            saveCursors(of: &consumer, queue, savesFrontier: end > saved)
-        } else if lanes.plain.position > saved {
+            lanes.markDiscovered(through: knownThrough)
+            saveCursors(of: &consumer, queue, savesFrontier: knownThrough > storedThrough)
+        } else if lanes.plain.position > storedThrough {
+            // Before the fourth format, only a lease moves the position, so the skipped messages are stored as leased.
             savePosition(of: &consumer, queue, leased: lanes.plain.position)
         }
     }
@@ -114,6 +116,7 @@ struct LanePositions {
         let lanes = queue.lanes
         let frontier = lanes.discovered
         let plain = lanes.plain
+        // `LaneCursor.finished` stands for no cursor, so storing it removes one.
         let plainNeedsCursor = !plain.isFinished && plain.position < frontier
         let plainCursor = LaneCursor(lane: .plain, after: plainNeedsCursor ? plain.position : LaneCursor.finished)
         let cursors = (lanes.takeChanges() + [plainCursor]).filter { cursor in
@@ -124,6 +127,23 @@ struct LanePositions {
         context.write(.advanceLanes(name, frontier: frontier, cursors, gap: isPassedByRetention(consumer)))
         consumer.after = max(consumer.after, context.state.lanes[name]?.position ?? frontier)
         countLosses(through: frontier, of: queue)
+    }
+
+    // MARK: Lost messages
+
+    /// Counts the lost messages that the stored position has just passed.
+    func countLosses(through last: UInt64, of queue: DeliveryQueue) {
+        guard !queue.lanes.losses.isEmpty else { return }
+        let losses = queue.lanes.takeLosses(through: last)
+        let dropped = losses[.beyondLimit] ?? []
+        // These messages were never open. Closing them only tells the usage ledger that they are no longer needed.
+        if !dropped.isEmpty { context.write(.close(queue.name, dropped, isAck: false)) }
+        context.recordDrop(of: dropped, from: queue.name)
+        guard let ids = losses[.expired] else { return }
+        // Closing tells the ledger of the expiry at once. It notices that of any further ids by its own clock, later.
+        context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
+        context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)
+        context.count(Departures(expired: UInt64(ids.count)), for: queue.name)
     }
 
     /// Whether retention has removed messages after the consumer's position.

@@ -1,7 +1,7 @@
 import DequeModule
 import Messaging
 
-/// The lanes of one active consumer.
+/// The lanes of one active consumer. It creates them, and notes which cursors and losses `LanePositions` must store.
 ///
 /// The plain lane, of the messages without a group or priority, always exists. The others are *discovered* in id order,
 /// from three sources:
@@ -10,8 +10,9 @@ import Messaging
 ///     ───────────────┬────────────────────────────────┬──────────────────────────▶ ids
 ///               `discovered`                     `unobserved`
 ///
-/// Discovery moves `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier`
-/// may be leased, because an undiscovered message of its group may precede it.
+/// The set has seen the messages after `unobserved` being applied, and must read those before. Discovery moves
+/// `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier` may be leased,
+/// because an undiscovered message of its group may precede it.
 final class LaneSet {
     /// An applied message whose lane is not discovered yet. Its content is in the cache, if that had space.
     private struct Arrival {
@@ -148,6 +149,7 @@ final class LaneSet {
     ///   - wanted: the last id that it was asked to check.
     func completeDiscovery(of found: [(lane: LaneKey, first: UInt64)], through last: UInt64, wanted: UInt64) {
         let newLanes = found.filter { self[$0.lane] == nil }
+        // `found` is in the order of each lane's first message. Stop at that of the last new lane that is allowed.
         let laneAtLimit = newLanes.dropFirst(LaneDiscovery.newLanesMax - 1).first
         let end = laneAtLimit?.first ?? last
         for (key, first) in found where first <= end { discover(key, first: first, through: end) }
@@ -165,7 +167,7 @@ final class LaneSet {
     private func discover(_ key: LaneKey, first: UInt64, through last: UInt64) -> Lane {
         let lane = self[key] ?? addLane(key, after: first - 1)
         // A lane that has read all its known messages has none before `first`, so no read needs to look there.
-        if !lane.isBehind { lane.append([], through: max(lane.scanned, first - 1)) }
+        if !lane.isBehind { lane.markScanned(through: first - 1) }
         extend(lane, through: last)
         return lane
     }
@@ -193,27 +195,6 @@ final class LaneSet {
         changed[ObjectIdentifier(lane)] = lane
     }
 
-    /// Records that a lane has skipped a message, if it expired or is beyond a retention limit. Ignores other outcomes.
-    func recordLoss(of id: UInt64, as outcome: JobOutcome, in lane: Lane) {
-        let isCountedExpiry = countsExpired && outcome == .expired
-        guard isCountedExpiry || outcome == .beyondLimit else { return }
-        losses.set(id, outcome)
-        markChanged(lane)
-        // Unlike an expired message, it stays in the backlog until the stored position passes it.
-        if outcome == .beyondLimit { hasUnsavedSearch = true }
-    }
-
-    /// Removes and returns the losses up to an id that meet a condition.
-    func takeLosses(through last: UInt64, where isTaken: (UInt64) -> Bool = { _ in true }) -> [JobOutcome: [UInt64]] {
-        let taken = losses.prefix { $0.key <= last }.filter { isTaken($0.key) }
-        var byOutcome: [JobOutcome: [UInt64]] = [:]
-        for (id, outcome) in taken {
-            losses.remove(id)
-            byOutcome[outcome, default: []].append(id)
-        }
-        return byOutcome
-    }
-
     /// The cursors of the lanes that have changed, except the plain one. Removes the finished lanes.
     func takeChanges() -> [LaneCursor] {
         let lanes = changed.values.sorted { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
@@ -236,5 +217,28 @@ final class LaneSet {
         let others = lanes(of: lane.key.group).filter { $0 !== lane }
         byGroup[lane.key.group] = others.isEmpty ? nil : others
         count -= 1
+    }
+
+    // MARK: Lost messages
+
+    /// Records that a lane has skipped a message, if it expired or is beyond a retention limit. Ignores other outcomes.
+    func recordLoss(of id: UInt64, as outcome: JobOutcome, in lane: Lane) {
+        let isCountedExpiry = countsExpired && outcome == .expired
+        guard isCountedExpiry || outcome == .beyondLimit else { return }
+        losses.set(id, outcome)
+        markChanged(lane)
+        // Unlike an expired message, a dropped one counts as backlog until the stored position passes it.
+        if outcome == .beyondLimit { hasUnsavedSearch = true }
+    }
+
+    /// Removes and returns the losses up to an id that meet a condition.
+    func takeLosses(through last: UInt64, where isTaken: (UInt64) -> Bool = { _ in true }) -> [JobOutcome: [UInt64]] {
+        let taken = losses.prefix { $0.key <= last }.filter { isTaken($0.key) }
+        var byOutcome: [JobOutcome: [UInt64]] = [:]
+        for (id, outcome) in taken {
+            losses.remove(id)
+            byOutcome[outcome, default: []].append(id)
+        }
+        return byOutcome
     }
 }

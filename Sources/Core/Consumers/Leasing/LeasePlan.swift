@@ -14,7 +14,7 @@ struct LeasePlan {
     }
 
     /// An unread message that the plan has leased or skipped.
-    private struct PassedMessage {
+    private struct PlannedMessage {
         let id: UInt64
         let lane: Lane
         /// Why the message is skipped; nil if it is leased.
@@ -37,15 +37,15 @@ struct LeasePlan {
     private var bytes = 0
     /// How many of `messages` each group has. Counted only if the consumer has a limit for groups.
     private var countByGroup: [ExactText: Int] = [:]
-    /// The messages that `commit` removes from their lanes.
-    private var passed: [PassedMessage] = []
+    /// The unread messages, leased or skipped, that `commit` removes from their lanes.
+    private var fromLanes: [PlannedMessage] = []
     /// The lane of each retry in `messages`.
     private(set) var retried: [LaneKey] = []
     /// The value that `commit` gives to `LaneSet.unreadGoesFirst`.
     var unreadGoesFirst: [UInt8: Bool]
     /// The lane to read afterwards: the plan waits for it, or has skipped it because its search may take long.
     var laneToRead: Lane?
-    /// How many more lanes and retries the plan may skip, so that it does not delay heartbeats.
+    /// How many more lanes and retries the plan may set aside as empty or blocked, so that it delays no heartbeat.
     var skipsLeft: Int = DispatcherPart.stepsPerTurn
 
     init(
@@ -65,18 +65,18 @@ struct LeasePlan {
         unreadGoesFirst = queue.lanes.unreadGoesFirst
     }
 
-    /// How many more messages the plan can take.
+    /// How many more messages the plan can take; 0 once they reach the size limit of a reply.
     var remaining: Int { bytes < ConsumerLimits.leaseBytesMax ? size - messages.count : 0 }
     /// Whether the plan can take another unread message.
     var takesUnread: Bool { remaining > 0 && messages.count - retried.count < unreadMax }
     var hasSkipsLeft: Bool { skipsLeft > 0 }
     /// The skipped messages that a later one of their group replaces.
-    var collapsed: [UInt64] { passed.compactMap { $0.skipReason == .collapsed ? $0.id : nil } }
+    var collapsed: [UInt64] { fromLanes.compactMap { $0.skipReason == .collapsed ? $0.id : nil } }
 
     /// The greatest id among the messages that were never leased before, or 0.
     var lastNew: UInt64 {
         var last: UInt64 = 0
-        for message in passed where message.skipReason == nil { last = max(last, message.id) }
+        for message in fromLanes where message.skipReason == nil { last = max(last, message.id) }
         return last
     }
 
@@ -94,6 +94,7 @@ struct LeasePlan {
 
     // MARK: Planning
 
+    /// Tells the scheduler that a lease begins.
     func begin() {
         let limit = consumer.settings.leasesPerGroupMax
         queue.lanes.scheduler.begin(size: size, flowLimit: limit, flowCount: queue.lanes.count)
@@ -107,12 +108,12 @@ struct LeasePlan {
     /// Adds the lane's next message.
     mutating func add(_ message: Message, from lane: Lane) {
         append(message)
-        pass(PassedMessage(id: message.id, lane: lane, skipReason: nil))
+        take(PlannedMessage(id: message.id, lane: lane, skipReason: nil))
     }
 
     /// Skips the lane's next message.
     mutating func skip(_ id: UInt64, in lane: Lane, as outcome: JobOutcome) {
-        pass(PassedMessage(id: id, lane: lane, skipReason: outcome))
+        take(PlannedMessage(id: id, lane: lane, skipReason: outcome))
     }
 
     /// Puts the messages from `start` on in id order, which keeps the order of each group.
@@ -125,9 +126,9 @@ struct LeasePlan {
         if consumer.settings.limitsGroups { countByGroup[message.lane.group, default: 0] += 1 }
     }
 
-    private mutating func pass(_ message: PassedMessage) {
+    private mutating func take(_ message: PlannedMessage) {
         assert(message.lane.firstUnplanned?.id == message.id, "a lane supplies its messages in order")
-        passed.append(message)
+        fromLanes.append(message)
         message.lane.planned += 1
     }
 
@@ -138,10 +139,10 @@ struct LeasePlan {
         let lanes = queue.lanes
         lanes.unreadGoesFirst = unreadGoesFirst
         for key in retried { lanes[key]?.followsRetry = true }
-        for message in passed {
+        for message in fromLanes {
             let lane = message.lane
             if let reason = message.skipReason { lanes.recordLoss(of: message.id, as: reason, in: lane) }
-            // The first passed message of a lane removes all of them.
+            // A lane's planned messages are all removed at its first one, which resets `planned`.
             guard lane.planned > 0 else { continue }
             lane.followsRetry = false
             lane.removeFirst(lane.planned)
@@ -149,7 +150,12 @@ struct LeasePlan {
             lanes.markChanged(lane)
         }
         lanes.scheduler.commit(jobs: messages.count, flowCount: lanes.count) { !$0.isFinished }
-        for message in passed {
+        freeOversizedCaches()
+    }
+
+    /// Empties the cache of each lane that has gone to the back of the round with too many messages.
+    private func freeOversizedCaches() {
+        for message in fromLanes {
             let hasEndedVisit = message.lane.deficit == 0
             if hasEndedVisit, queue.exceedsShare(message.lane) { message.lane.clearCache() }
         }
@@ -157,7 +163,7 @@ struct LeasePlan {
 
     /// Leaves the messages in their lanes, and the lanes in their places.
     func rollBack() {
-        for message in passed { message.lane.planned = 0 }
+        for message in fromLanes { message.lane.planned = 0 }
         queue.lanes.scheduler.rollBack()
     }
 }

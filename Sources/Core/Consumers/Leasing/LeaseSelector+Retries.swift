@@ -1,6 +1,7 @@
 import Messaging
 
-/// Adds the retries that are due to a plan.
+/// Adds the retries that are due to a plan. `dueRetries` takes their ids from the `OpenIndex`. `addRetries` then needs
+/// their contents in the queue's cache, and otherwise starts a read and makes the plan wait.
 extension LeaseSelector {
     /// Adds the due retries of one priority. Those that have been due longest are chosen, and then sorted by id.
     ///
@@ -14,7 +15,6 @@ extension LeaseSelector {
         let ids = dueRetries(priority, of: consumer, limit: wanted, skipsLeft: &plan.skipsLeft)
         let start = plan.messages.count
         defer { plan.sortByID(from: start) }
-        // Every id is in range for a worker. Only a move task has a last id.
         for id in ids where plan.remaining > 0 && plan.waiter.isInRange(id) {
             guard let message = plan.queue.cache.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
@@ -22,10 +22,7 @@ extension LeaseSelector {
                 readRetries(ids, priority: priority, for: &plan)
                 throw .wait
             }
-            // The message may have expired. Until the time is trusted, it can be neither leased nor closed.
-            guard !context.isExpiryInDoubt(message) else { throw .stop }
-            // Closing an expired or dropped retry wakes the queue, which then plans again without it.
-            guard !prefetcher.tracker.closeIfLost(message, of: consumer.name) else { throw .wait }
+            try requireLeasable(message, of: consumer)
             let group = message.lane.group
             guard limits.mayLease(.retry(id), in: group, of: consumer, planned: plan.count(of: group)) else {
                 // A packed retry may belong to this group, so no later retry may overtake this one.
@@ -41,6 +38,14 @@ extension LeaseSelector {
         let isPartlyFilled = plan.remaining > 0 && !plan.messages.isEmpty
         if consumer.settings.limitsGroups, mayHaveMoreDue, isPartlyFilled { throw .stop }
         try plan.requireSkipsLeft()
+    }
+
+    /// Interrupts the plan if a retry is lost, or may be.
+    private func requireLeasable(_ retry: Message, of consumer: Consumer) throws(LeasePlan.Interruption) {
+        // The message may have expired. Until the time is trusted, it can be neither leased nor closed.
+        guard !context.isExpiryInDoubt(retry) else { throw .stop }
+        // Closing an expired or dropped retry wakes the queue, which then plans again without it.
+        guard !prefetcher.tracker.closeIfLost(retry, of: consumer.name) else { throw .wait }
     }
 
     /// Retries and unread messages alternate in a group's last slot. Otherwise retries could always occupy it.
@@ -72,6 +77,7 @@ extension LeaseSelector {
     /// - Parameter skipsLeft: how many retries this may still block, which bounds the work of one plan.
     private func dueRetries(_ priority: UInt8, of consumer: Consumer, limit: Int, skipsLeft: inout Int) -> [UInt64] {
         guard let open = context.state.open[consumer.name] else { return [] }
+        // In an ordered consumer, no retry may overtake a packed one, because the group of that one is unknown.
         let barrier = limits.orderBarrier(of: consumer)
         var ids: [UInt64] = []
         var blocked: [OpenMessage] = []
@@ -83,7 +89,7 @@ extension LeaseSelector {
                 continue
             }
             guard let message = open.detailed[id] else {
-                // Its group is unknown here. `addRetries` checks the group's limits once the message is loaded.
+                // It is packed, without its group. `addRetries` checks the limits once the message is loaded.
                 ids.append(id)
                 continue
             }

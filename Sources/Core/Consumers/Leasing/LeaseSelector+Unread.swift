@@ -2,6 +2,9 @@ import DequeModule
 import Messaging
 
 /// Adds unread messages to a plan. The scheduler chooses the lanes, and the prefetcher supplies their messages.
+///
+/// A visit ends in one of three ways. The lane supplies messages and is *charged* for them. Or it is empty, delayed or
+/// at a limit, and is *suspended*: it leaves the round. Or it must be read first, and its visit is *postponed*.
 extension LeaseSelector {
     typealias Visit = DeficitRoundRobin<Lane>.Visit
 
@@ -25,7 +28,7 @@ extension LeaseSelector {
         }
     }
 
-    /// Adds the messages of one visit, and returns their number. Only a visit without a message interrupts the plan.
+    /// Adds the messages of one visit, and returns their number. It throws only if it has added none.
     func serve(_ visit: Visit, for plan: inout LeasePlan) throws(LeasePlan.Interruption) -> Int {
         let group = visit.flow.key.group
         var count = 0
@@ -51,7 +54,7 @@ extension LeaseSelector {
         return count
     }
 
-    /// The message that a lane stands for: its first one, or with `collapse` or `ordered` one of its group.
+    /// The lane's first message. With `collapse` it is the group's latest instead, and with `ordered` its oldest.
     private func next(for lane: Lane, in plan: inout LeasePlan) -> Prefetcher.Next {
         let lanes = plan.queue.lanes
         let group = lane.key.group
@@ -69,12 +72,14 @@ extension LeaseSelector {
         }
         let next = prefetcher.next(in: source, for: &plan)
         guard case .message(let message, _) = next else { return next }
+        // Beyond the frontier, an older message of the group may be in a lane that is not discovered yet.
         guard message.id <= lanes.frontier, plan.waiter.isInRange(message.id) else { return .end }
         let isDelayed = limits.endOfDelay(of: message, for: plan.consumer) != nil
         return isDelayed ? .end : next
     }
 
-    /// Interrupts the plan for a lane that must be read, unless it is searching: other lanes can't wait that long.
+    /// Interrupts the plan for a lane that must be read. A searching lane may need many reads, so the plan only notes
+    /// it, and continues with the other lanes.
     private func awaitRead(of lane: Lane, in visit: Visit, for plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         guard !lane.isSearching else {
             if plan.laneToRead == nil { plan.laneToRead = lane }
@@ -100,8 +105,9 @@ extension LeaseSelector {
         }
         if let end = endOfDelay(of: lane, for: plan.consumer) {
             limits.unblock(lane.key.group, at: end)
-        } else if !isAtLimit(lane.key.group, in: plan) {
-            return nil
+        } else {
+            // A limit needs no timer here. The end of a lease or of a rate's period unblocks the group.
+            guard isAtLimit(lane.key.group, in: plan) else { return nil }
         }
         // A failing group may stay blocked for hours, and must not keep the others from using the cache.
         let competesForCache = !queue.mayPrefetch && queue.lanes.count > 1

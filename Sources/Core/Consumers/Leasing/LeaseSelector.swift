@@ -1,6 +1,9 @@
 import Messaging
 
 /// Plans a lease by priority, and then commits the plan or rolls it back. See `docs/develop/leasing.md`.
+///
+/// For each priority, `addRetries` and `addUnread` add messages to a `LeasePlan`. Each has a file of its own. They end
+/// the planning early by throwing: `.stop` leases what the plan has, and `.wait` rolls it back, usually for a read.
 struct LeaseSelector {
     let context: DispatchContext
     let limits: GroupLimits
@@ -18,20 +21,22 @@ struct LeaseSelector {
             unreadMax: unreadAllowed(for: consumer),
             floor: positions.unreadFloor(of: consumer)
         )
+        // An empty plan means that nothing is available.
         guard !consumer.settings.paused, plan.size > 0 else { return plan }
         let isDiscovering = positions.discoverLanes(of: queue)
+        // Whether messages from before the request may be in lanes that are not known yet.
         let missesLanes = isDiscovering && queue.lanes.discovered < waiter.horizon
         if missesLanes, waitsForDiscovery(consumer, queue.lanes) { return nil }
 
         plan.begin()
-        let isComplete = fill(&plan)
-        if isComplete {
+        let isReady = fill(&plan)
+        if isReady {
             commit(plan)
         } else {
             rollBack(plan)
         }
         if let lane = plan.laneToRead { prefetcher.readUnread(of: lane, for: queue) }
-        guard isComplete else { return nil }
+        guard isReady else { return nil }
         // An empty reply would wrongly say that the undiscovered lanes have no message.
         return missesLanes && plan.messages.isEmpty ? nil : plan
     }
@@ -95,7 +100,7 @@ struct LeaseSelector {
 
     /// An undiscovered lane may have a higher priority, so requests wait for it, but only for a short time.
     private func waitsForDiscovery(_ consumer: Consumer, _ lanes: LaneSet) -> Bool {
-        if lanes.discovery.start == nil { lanes.discovery.start = context.now }
+        if lanes.discovery.firstNeededAt == nil { lanes.discovery.firstNeededAt = context.now }
         // With `collapse` they wait for all lanes, because a group's latest message may be anywhere in the backlog.
         guard !consumer.settings.collapse else { return true }
         return !lanes.discovery.isOverdue(after: context.environment.tuning.discoveryWait, at: context.now)

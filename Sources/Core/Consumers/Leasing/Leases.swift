@@ -24,7 +24,7 @@ struct Leases {
         let worker = context.allows(.runningJobs) ? worker : nil
         let timeLimit = consumer.settings.timeout.map(now.adding)
         let storesStart = worker != nil || timeLimit != nil
-        // The response ignores the timeout, as that to an extension does.
+        // The consumer's `timeout` can end the lease before the time in the response. `extend` says why.
         let storedUntil = min(until, timeLimit ?? until)
         var deliveries: [LeasedMessage] = []
         let opened = messages.map { message in
@@ -33,7 +33,7 @@ struct Leases {
             let lease = Lease(id: message.id, stamp: stamp)
             let attempt = (previous?.attempt ?? 0) + 1
             var delivery = LeasedMessage(lease: lease, attempt: attempt, until: until, message: message)
-            // Revoking a lease removes its stamp, and its handler must not adopt the new one.
+            // A revoked lease has the stamp zero. Its handler must start again, instead of adopting the new lease.
             delivery.restarts = previous?.stamp == .zero
             deliveries.append(delivery)
             return OpenMessage(
@@ -55,6 +55,9 @@ struct Leases {
         return deliveries
     }
 
+    /// Closes the messages as handled. Throws if any lease is no longer valid.
+    ///
+    /// - Parameter closedThrough: the lease of a message up to this id is accepted if that is already closed.
     func acknowledge(_ leases: [Lease], of consumer: Consumer, closedThrough: UInt64) throws(ConsumerError) {
         // A batch that has timed out is delivered again as a whole, so its leases are over.
         let messages = try holders(of: leases, consumer, closedThrough: closedThrough) {
@@ -63,6 +66,8 @@ struct Leases {
         tracker.close(messages.map(\.id), of: consumer.name, isAck: true)
     }
 
+    /// Makes the messages wait for a retry, or makes them dead letters.
+    ///
     /// - Parameter detail: a long text about the failure. It is dropped if there is no space for it.
     func nack(_ held: [OpenMessage], of consumer: Consumer, _ failure: Attempts.Failure, detail: String?) {
         let messages = held.compactMap { attempts.rejected($0, of: consumer, failure) }
@@ -73,7 +78,7 @@ struct Leases {
         context.batch.add(detail: text, for: messages.map(\.id), of: consumer.name)
     }
 
-    /// Returns how many of the messages were leased or waiting.
+    /// Revokes the leases, and makes the messages dead letters. Returns how many of them were leased or waiting.
     func cancel(_ ids: [UInt64], of consumer: Consumer, reason: String?) -> Int {
         var failure = Attempts.Failure(reason: "cancelled", isDead: true)
         if let reason, !reason.isEmpty { failure.reason = "cancelled: \(reason)" }
@@ -92,7 +97,7 @@ struct Leases {
         tracker.update(leased.map { attempts.released($0, of: name, reason: reason, delay: delay) }, of: name)
     }
 
-    /// Returns the new end of the leases.
+    /// Extends running leases, and resumes those that have timed out but were not leased again. Returns their new end.
     func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError) -> Timestamp {
         let until = now.adding(duration ?? consumer.settings.lease)
         // A worker can renew a timed-out lease only while the consumer and the group are below their limits.

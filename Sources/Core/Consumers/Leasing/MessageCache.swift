@@ -1,6 +1,7 @@
 import Messaging
 
-/// Tracks the messages that a queue holds in memory.
+/// Tracks the messages that a queue holds in memory, to bound their size and to drop those that compaction removes.
+/// Most are in the queue's lanes, which report them here. One more instance only sums the sizes of all queues.
 final class MessageCache {
     /// Counts the bytes of all queues.
     private let total: MessageCache?

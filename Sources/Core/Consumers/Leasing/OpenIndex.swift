@@ -1,6 +1,9 @@
 import Messaging
 
 /// The primary's index of open messages by what happens to them next. It is derived from the state.
+///
+/// A lease or a delayed retry is in `deadlines`. A due retry is in `retries`: in the *ready* list of its priority, or,
+/// while its group may not lease, in the *blocked* list of that group. All lists of a consumer share one sorted map.
 struct OpenIndex {
     /// The ends of leases and of retry delays.
     var deadlines = SortedMap<Deadline, Void>()

@@ -10,7 +10,7 @@ extension Prefetcher {
         context.queues.wake(queue)
         switch read.selection {
         case .unread(let spans, let limit):
-            let isCollapsing = collapses(queue)
+            let isCollapsing = context.collapses(queue)
             for (span, result) in zip(spans, found.spans) {
                 cache(result, of: span, limit: limit, in: queue.lanes, isCollapsing: isCollapsing)
             }
@@ -38,7 +38,8 @@ extension Prefetcher {
         return queue
     }
 
-    /// Adds the unread messages of one span to their lane, and decides whether the lane is searching.
+    /// Adds the unread messages of one *span*, the ids that were read for one lane, to that lane. Also decides whether
+    /// the lane is *searching*: it needs more reads, which other lanes should not wait for.
     private func cache(
         _ result: Candidates,
         of span: CandidateRead.Span,
@@ -60,6 +61,7 @@ extension Prefetcher {
         let wasSearching = lane.isSearching
         lane.isSearching = hasMoreToRead && (needsLatest || !hasFoundEnough)
         guard wasSearching || lane.isSearching else { return }
+        // Store the progress of the search, so that a new primary does not repeat it.
         lanes.markChanged(lane)
         lanes.hasUnsavedSearch = true
     }

@@ -3,8 +3,10 @@ import Messaging
 
 /// Supplies the messages of lanes: from newly applied messages while a consumer keeps up, and from the log otherwise.
 ///
-/// A `Lane` caches the next unread messages of one group and priority. If it runs low, the prefetcher starts a read,
-/// whose result arrives in a later turn (`Prefetcher+Results.swift`). `docs/develop/leasing.md` has the other terms.
+/// A `Lane` caches the next unread messages of one group and priority. `next` takes them out, and they get in by:
+///
+/// - `observe`, for a message that was just applied.
+/// - A read of the log. `ReadAhead` chooses what to read, and `Prefetcher+Results.swift` caches it in a later turn.
 struct Prefetcher {
     /// What a lane can supply next.
     enum Next {
@@ -16,18 +18,13 @@ struct Prefetcher {
         case end
     }
 
-    /// The maximum number of lanes that share a read.
-    static let spansMax = 1000
-    /// How many of the next lanes decide whether to read ahead. They are checked after every lease.
-    private static let watchedLanesMax = 256
-    /// How many messages a read may return for a lane that is skipping expired or collapsed ones.
-    private static let passedPerRead = 5000
-    /// Fewer if retention rules have limits, because dropping a job takes longer, which delays heartbeats.
-    private static let passedPerReadWithLimits = 1000
-
     let context: DispatchContext
+    /// Closes the open messages that a read no longer finds.
     let tracker: OpenTracker
+    /// Filters out of a read's result what compaction has removed meanwhile.
     let removals: Removals
+
+    // MARK: Supplying messages
 
     /// The lane's first message that the plan has not taken. The plan skips the lost ones before it.
     func next(in lane: Lane, for plan: inout LeasePlan) -> Next {
@@ -59,13 +56,13 @@ struct Prefetcher {
         }
     }
 
-    /// The lane that has the first unread message, or that must be read to find it.
+    /// Refreshes these lanes, and returns the one that has the first unread message, or that must be read to find it.
     func earliest(_ lanes: some Sequence<Lane>, of set: LaneSet, _ floor: UInt64) -> Lane? {
         for lane in lanes { refresh(lane, of: set, floor: floor) }
         return lanes.lazy.filter { !$0.isFinished }.min { ($0.position, $0.key) < ($1.position, $1.key) }
     }
 
-    // MARK: Filling the cache
+    // MARK: Caching applied messages
 
     /// Offers a newly applied message to the queues that receive it. It is decoded only if one of them caches it.
     func observe(_ payload: [UInt8], id: UInt64) {
@@ -77,19 +74,28 @@ struct Prefetcher {
         }()
         context.queues.forEach(matching: envelope, id: id) { queue in
             if !queue.waiters.isEmpty { context.queues.wake(queue) }
-            guard envelope.lane.isPlain else {
-                return queue.lanes.recordArrival(id, in: envelope.lane, queue.mayPrefetch ? message : nil)
+            if envelope.lane.isPlain {
+                addToPlainLane(id, of: queue) { message }
+            } else {
+                // The message's lane may not exist yet. A later discovery creates it, and moves the message there.
+                queue.lanes.recordArrival(id, in: envelope.lane, queue.mayPrefetch ? message : nil)
             }
-            let lane = queue.lanes.plain
-            let isNext = !lane.isBehind && id > lane.scanned
-            if isNext, lane.unread.count < queue.prefetch, queue.mayPrefetch, let message {
-                lane.append(CollectionOfOne(message), through: id)
-            }
-            queue.lanes.extend(lane, through: id)
         }
     }
 
-    /// Starts a read, unless the queue has one of the same kind.
+    /// Caches the message if the lane has all earlier ones and has space. Otherwise a later read finds it.
+    private func addToPlainLane(_ id: UInt64, of queue: DeliveryQueue, decode: () -> Message?) {
+        let lane = queue.lanes.plain
+        let isNext = !lane.isBehind && id > lane.scanned
+        if isNext, lane.unread.count < queue.prefetch, queue.mayPrefetch, let message = decode() {
+            lane.append(CollectionOfOne(message), through: id)
+        }
+        queue.lanes.extend(lane, through: id)
+    }
+
+    // MARK: Starting reads
+
+    /// Starts a read. A queue runs at most one read of messages and one discovery, so this may do nothing.
     func read(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
         let isBusy = queue.reads.contains { $0.selection.isDiscovery == selection.isDiscovery }
         guard !isBusy else { return }
@@ -104,39 +110,15 @@ struct Prefetcher {
     /// Reads the next messages of a lane. The lanes that follow it share the read, if they run low.
     func readUnread(of lane: Lane, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
-        guard queue.hasCacheSpace else { return read([lane], for: queue) }
-        // A read has one limit, so its lanes have the same share.
-        let share = queue.share(of: lane)
-        let upcoming = queue.lanes.scheduler.upcoming(at: lane.priority).prefix(Self.spansMax)
-        let others: [Lane] = upcoming.filter { $0 !== lane && queue.runsLow($0) && queue.share(of: $0) == share }
-        read([lane] + others, for: queue)
+        let readAhead = ReadAhead(queue: queue, context: context)
+        read(readAhead.selection(of: readAhead.lanes(toReadWith: lane)), for: queue)
     }
 
-    /// Starts a read if at least half of the next lanes run low.
+    /// Starts a read before a request needs it, if many of the next lanes run low.
     func prefetchUnread(for queue: DeliveryQueue) {
         guard !queue.isReading, queue.mayPrefetch else { return }
-        guard let priority = queue.lanes.scheduler.highestActivePriority else { return }
-        let watched = Array(queue.lanes.scheduler.upcoming(at: priority).prefix(Self.watchedLanesMax))
-        let low = watched.filter(queue.runsLow)
-        guard 2 * low.count >= watched.count, let first = low.first else { return }
-        readUnread(of: first, for: queue)
-    }
-
-    /// Starts one read of the next messages of these lanes.
-    func read(_ lanes: [Lane], for queue: DeliveryQueue) {
-        let spans = lanes.map { CandidateRead.Span(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
-        var limit = lanes.first.map(queue.share) ?? 1
-        let passesMany = lanes.contains(where: \.isSearching) && (queue.lanes.countsExpired || collapses(queue))
-        if passesMany {
-            let passed = context.limits == nil ? Self.passedPerRead : Self.passedPerReadWithLimits
-            limit = max(limit, passed)
-        }
-        read(.unread(spans, limit: limit), for: queue)
-    }
-
-    func collapses(_ queue: DeliveryQueue) -> Bool {
-        guard let consumer = context[queue.name] else { return false }
-        return consumer.settings.collapse
+        guard let lane = ReadAhead(queue: queue, context: context).laneToRefill else { return }
+        readUnread(of: lane, for: queue)
     }
 }
 

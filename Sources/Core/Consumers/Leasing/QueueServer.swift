@@ -61,28 +61,40 @@ struct QueueServer {
     private mutating func serve(_ queue: DeliveryQueue) {
         // The queue may have been removed or replaced since it was woken.
         guard queues[queue.name] === queue, var consumer = context[queue.name] else { return }
+        guard maintain(queue, of: &consumer) else { return }
+        let hadWaiters = !queue.waiters.isEmpty
+        guard serveWaiters(of: &consumer, queue) else { return }
+        endOverdueWaits(in: queue)
+        if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
+        let mustFreeCache = queues.isCacheFull && queue.cache.bytes > 0 && !queue.isReading
+        if mustFreeCache {
+            queue.cache.clear()
+        } else if hadWaiters {
+            positions.prefetcher.prefetchUnread(for: queue)
+        }
+    }
+
+    /// Does the work that needs no request. Returns false if the lanes are not restored yet, which takes another turn.
+    private func maintain(_ queue: DeliveryQueue, of consumer: inout Consumer) -> Bool {
         deadLetters.serve(queue, of: consumer)
         leases.tracker.packOldestDeadLetters(of: consumer)
-        guard positions.restoreLanes(of: consumer, queue) else { return }
+        guard positions.restoreLanes(of: consumer, queue) else { return false }
         // Store how far reads have skipped messages that don't match, and look for more of the backlog's lanes.
         positions.saveSearch(of: &consumer, queue)
         positions.continueDiscovery(of: queue)
         // Let retention remove the messages before the first unread one, which a `keep` consumer has held so far.
         if queue.checksHold { holds.releaseHold(of: &consumer, queue) }
         if let task = context.state.moveTasks.running(for: queue.name) { mover.step(task, of: &consumer, queue) }
-        let hadWaiters = !queue.waiters.isEmpty
-        guard serveWaiters(of: &consumer, queue) else { return }
+        return true
+    }
+
+    /// Gives an empty reply to the requests that got no message and may wait no longer.
+    private mutating func endOverdueWaits(in queue: DeliveryQueue) {
         for call in queue.callsToEnd {
             let wasWaiting = queue.waiters.remove(call) != nil
             if wasWaiting { emptyLeases.append(call) }
         }
         queue.callsToEnd = []
-        if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
-        if queues.isCacheFull, queue.cache.bytes > 0, !queue.isReading {
-            queue.cache.clear()
-        } else if hadWaiters {
-            positions.prefetcher.prefetchUnread(for: queue)
-        }
     }
 
     /// Leases messages to the waiting requests, oldest first, until the requests or the messages run out.
@@ -120,16 +132,12 @@ struct QueueServer {
         if queue.lanes.hasUnsavedSearch { positions.saveSearch(of: &consumer, queue) }
     }
 
-    /// Drops idle queues, and retries blocked work.
+    /// Drops idle queues, and retries blocked work. The dispatcher calls it periodically, and `advance` continues it.
     mutating func sweep() {
         sweeping.start()
         var idle: [DeliveryQueue] = []
         for (_, queue) in sweeping.next(in: queues.byName) {
-            // Only the queue remembers which lane is next, and whether retries or unread messages are. If it were
-            // dropped between the requests of a slow worker, the same lane or the retries would always go first.
-            let ordersLanes = context.state.lanes[queue.name] != nil
-            let alternatesWithRetries = !queue.lanes.unreadGoesFirst.isEmpty && context.state.open[queue.name] != nil
-            if queue.isUnused, !ordersLanes, !alternatesWithRetries {
+            if queue.isUnused, !remembersOrder(queue) {
                 idle.append(queue)
                 continue
             }
@@ -141,5 +149,13 @@ struct QueueServer {
             if hasMaintenance || couldLease { queues.wake(queue) }
         }
         queues.remove(idle)
+    }
+
+    /// Only the queue remembers which lane is next, and whether retries or unread messages are. If it were dropped
+    /// between the requests of a slow worker, the same lane or the retries would always go first.
+    private func remembersOrder(_ queue: DeliveryQueue) -> Bool {
+        let ordersLanes = context.state.lanes[queue.name] != nil
+        let alternatesWithRetries = !queue.lanes.unreadGoesFirst.isEmpty && context.state.open[queue.name] != nil
+        return ordersLanes || alternatesWithRetries
     }
 }
