@@ -4,7 +4,8 @@ import TandemRaft
 import TandemStateMachine
 import TandemStorage
 
-// Finds the last id that the cluster's policy removes.
+// Finds the last id that the cluster's policy removes. `PolicyCutoff` does that for `maxMessages` and `maxAge`.
+// `maxBytes` limits the log itself, including its garbage, so a `SizePlan` both removes messages and starts a pass.
 extension CleaningRun {
     /// Space for the entries that a removal appends. Without it, each removal could cause the next.
     static let removalBytes = 256
@@ -64,6 +65,7 @@ extension CleaningRun {
         let refusesWhenFull = broker.compaction.options.refusesWhenFull ?? false
         let protected = refusesWhenFull ? estimate.protectedBytes : min(estimate.protectedBytes, maxBytes / 2)
         let unremovable = estimate.exemptBytes + protected
+        // Leave space for garbage among the unremovable data, and a quarter of `maxBytes` for all other messages.
         return max(maxBytes, unremovable * 3 / 2 + maxBytes / 4)
     }
 

@@ -90,16 +90,25 @@ struct EntryEffects {
             if let before, let after, followMove(of: name, from: before, to: after, reader, bytesMax: bytesMax) {
                 continue
             }
-            let claims = [before, after].compactMap { $0 }
-            if claims.contains(where: \.terms.isLimited) { changedQueues[name] = (after?.handledThrough ?? 0) + 1 }
-            var seen: Set<MessageFilter> = []
-            filters += claims.flatMap(\.terms.filter.variants).filter { seen.insert($0).inserted }
-            // The consumer may have open messages of other recipients.
-            if !claims.isEmpty { formerFilters += old.consumers.formerFilters(of: name).map(\.ended) }
+            filters += recordChange(of: name, from: before, to: after)
         }
+        // A former filter may exist only before the entries, or only after them.
         let states = [old.consumers, new.consumers]
         let former = formerFilters.flatMap { ended in states.compactMap { $0.formerFilter(ended: ended)?.recipients } }
         return filters + former
+    }
+
+    /// Records that a consumer claims other messages than before, and returns its filters. Nil stands for no claim.
+    private mutating func recordChange(of name: ExactText, from before: KeepClaim?, to after: KeepClaim?)
+        -> [MessageFilter]
+    {
+        let claims = [before, after].compactMap { $0 }
+        let hasQueueTally = claims.contains(where: \.terms.isLimited)
+        if hasQueueTally { changedQueues[name] = (after?.handledThrough ?? 0) + 1 }
+        // The consumer may have open messages of other recipients, from before a change of its filter.
+        if !claims.isEmpty { formerFilters += old.consumers.formerFilters(of: name).map(\.ended) }
+        var seen: Set<MessageFilter> = []
+        return claims.flatMap(\.terms.filter.variants).filter { seen.insert($0).inserted }
     }
 
     /// Touches the messages that a consumer has moved over. Returns false if they are too many, or if more than its
@@ -114,6 +123,7 @@ struct EntryEffects {
         guard before.terms == after.terms else { return false }
         let first = min(before.handledThrough, after.handledThrough) + 1
         let last = min(max(before.unreadAfter, after.unreadAfter), old.broker.appliedIndex)
+        // A consumer that has not jumped has closed each message by its id, which has touched it already.
         guard jumpedConsumers.contains(name), first <= last else { return true }
         guard reader.bytes(of: first...last, limit: bytesMax) <= bytesMax else { return false }
         touched.append(first...last)

@@ -74,19 +74,17 @@ final class Quotas: RetentionComponent {
                 continue
             }
             guard rule.isQuota else { continue }
+            // No amount of waiting makes space for a write that exceeds the quota by itself.
             if amount.exceeds(rule.limits) { return refuse(recipient, demand.isForQueue ? .queue(0) : .oversizedWrite) }
             let tally = usage.ledger?.tallies[key] ?? Tally()
             let proposed = recentTotals[key] ?? .zero
             let total = tally.kept(under: rule) + proposed + amount
-            // Messages that are too old by an untrusted clock take no space. Finding them is costly, so it comes last.
-            let isOver =
-                total.exceeds(rule.limits) && (total - usage.overdue(in: key, under: rule)).exceeds(rule.limits)
-            guard isOver else {
+            guard isOver(total, in: key, under: rule) else {
                 // The write fits, unless the ledger is incomplete.
                 isUnknown = usage.expediteRecount(of: key) || lacksEntries() || isUnknown
                 continue
             }
-            // The entries that the ledger lacks may have made space.
+            // The write does not fit, but the entries that the ledger lacks may have made space.
             isUnknown = !usage.isFresh
             if isUnknown { usage.refresh() }
             if isUnknown, mayWait { return .unknown }
@@ -96,6 +94,12 @@ final class Quotas: RetentionComponent {
         guard isUnknown, mayWait else { return .fits }
         usage.refresh()
         return .unknown
+    }
+
+    private func isOver(_ total: Amount, in key: TallyKey, under rule: RetentionRule) -> Bool {
+        guard total.exceeds(rule.limits) else { return false }
+        // Messages that are too old by an untrusted clock take no space. Finding them is costly, so it comes last.
+        return (total - usage.overdue(in: key, under: rule)).exceeds(rule.limits)
     }
 
     private var hasQuota: Bool {

@@ -59,6 +59,8 @@ struct WindowUpdate {
         return isRegularSettled && isExpendableSettled && areQueuesSettled
     }
 
+    // MARK: Windows
+
     /// Returns whether the window is in place, or is not needed.
     private mutating func settle(_ key: WindowKey) throws -> Bool {
         guard let rule = ledger.rule(for: key.recipient), ledger.needsWindow(key, under: rule) else {
@@ -103,36 +105,6 @@ struct WindowUpdate {
         return isInPlace
     }
 
-    /// Takes the hidden jobs out of the tallies of queues, or puts them back. Returns whether it has finished.
-    private mutating func settleQueues(of recipient: ExactText) throws -> Bool {
-        // The queues omit the jobs through `current`, and should omit those through `target`. 0 means none.
-        let current = ledger.droppedThrough[recipient] ?? 0
-        let target = ledger.rule(for: recipient).map { ledger.windows.cutoff(ofUnhandled: recipient, under: $0) } ?? 0
-        guard target != current else { return true }
-        var reached = target
-        let hasJobs = (ledger.tallies[ledger.key(of: recipient)]?[.unhandled] ?? .zero) != .zero
-        if hasJobs, KeepingConsumers(ledger.state.consumers).mayLimit(recipient) {
-            let restores = target < current
-            let ids = min(current, target) + 1...max(current, target)
-            let page = try read(ids, of: recipient, newestFirst: restores, limit: Self.messagesPerSearch)
-            guard let (charges, checked) = page else { return false }
-            for (id, charge) in charges {
-                for key in charge.queues where ledger.recount.isCounted(id, in: key) {
-                    ledger.add(charge, of: id, sign: restores ? .plus : .minus, to: &changes, under: key)
-                }
-            }
-            // A search from the newest message has checked the ids down to `checked`, so the boundary lies before it.
-            reached = restores ? checked - 1 : checked
-        }
-        if reached == 0 {
-            ledger.droppedThrough.remove(recipient)
-        } else {
-            ledger.droppedThrough.set(recipient, reached)
-        }
-        isMoving = isMoving || (reached != current && reached != target)
-        return reached == target
-    }
-
     /// Adds older messages until the window is full. Returns whether it is in place.
     private mutating func grow(_ edge: inout Edge) throws -> Bool {
         guard edge.after > 0 else { return true }
@@ -165,6 +137,48 @@ struct WindowUpdate {
         return !edge.amount.exceeds(edge.rule.limits)
     }
 
+    // MARK: Queues
+
+    /// Takes the hidden jobs out of the tallies of queues, or puts them back. Returns whether it has finished.
+    private mutating func settleQueues(of recipient: ExactText) throws -> Bool {
+        // The queues omit the jobs through `current`, and should omit those through `target`. 0 means none.
+        let current = ledger.droppedThrough[recipient] ?? 0
+        let target = ledger.rule(for: recipient).map { ledger.windows.cutoff(ofUnhandled: recipient, under: $0) } ?? 0
+        guard target != current else { return true }
+        guard let reached = try rechargeQueues(of: recipient, from: current, to: target) else { return false }
+        if reached == 0 {
+            ledger.droppedThrough.remove(recipient)
+        } else {
+            ledger.droppedThrough.set(recipient, reached)
+        }
+        isMoving = isMoving || (reached != current && reached != target)
+        return reached == target
+    }
+
+    /// Corrects the tallies of queues for the jobs between two values of `droppedThrough`, with at most one search.
+    /// Returns the value that it has reached; nil if the message index is not ready.
+    private mutating func rechargeQueues(of recipient: ExactText, from current: UInt64, to target: UInt64) throws
+        -> UInt64?
+    {
+        let hasJobs = (ledger.tallies[ledger.key(of: recipient)]?[.unhandled] ?? .zero) != .zero
+        guard hasJobs, KeepingConsumers(ledger.state.consumers).mayLimit(recipient) else { return target }
+        // A lower cutoff makes jobs visible again, so they return to their queues.
+        let restores = target < current
+        let ids = min(current, target) + 1...max(current, target)
+        let page = try read(ids, of: recipient, newestFirst: restores, limit: Self.messagesPerSearch)
+        guard let (charges, checked) = page else { return nil }
+        for (id, charge) in charges {
+            for key in charge.queues where ledger.recount.isCounted(id, in: key) {
+                ledger.add(charge, of: id, sign: restores ? .plus : .minus, to: &changes, under: key)
+            }
+        }
+        // A search from the newest message has checked the ids down to `checked`, so the boundary lies before it.
+        return restores ? checked - 1 : checked
+    }
+
+    // MARK: Reading
+
+    /// Searches for about as many messages as the window must move over.
     private mutating func read(_ ids: ClosedRange<UInt64>, at edge: Edge, newestFirst: Bool) throws -> Page? {
         // Messages that don't count towards the limit, such as finished ones, may lie in between.
         let total = ledger.tally(of: edge.key.recipient) ?? Tally()
