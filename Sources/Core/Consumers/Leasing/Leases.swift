@@ -55,6 +55,8 @@ struct Leases {
         return deliveries
     }
 
+    // MARK: Workers' requests
+
     /// Closes the messages as handled. Throws if any lease is no longer valid.
     ///
     /// - Parameter closedThrough: the lease of a message up to this id is accepted if that is already closed.
@@ -100,20 +102,14 @@ struct Leases {
     /// Extends running leases, and resumes those that have timed out but were not leased again. Returns their new end.
     func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError) -> Timestamp {
         let until = now.adding(duration ?? consumer.settings.lease)
-        // A worker can renew a timed-out lease only while the consumer and the group are below their limits.
-        var slots = consumer.settings.maxLeased - consumer.counts.leased
-        var resumed: [ExactText: Int] = [:]
         let timeout = consumer.settings.timeout
+        var resumption = Resumption(freeSlots: consumer.settings.maxLeased - consumer.counts.leased)
         let messages = try holders(of: leases, consumer) { message in
             guard now < message.timeLimit(under: timeout) else { return false }
-            guard attempts.isResumable(message), consumer.settings.maxBatchPerGroup == nil else {
-                return message.state == .leased
-            }
-            let group = message.lane.group
-            let planned = resumed[group, default: 0]
-            resumed[group] = planned + 1
-            slots -= 1
-            return slots >= 0 && limits.mayLease(.resumedLease, in: group, of: consumer, planned: planned)
+            // A group batch that has timed out is delivered again as a whole, so it can't be resumed.
+            let wantsToResume = attempts.isResumable(message) && consumer.settings.maxBatchPerGroup == nil
+            guard wantsToResume else { return message.state == .leased }
+            return resumption.admit(message, of: consumer, within: limits)
         }
         let extended = messages.map { message in
             let end = min(message.timeLimit(under: timeout), until)
@@ -123,6 +119,10 @@ struct Leases {
         // The response ignores the timeout. Otherwise a worker would extend ever more often as the end approaches.
         return until
     }
+
+    // MARK: Late replies
+
+    // A reply waits for the commit of its lease. If that is slow, the primary starts the lease again before it replies.
 
     /// The open message of a lease; nil if the lease has ended.
     func running(_ lease: Lease, of name: ExactText) -> OpenMessage? {
@@ -163,5 +163,23 @@ struct Leases {
         }
         tracker.update(extended, of: consumer.name)
         return until
+    }
+}
+
+/// Counts the timed-out leases that one request resumes. Each takes a slot again, so it needs one to be free.
+private struct Resumption {
+    /// How many more leases `maxLeased` allows.
+    private var freeSlots: Int
+    private var countByGroup: [ExactText: Int] = [:]
+
+    init(freeSlots: Int) { self.freeSlots = freeSlots }
+
+    /// Counts the message. Returns whether the consumer and the message's group are within their limits.
+    mutating func admit(_ message: OpenMessage, of consumer: Consumer, within limits: GroupLimits) -> Bool {
+        let group = message.lane.group
+        let planned = countByGroup[group, default: 0]
+        countByGroup[group] = planned + 1
+        freeSlots -= 1
+        return freeSlots >= 0 && limits.mayLease(.resumedLease, in: group, of: consumer, planned: planned)
     }
 }
