@@ -10,9 +10,21 @@ struct IPAddress: Hashable, Sendable {
     var client: IPAddress { isIPv4 ? self : IPAddress(bits: (bits >> 64) << 64) }
 
     var text: String {
-        isIPv4
-            ? (0..<4).reversed().map { String(bits >> (8 * $0) & 0xff) }.joined(separator: ".")
-            : (0..<8).reversed().map { String(bits >> (16 * $0) & 0xffff, radix: 16) }.joined(separator: ":")
+        if isIPv4 { return text(groups: 4, of: UInt8.self, radix: 10, separator: ".") }
+        return text(groups: 8, of: UInt16.self, radix: 16, separator: ":")
+    }
+
+    /// The last `count` groups of bits as numbers, starting with the most significant.
+    private func text<Group: FixedWidthInteger>(groups count: Int, of _: Group.Type, radix: Int, separator: String)
+        -> String
+    {
+        var numbers: [String] = []
+        for position in (0..<count).reversed() {
+            let shift: Int = position * Group.bitWidth
+            let group = Group(truncatingIfNeeded: bits >> shift)
+            numbers.append(String(group, radix: radix))
+        }
+        return numbers.joined(separator: separator)
     }
 }
 
