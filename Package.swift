@@ -144,14 +144,23 @@ let package = Package(
                 logging,
             ]
         ),
+        // It must not depend on TandemNode or the modules above it, so that it compiles in parallel with them.
+        library(
+            "Sources/Command/ClientCommands",
+            [
+                "CTandemSystem", "Messaging", "TandemAPI", "TandemClient", "TandemCoding", "TandemCommandSupport",
+                "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPTransport", "TandemRaft", "TandemSecurity",
+                "TandemThreads", argumentParser, httpTypes,
+            ]
+        ),
         library("Sources/Command/YAML", ["CTandemYAML"]),
         program(
             "Sources/Command/tandem",
             [
-                "CTandemSystem", "Messaging", "TandemAPI", "TandemClient", "TandemCoding", "TandemCommandSupport",
-                "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageIndex",
-                "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemSQS", "TandemSecurity", "TandemStorage",
-                "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
+                "Messaging", "TandemAPI", "TandemClient", "TandemClientCommands", "TandemCoding",
+                "TandemCommandSupport", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer", "TandemMessageIndex",
+                "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity",
+                "TandemStorage", "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
             ]
         ),
 
@@ -236,9 +245,9 @@ let package = Package(
         tests(
             "Tests/Unit/TandemTests",
             [
-                "Messaging", "TandemAPI", "TandemClient", "TandemCommandSupport", "TandemHTTPAPI", "TandemHTTPServer",
-                "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica", "TandemSecurity", "TandemStorage",
-                "tandem", argumentParser, httpTypes, logging,
+                "Messaging", "TandemAPI", "TandemClient", "TandemClientCommands", "TandemCommandSupport",
+                "TandemHTTPAPI", "TandemHTTPServer", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica",
+                "TandemSecurity", "TandemStorage", "tandem", argumentParser, httpTypes, logging,
             ]
         ),
         tests(

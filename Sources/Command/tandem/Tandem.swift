@@ -1,4 +1,5 @@
 import ArgumentParser
+import TandemClientCommands
 import TandemCommandSupport
 import TandemHTTPClient
 
@@ -17,14 +18,19 @@ struct Tandem: AsyncParsableCommand {
             before you retry); 75 temporary failure, nothing was changed (safe to retry).
             """,
         version: TandemVersion.text,
-        subcommands: [
-            Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, ScheduledCommand.self,
-            RecurringCommand.self, HookCommand.self, Delete.self, Status.self, Member.self,
-            Transfer.self, Promote.self, Backup.self, Restore.self, Salvage.self, Retention.self, SecretCommand.self,
-            TokenCommand.self, UsageCommand.self, Export.self, Apply.self, Migrate.self, Bench.self,
-            Version.self,
-        ]
+        subcommands: subcommandGroups.flatMap { $0 }
     )
+
+    /// The subcommands in the order of the help.
+    private static let subcommandGroups: [[any ParsableCommand.Type]] = [
+        [Serve.self],
+        ClientCommands.messaging,
+        ClientCommands.cluster,
+        [Backup.self, Restore.self, Salvage.self],
+        ClientCommands.administration,
+        [Export.self, Apply.self, Migrate.self],
+        [ClientCommands.bench, Version.self],
+    ]
 
     /// Replaces the parser's entry point, to add options from the environment and custom exit statuses.
     static func main() async {
@@ -99,8 +105,7 @@ struct Tandem: AsyncParsableCommand {
                 try TextArguments(spelledOut, words: words, command: description).arguments,
                 words: words,
                 options: description.options.filter { !excluded.contains($0.name) },
-                // `send` and `receive` share TANDEM_TO, and a recipient's name may have a comma.
-                unsplit: command is Receive.Type ? ["to"] : [],
+                unsplit: ClientCommands.unsplitOptions(of: command),
                 environment: RawArguments.variable
             )
         } catch let error as EnvironmentError {
@@ -115,27 +120,9 @@ struct Tandem: AsyncParsableCommand {
     /// The options of a command that are never read from the environment.
     private static func commandLineOnly(of command: any ParsableCommand.Type, in arguments: [String]) -> Set<String> {
         switch command {
-        case is TokenCommand.Revoke.Type: Set(TokenCommand.Revoke.commandLineOnly)
-        case is ConsumerCommand.Set.Type: ConsumerOptions.commandLineOnly(in: arguments).union(["any"])
-        case is ConsumerCommand.Create.Type:
-            ConsumerOptions.commandLineOnly(in: arguments).union(ConsumerCommand.Create.commandLineOnly)
-        case is ConsumerCommand.Cancel.Type: ["state", "group"]
-        case is ConsumerCommand.Dead.Type, is ConsumerCommand.Jobs.Type, is ConsumerCommand.Redrive.Type:
-            Set(ConsumerCommand.SearchOptions.commandLineOnly)
         case is Apply.Type: Set(Apply.commandLineOnly)
-        // TANDEM_CHECK belongs to restore, and must not change the exit status that a released script sees.
-        case is Status.Type: ["check"]
         case is Migrate.Type: ["dry-run", "force"]
-        case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
-        case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
-        case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)
-        case is HookCommand.Set.Type: Set(HookCommand.Set.commandLineOnly)
-        case is ScheduledCommand.List.Type, is ScheduledCommand.Cancel.Type: Set(ScheduledCommand.commandLineOnly)
-        // An inherited prefix would silently change the key that a released script prints.
-        case is TokenCommand.New.Type, is TokenCommand.Key.Type: ["prefix"]
-        // An inherited key would make unrelated messages look like retries.
-        case is Send.Type: ["idempotency-key"]
-        default: []
+        default: ClientCommands.commandLineOnly(of: command, in: arguments)
         }
     }
 

@@ -1,7 +1,7 @@
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import tandem
 
 final class BenchFiguresTests: XCTestCase {
     func testQuantilesIncludeMergedLatencies() {

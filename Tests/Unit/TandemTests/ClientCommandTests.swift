@@ -3,6 +3,7 @@ import Foundation
 import TandemClient
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
 @testable import tandem
 

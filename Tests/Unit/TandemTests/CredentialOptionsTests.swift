@@ -1,6 +1,7 @@
 import ArgumentParser
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
 @testable import tandem
 

@@ -1,7 +1,7 @@
 import ArgumentParser
 import XCTest
 
-@testable import tandem
+@testable import TandemClientCommands
 
 final class FilterOptionsTests: XCTestCase {
     func testFilterThatProbablyCannotMatchGetsOneWarning() throws {

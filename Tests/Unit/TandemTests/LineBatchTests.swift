@@ -1,8 +1,8 @@
 import TandemClient
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import tandem
 
 /// How `tandem send` batches lines, and splits a rejected batch.
 final class LineBatchTests: XCTestCase {

@@ -2,8 +2,8 @@ import Foundation
 import TandemClient
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import tandem
 
 /// The input of `tandem send --json`.
 final class MessageInputTests: XCTestCase {

@@ -1,8 +1,8 @@
 import TandemClient
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import tandem
 
 /// Signal handling and wait notices.
 final class ProcessTests: XCTestCase {

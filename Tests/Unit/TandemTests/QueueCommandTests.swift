@@ -3,6 +3,7 @@ import Foundation
 import TandemClient
 import XCTest
 
+@testable import TandemClientCommands
 @testable import tandem
 
 /// The arguments of `tandem queue`.

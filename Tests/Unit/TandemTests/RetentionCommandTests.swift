@@ -3,6 +3,7 @@ import Messaging
 import TandemAPI
 import XCTest
 
+@testable import TandemClientCommands
 @testable import tandem
 
 /// The arguments and the output of `tandem retention`.

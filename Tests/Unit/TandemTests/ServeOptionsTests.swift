@@ -8,6 +8,7 @@ import TandemReplica
 import TandemStorage
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
 @testable import TandemHTTPAPI
 @testable import tandem

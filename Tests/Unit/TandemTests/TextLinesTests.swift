@@ -1,7 +1,7 @@
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import tandem
 
 /// Splitting standard input into lines, with various encodings and line endings.
 final class TextLinesTests: XCTestCase {

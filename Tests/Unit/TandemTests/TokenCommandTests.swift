@@ -3,8 +3,8 @@ import Messaging
 import TandemSecurity
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import tandem
 
 final class TokenCommandTests: XCTestCase {
     private func claims(_ line: String) throws -> TokenClaims {

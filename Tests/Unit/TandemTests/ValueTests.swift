@@ -2,6 +2,7 @@ import ArgumentParser
 import TandemAPI
 import XCTest
 
+@testable import TandemClientCommands
 @testable import TandemCommandSupport
 @testable import tandem
 

@@ -36,14 +36,26 @@ final class BoundaryTests: XCTestCase {
         }
     }
 
-    func testTheGatewayImportsNoClusterModuleEvenIndirectly() throws {
+    /// The target and all the modules that it imports, directly or indirectly.
+    private func modules(reachedFrom target: String) throws -> Set<String> {
         let files = try SourceTree.swiftSources()
-        var modules: Set<String> = ["tandem-gateway"]
+        var modules: Set<String> = [target]
         var pending = Array(modules)
         while let module = pending.popLast() {
             let imported = files.filter { $0.target == module }.flatMap { imports(of: $0, onLinux: true) }
             pending += imported.filter { modules.insert($0).inserted }
         }
+        return modules
+    }
+
+    func testTheClientCommandsDoNotImportTheNodeEvenIndirectly() throws {
+        let modules = try modules(reachedFrom: "TandemClientCommands")
+        XCTAssertTrue(modules.contains("TandemClient"))
+        XCTAssertFalse(modules.contains("TandemNode"))
+    }
+
+    func testTheGatewayImportsNoClusterModuleEvenIndirectly() throws {
+        let modules = try modules(reachedFrom: "tandem-gateway")
         XCTAssertTrue(modules.contains("TandemHTTPAPI"))
         let cluster: Set = [
             "CTandemConsole", "TandemMessageIndex", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica",
@@ -127,7 +139,7 @@ final class BoundaryTests: XCTestCase {
     }
 
     func testLibrariesDoNotPrint() throws {
-        let commands = ["TandemCommandSupport", "simulate", "tandem", "TandemTesting"]
+        let commands = ["TandemClientCommands", "TandemCommandSupport", "simulate", "tandem", "TandemTesting"]
         for file in try SourceTree.swiftSources() where !commands.contains(file.target) {
             XCTAssertEqual(code(in: file, matches: /\b(print|debugPrint|dump)\(/), [], "\(file.path) prints")
         }

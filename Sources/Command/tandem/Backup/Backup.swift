@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 import TandemNode
 

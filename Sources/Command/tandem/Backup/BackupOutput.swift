@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import TandemClientCommands
 import TandemCommandSupport
 import TandemNode
 import TandemStorage

@@ -2,6 +2,7 @@ import ArgumentParser
 import Glibc
 import Messaging
 import TandemAPI
+import TandemClientCommands
 import TandemCommandSupport
 import TandemNode
 import TandemRaft

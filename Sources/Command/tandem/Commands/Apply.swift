@@ -2,6 +2,7 @@ import ArgumentParser
 import HTTPTypes
 import Messaging
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 import TandemNodeAPI
 
@@ -181,7 +182,7 @@ struct Apply: AsyncParsableCommand {
     private func warnAboutIneffectiveRules(among entries: [SetupEntry], using client: TandemClient) async {
         do throws(TandemError) {
             for entry in entries where entry.kind == .rule && entry.settings["untilHandled"]?.literal == "true" {
-                Retention.Rule.warnIfIneffective(try await client.retentionRule(entry.name))
+                try await client.retentionRule(entry.name).warnIfIneffective()
             }
         } catch {
             StandardError.write("Warning: can't check the state of the rules: \(error.message)")

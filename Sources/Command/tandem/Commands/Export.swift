@@ -1,5 +1,6 @@
 import ArgumentParser
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 import TandemNodeAPI
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import Glibc
 import Logging
 import TandemAPI
+import TandemClientCommands
 import TandemCommandSupport
 import TandemHTTPAPI
 import TandemHTTPServer

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import TandemClientCommands
 import TandemCommandSupport
 
 /// Finds environment variables that are meant for this program but match no option.
@@ -34,7 +35,7 @@ enum UnknownVariables {
     ///   - options: the options of all subcommands, without their dashes.
     /// - Returns: each unknown variable, and its closest match.
     static func find(in names: some Sequence<String>, options: Set<String>) -> [(name: String, meant: String?)] {
-        let known = options.map(EnvironmentArguments.variable) + JobProcess.variables + ofTestingLibrary
+        let known = options.map(EnvironmentArguments.variable) + ClientCommands.jobVariables + ofTestingLibrary
         return names.filter { $0.hasPrefix("TANDEM_") && !known.contains($0) && !isOfKubernetes($0) }.sorted().map {
             name in
             let distances = known.map { (name: $0, distance: $0.difference(from: name).count) }

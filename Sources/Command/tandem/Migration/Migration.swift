@@ -2,6 +2,7 @@ import FoundationEssentials
 import Messaging
 import Synchronization
 import TandemClient
+import TandemClientCommands
 import TandemHTTPAPI
 
 /// Copies a cluster to a gateway.

@@ -1,5 +1,6 @@
 import Messaging
 import TandemClient
+import TandemClientCommands
 import TandemHTTPAPI
 
 /// The space that the copies will use on a gateway, and the limits that they exceed.

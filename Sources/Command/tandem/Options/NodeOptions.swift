@@ -1,5 +1,6 @@
 import ArgumentParser
 import TandemAPI
+import TandemClientCommands
 import TandemCommandSupport
 import TandemRaft
 

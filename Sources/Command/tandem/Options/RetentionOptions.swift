@@ -1,5 +1,6 @@
 import ArgumentParser
 import Messaging
+import TandemClientCommands
 import TandemCommandSupport
 
 /// How long a new cluster keeps its messages.
@@ -28,22 +29,5 @@ struct RetentionOptions: ParsableArguments {
             maxBytes: retainBytes.map { UInt64($0.bytes) }
         )
         return policy.isUnlimited ? nil : policy
-    }
-}
-
-/// Checks the minimum retention limits, and names the option in errors.
-enum RetentionLimits {
-    static func check(
-        age: Duration?,
-        messages: UInt64?,
-        bytes: ByteCount?,
-        bytesMin: UInt64 = RetentionPolicy.bytesMin,
-        prefix: String
-    ) throws {
-        if let age, age < RetentionPolicy.ageMin { throw ValidationError("\(prefix)age must be at least 1s.") }
-        if messages == 0 { throw ValidationError("\(prefix)messages must be at least 1.") }
-        if let bytes, bytes.bytes < bytesMin {
-            throw ValidationError("\(prefix)bytes must be at least \(Retention.text(ofLimit: bytesMin)).")
-        }
     }
 }

@@ -1,5 +1,6 @@
 import Messaging
 import TandemClient
+import TandemClientCommands
 import TandemNodeAPI
 
 /// Applies a plan with one `POST /changes`.
@@ -17,7 +18,7 @@ struct AtomicApply {
             try await refresh()
         } catch {
             let problem = error.problem
-            let isUnsupported = ClusterSetup.refusalNames.contains(problem?.name) || problem?.field == "atomic"
+            let isUnsupported = TandemError.refusalNames.contains(problem?.name) || problem?.field == "atomic"
             if problem?.position == nil, isUnsupported || problem?.status == 413 { return nil }
             throw safety.failure(error, among: steps)
         }

@@ -1,6 +1,7 @@
 import HTTPTypes
 import Messaging
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 import TandemNodeAPI
 
@@ -21,11 +22,6 @@ struct ClusterSetup {
     private(set) var refusals: [ResourceKind: TandemError] = [:]
     private(set) var isGateway = false
 
-    /// The problems of a token without the scope, a gateway, and an older release.
-    static let refusalNames: [String?] = [
-        "scope-missing", "not-on-this-engine", "no-such-path", "not-supported-yet",
-    ]
-
     init(_ settings: [ResourceKind: [ExactText: SetupValue]], isGateway: Bool = false) {
         self.settings = settings
         self.isGateway = isGateway
@@ -38,7 +34,7 @@ struct ClusterSetup {
                 settings[kind] = responses.mapValues(kind.settings(in:))
                 paused[kind] = responses.filter { $0.value["paused"]?.literal == "true" }.keys.sorted()
                 if kind == .consumer { readStates(of: responses) }
-            } catch let error as TandemError where Self.refusalNames.contains(error.problem?.name) {
+            } catch let error as TandemError where TandemError.refusalNames.contains(error.problem?.name) {
                 refusals[kind] = error
                 if error.problem?.name == "not-on-this-engine" { isGateway = true }
             }

@@ -1,6 +1,7 @@
 import Glibc
 import Messaging
 import TandemClient
+import TandemClientCommands
 import TandemCoding
 import TandemCommandSupport
 import TandemNodeAPI

@@ -1,4 +1,5 @@
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 
 /// Keeps `tandem apply` from losing or repeating jobs.

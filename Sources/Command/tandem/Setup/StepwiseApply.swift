@@ -1,6 +1,7 @@
 import HTTPTypes
 import Messaging
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 import TandemHTTPAPI
 import TandemNodeAPI

@@ -1,6 +1,7 @@
 import ArgumentParser
 // TandemAPI provides the parsers for URLs and hosts.
 import TandemAPI
+import TandemClientCommands
 import TandemCommandSupport
 
 /// An initial member: `a=http://10.0.0.1:12345`.

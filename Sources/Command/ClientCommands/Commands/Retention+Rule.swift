@@ -27,18 +27,6 @@ extension Retention {
             }
         }
 
-        static func warnIfIneffective(_ rule: MessageRetention.Rule) {
-            guard rule.state == .noKeepConsumer else { return }
-            StandardError.write(
-                """
-                Warning: --until-handled of the rule \(PlainText.line(rule.name)) can remove nothing, because no \
-                consumer with keep receives its recipients.
-                Run tandem queue create NAME --to RECIPIENT, or for an existing queue: \
-                tandem queue set NAME --keep true
-                """
-            )
-        }
-
         static func table(of rules: [MessageRetention.Rule]) -> String {
             let header: [String] = [
                 "RULE", "MATCH", "RECIPIENT", "UNTIL-HANDLED", "MAX-AGE", "MAX-MESSAGES", "MAX-BYTES", "WHEN-FULL",
@@ -182,7 +170,7 @@ extension Retention.Rule {
             try await cluster.withClient(look: look, check: check) { client in
                 let stored = try await client.setRetentionRule(keepingPause: rule)
                 try StandardOutput.print(table(of: [stored]))
-                warnIfIneffective(stored)
+                stored.warnIfIneffective()
             }
         }
     }
@@ -228,7 +216,7 @@ extension Retention.Rule {
                     rules[index] = try await client.setRetentionRule(rules[index].name, paused: false)
                 }
                 try StandardOutput.print(table(of: rules))
-                rules.forEach(warnIfIneffective)
+                for rule in rules { rule.warnIfIneffective() }
             }
         }
 

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Messaging
-import TandemClient
+package import TandemClient
 import TandemCommandSupport
 
 /// `tandem queue`, or `tandem consumer`
@@ -227,5 +227,5 @@ extension ConsumerCommand {
 
 extension TandemConsumer.Status {
     /// The unread, leased, waiting and dead messages.
-    var unhandled: Int { (unread ?? 0) + leased + waiting + dead }
+    package var unhandled: Int { (unread ?? 0) + leased + waiting + dead }
 }

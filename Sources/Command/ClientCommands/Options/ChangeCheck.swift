@@ -1,6 +1,6 @@
 import ArgumentParser
-import Messaging
-import TandemClient
+package import Messaging
+package import TandemClient
 import TandemCommandSupport
 
 /// Previews each write of a command, and prints what it would do to jobs. On a terminal, it asks before a harmful one.
@@ -39,7 +39,7 @@ extension SetupPreview {
     /// Says so and returns nil if the cluster has no preview. One that fails is a lower bound.
     ///
     /// - Throws: if the cluster is unavailable, or would refuse the token or one of the writes.
-    static func ifAvailable(of writes: [PlannedWrite], wait: Duration = .zero, using client: TandemClient)
+    package static func ifAvailable(of writes: [PlannedWrite], wait: Duration = .zero, using client: TandemClient)
         async throws(TandemError) -> SetupPreview?
     {
         do throws(TandemError) {
@@ -48,7 +48,7 @@ extension SetupPreview {
             guard error.code != .unavailable, error.problem?.position == nil, error.problem?.status != 401 else {
                 throw error
             }
-            let isUnsupported = ClusterSetup.refusalNames.contains(error.problem?.name)
+            let isUnsupported = TandemError.refusalNames.contains(error.problem?.name)
             let cause = isUnsupported ? "the server is a gateway, or older than version 0.5.0" : error.message
             StandardError.write("Warning: can't count what this change does to jobs: \(PlainText.line(cause))")
             var unknown = SetupPreview()
@@ -58,11 +58,11 @@ extension SetupPreview {
     }
 
     /// The queues that the notices with this name are about.
-    func queues(withNotice name: String) -> Set<ExactText> {
+    package func queues(withNotice name: String) -> Set<ExactText> {
         Set(notices.filter { $0.name == name }.compactMap(\.consumer).map { ExactText($0) })
     }
 
-    func writeWarnings() {
+    package func writeWarnings() {
         var sentences = effects.map(\.detail)
         let unlisted = undelivered + repeated + unprotected - effects.reduce(0) { $0 + $1.count }
         if unlisted > 0 { sentences.append("\(unlisted) more messages are affected in these ways.") }

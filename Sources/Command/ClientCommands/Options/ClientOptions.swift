@@ -1,9 +1,9 @@
-import ArgumentParser
-import TandemClient
-import TandemCommandSupport
+package import ArgumentParser
+package import TandemClient
+package import TandemCommandSupport
 
 /// The cluster that a client command uses.
-struct ClientOptions: ParsableArguments {
+package struct ClientOptions: ParsableArguments {
     private static let usualAddresses = ["127.0.0.1:12345", "127.0.0.1:12346"]
     private static let usualURLs = usualAddresses.map { "http://\($0)" }
 
@@ -15,35 +15,37 @@ struct ClientOptions: ParsableArguments {
     var url: [BaseURL] = []
 
     @Option("Timeout for each request, including the wait for a primary.", default: "15s")
-    var timeout = Duration.seconds(15)
+    package var timeout = Duration.seconds(15)
 
-    @OptionGroup var credentials: CredentialOptions
+    @OptionGroup package var credentials: CredentialOptions
+
+    package init() {}
 
     func urls() throws -> [String] {
         try (url.isEmpty ? Self.usualAddresses.map(BaseURL.init(parsing:)) : url).map(credentials.url(for:))
     }
 
-    func validate() throws {
+    package func validate() throws {
         if timeout <= .zero { throw ValidationError("--timeout must be greater than zero.") }
     }
 
     /// Runs `body` with a client and then closes the client. Its errors become a message and an exit status.
     ///
     /// - Parameter look: the commands with which the user can check a change whose outcome is unknown.
-    func withClient(
+    package func withClient(
         look: String = CommandFailure.usualLook,
-        check: ChangeCheck? = nil,
+        check: (any WriteCheck)? = nil,
         _ body: (TandemClient) async throws -> Void
     ) async throws {
         let configuration = try credentials.configuration(timeout: timeout)
         try await Self.withClient(urls: urls(), configuration: configuration, look: look, check: check, body)
     }
 
-    static func withClient(
+    package static func withClient(
         urls: [String],
         configuration: TandemClient.Configuration,
         look: String = CommandFailure.usualLook,
-        check: ChangeCheck? = nil,
+        check: (any WriteCheck)? = nil,
         _ body: (TandemClient) async throws -> Void
     ) async throws {
         let notice = WaitNotice()
@@ -68,7 +70,7 @@ extension CommandFailure {
     /// them.
     ///
     /// - Parameter look: the commands with which the user can check a change whose outcome is unknown.
-    init(_ error: TandemError, look: String = usualLook) {
+    package init(_ error: TandemError, look: String = usualLook) {
         switch error.code {
         case .unavailable: self.init(status: .tryAgain, message: "\(error.message)")
         case .outcomeUnknown:

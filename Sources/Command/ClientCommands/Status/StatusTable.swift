@@ -1,7 +1,7 @@
 import TandemClient
 
 /// The nodes of a cluster as a human-readable table.
-struct StatusTable {
+package struct StatusTable {
     private let reports: [NodeReport]
 
     init(_ reports: [NodeReport]) { self.reports = reports }
@@ -91,7 +91,7 @@ struct StatusTable {
         }.joined(separator: "\n")
     }
 
-    static func bytes(_ count: UInt64) -> String {
+    package static func bytes(_ count: UInt64) -> String {
         for (unit, shift) in [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)] where count >= 1 << UInt64(shift) {
             let tenths = (count * 10) >> UInt64(shift)
             return "\(tenths / 10).\(tenths % 10)\(unit)"

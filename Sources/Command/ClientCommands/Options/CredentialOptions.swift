@@ -1,10 +1,10 @@
 import ArgumentParser
-import TandemClient
+package import TandemClient
 import TandemCommandSupport
 import TandemSecurity
 
 /// How a client command authenticates, and which certificates it trusts.
-struct CredentialOptions: ParsableArguments {
+package struct CredentialOptions: ParsableArguments {
     @Option(help: "The token. Other users can see arguments, so prefer TANDEM_TOKEN or --token-file.")
     var token: String?
 
@@ -23,13 +23,15 @@ struct CredentialOptions: ParsableArguments {
     /// The token's lifetime in seconds. It is longer than any benchmark, so that no benchmark has to renew the token.
     private static let mintedLifetime: UInt64 = 15 * 60
 
-    func validate() throws {
+    package init() {}
+
+    package func validate() throws {
         if token != nil, tokenFile != nil { throw ValidationError("--token can't be combined with --token-file.") }
         if let token, TokenText.trimmed(token) == nil { throw ValidationError("--token \(TokenText.rule).") }
     }
 
     /// The URL to connect to. Credentials imply TLS, except for a token with an explicit `http://` on this machine.
-    func url(for node: BaseURL) throws -> String {
+    package func url(for node: BaseURL) throws -> String {
         if ca != nil || secret != nil { return node.httpsText }
         guard token != nil || tokenFile != nil else { return node.text }
         if node.isHTTPS || !node.hasScheme { return node.httpsText }
@@ -40,7 +42,7 @@ struct CredentialOptions: ParsableArguments {
         return node.text
     }
 
-    func configuration(timeout: Duration) throws -> TandemClient.Configuration {
+    package func configuration(timeout: Duration) throws -> TandemClient.Configuration {
         var configuration = TandemClient.Configuration()
         configuration.timeout = timeout
         configuration.authoritiesFile = ca

@@ -2,20 +2,20 @@ import Glibc
 import TandemCommandSupport
 
 /// Reads standard input as lines of text, as soon as they arrive.
-struct StandardInput {
+package struct StandardInput {
     private var lines = TextLines()
     private var isAtEnd = false
 
     /// The maximum size of a line: 64 MiB of content in escaped JSON.
     static let lineBytesMax = 6 * 64 << 20
 
-    static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 }
+    package static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 }
 
     /// Whether a user can see a question and answer it. A background process would be stopped if it read the terminal.
-    static var isInteractive: Bool { tcgetpgrp(STDIN_FILENO) == getpgrp() && isatty(STDERR_FILENO) == 1 }
+    package static var isInteractive: Bool { tcgetpgrp(STDIN_FILENO) == getpgrp() && isatty(STDERR_FILENO) == 1 }
 
     /// Asks a question on standard error. Any answer but yes means no.
-    static func confirms(_ question: String) throws -> Bool {
+    package static func confirms(_ question: String) throws -> Bool {
         StandardError.write("\(question) [y/N] ", ending: "")
         let answer = String(decoding: try read(), as: UTF8.self).lowercased()
         return ["y", "yes"].contains(answer.filter { !$0.isWhitespace })
@@ -50,7 +50,8 @@ struct StandardInput {
     }
 
     /// The bytes that have arrived, after waiting for some; empty at the end.
-    static func read(from source: Int32 = STDIN_FILENO, named name: String = "standard input") throws -> [UInt8] {
+    package static func read(from source: Int32 = STDIN_FILENO, named name: String = "standard input") throws -> [UInt8]
+    {
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
             let count = Glibc.read(source, &buffer, buffer.count)

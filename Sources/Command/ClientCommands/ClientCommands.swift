@@ -1,0 +1,48 @@
+package import ArgumentParser
+
+/// The subcommands of `tandem` that need no code of a node. Their module compiles in parallel with the node's modules.
+package enum ClientCommands {
+    package static let messaging: [any ParsableCommand.Type] = [
+        Send.self, Receive.self, Work.self, ConsumerCommand.self, ScheduledCommand.self, RecurringCommand.self,
+        HookCommand.self, Delete.self,
+    ]
+    package static let cluster: [any ParsableCommand.Type] = [Status.self, Member.self, Transfer.self, Promote.self]
+    package static let administration: [any ParsableCommand.Type] = [
+        Retention.self, SecretCommand.self, TokenCommand.self, UsageCommand.self,
+    ]
+    package static let bench: any ParsableCommand.Type = Bench.self
+
+    /// The environment variables that `tandem work` sets for a job.
+    package static var jobVariables: [String] { JobProcess.variables }
+
+    /// The options of a command that are never read from the environment.
+    package static func commandLineOnly(of command: any ParsableCommand.Type, in arguments: [String]) -> Set<String> {
+        switch command {
+        case is TokenCommand.Revoke.Type: Set(TokenCommand.Revoke.commandLineOnly)
+        case is ConsumerCommand.Set.Type: ConsumerOptions.commandLineOnly(in: arguments).union(["any"])
+        case is ConsumerCommand.Create.Type:
+            ConsumerOptions.commandLineOnly(in: arguments).union(ConsumerCommand.Create.commandLineOnly)
+        case is ConsumerCommand.Cancel.Type: ["state", "group"]
+        case is ConsumerCommand.Dead.Type, is ConsumerCommand.Jobs.Type, is ConsumerCommand.Redrive.Type:
+            Set(ConsumerCommand.SearchOptions.commandLineOnly)
+        // TANDEM_CHECK belongs to restore, and must not change the exit status that a released script sees.
+        case is Status.Type: ["check"]
+        case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
+        case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
+        case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)
+        case is HookCommand.Set.Type: Set(HookCommand.Set.commandLineOnly)
+        case is ScheduledCommand.List.Type, is ScheduledCommand.Cancel.Type: Set(ScheduledCommand.commandLineOnly)
+        // An inherited prefix would silently change the key that a released script prints.
+        case is TokenCommand.New.Type, is TokenCommand.Key.Type: ["prefix"]
+        // An inherited key would make unrelated messages look like retries.
+        case is Send.Type: ["idempotency-key"]
+        default: []
+        }
+    }
+
+    /// The repeatable options of a command whose environment variables are not split at commas.
+    package static func unsplitOptions(of command: any ParsableCommand.Type) -> Set<String> {
+        // `send` and `receive` share TANDEM_TO, and a recipient's name may have a comma.
+        command is Receive.Type ? ["to"] : []
+    }
+}

@@ -1,0 +1,16 @@
+package import TandemAPI
+import TandemCommandSupport
+
+extension MessageRetention.Rule {
+    package func warnIfIneffective() {
+        guard state == .noKeepConsumer else { return }
+        StandardError.write(
+            """
+            Warning: --until-handled of the rule \(PlainText.line(name)) can remove nothing, because no \
+            consumer with keep receives its recipients.
+            Run tandem queue create NAME --to RECIPIENT, or for an existing queue: \
+            tandem queue set NAME --keep true
+            """
+        )
+    }
+}
