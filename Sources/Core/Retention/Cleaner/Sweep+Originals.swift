@@ -34,11 +34,7 @@ extension Sweep {
 
     /// Finishes the open carry at this id, unless it covers no id yet.
     mutating func closeCarry(at last: UInt64) {
-        guard last >= openCarry.ids.lowerBound else { return }
-        openCarry.ids = openCarry.ids.lowerBound...last
-        add(openCarry)
-        openCarry = Carry(ids: last + 1...last + 1)
-        openBytes = 0
+        if let carry = openCarry.close(at: last) { add(carry) }
     }
 
     /// Compacts one batch as a unit, because the stub of an idempotency key is computed from all of its messages.
@@ -63,12 +59,9 @@ extension Sweep {
     private mutating func addToOpenCarry(_ item: Carry.Item, _ verdict: RetentionJudge.Verdict, stub: KeyStub?) throws {
         let isKept = verdict.fate == .kept
         let bytes = (isKept ? item.byteCount : 0) + (stub == nil ? 0 : KeyStub.byteCount)
-        let overflowsBlock = bytes > 0 && openBytes > 0 && openBytes + bytes > blockBytes
-        if overflowsBlock { closeCarry(at: item.id - 1) }
+        if openCarry.overflows(adding: bytes, blockBytes: blockBytes) { closeCarry(at: item.id - 1) }
         let affectedConsumers = try recordLosses(of: item, verdict)
-        openCarry.add(item, verdict, affectedConsumers: affectedConsumers, storedAt: item.id)
-        if let stub { openCarry.stubs.append(stub) }
-        openBytes += bytes
+        openCarry.add(item, verdict, affectedConsumers: affectedConsumers, stub: stub, bytes: bytes)
         writeBudget -= bytes
         if !isKept, item.isMessage { removedMessages += 1 }
     }

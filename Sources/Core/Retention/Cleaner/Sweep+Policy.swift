@@ -5,8 +5,12 @@ import TandemStateMachine
 import TandemStorage
 
 // Sweeps in id order, to remove the oldest messages up to the cutoff of the cluster policy (`judge.policyThrough`).
+//
+//     swept earlier │ blocks: each is clipped │ originals: one new carry │ not reached ──▶ ids
+//                `cursor`                  `floor`                    `cutoff`
 extension Sweep {
-    /// Removes the messages after `cursor` that fall outside the policy's limits. Returns the new cursor.
+    /// Removes the messages after `cursor` that fall outside the policy's limits. Returns the new cursor, which
+    /// stops before the cutoff if a budget is used up, or if a survivor may not be copied.
     mutating func enforcePolicy(after cursor: UInt64) throws -> UInt64 {
         let cutoff = judge.policyThrough
         var cursor = cursor
@@ -24,31 +28,37 @@ extension Sweep {
     /// The same for the ids after the floor, which are in their original entries.
     private mutating func enforcePolicyOnOriginals(after cursor: UInt64) throws -> UInt64 {
         let cutoff = judge.policyThrough
-        let broker = judge.state.broker
-        let hasMessages = broker.nextID(after: floor).isReached(at: cutoff)
+        let firstOriginal = judge.state.broker.nextID(after: floor)
+        let hasMessages = firstOriginal.isReached(at: cutoff)
         // Compact entries without messages only if that frees a segment. Otherwise each carry would itself need
         // compacting, without end.
-        let trimmableThrough = log.possibleBeginning(through: LogIndex(cutoff))?.rawValue ?? 0
-        let freesSegment = trimmableThrough > floor
+        let endOfWholeSegments = log.possibleBeginning(through: LogIndex(cutoff))?.rawValue ?? 0
+        let freesSegment = endOfWholeSegments > floor
         guard hasMessages || freesSegment else { return cutoff }
         if mustReadOriginals {
             defer { closeCarry(at: floor) }
             let isFinished = try compactOriginals(through: cutoff)
             return isFinished ? cutoff : max(cursor, floor)
         }
-        // No message in the range can be retained, so the entries need not be read.
-        var carry = Carry(ids: floor + 1...cutoff)
-        carry.lastEntryToErase = cutoff
-        carry.gaps[.policyName] = broker.lastID(through: cutoff)
-        add(carry)
+        removeOriginalsUnread(through: cutoff)
         return cutoff
+    }
+
+    /// Removes everything from the floor to the cutoff with an empty carry, without reading the entries.
+    private mutating func removeOriginalsUnread(through cutoff: UInt64) {
+        var carry = Carry(ids: floor + 1...cutoff)
+        // Any of these entries may hold content that an erasure must delete.
+        carry.lastEntryToErase = cutoff
+        // Readers are told of a gap up to the last removed message.
+        carry.gaps[.policyName] = judge.state.broker.lastID(through: cutoff)
+        add(carry)
     }
 
     /// Whether a message within the cutoff may survive, or must be recorded in the carry that removes it.
     private var mustReadOriginals: Bool {
         let consumers = judge.state.consumers
         let mayHaveSurvivors = judge.state.exemptsFromPolicy || consumers.hasKeepingConsumer || consumers.needsRecords
-        // A removed message may have to be counted for a consumer, or leave the key of a webhook's delivery.
+        // From format 5 on, a carry counts a consumer's casualties, and keeps the key of a webhook's delivery.
         let mayLeaveTraces = judge.allowsSafeQueues && (consumers.hasWatchedConsumer || !consumers.hooks.isEmpty)
         return mayHaveSurvivors || mayLeaveTraces
     }
@@ -56,10 +66,23 @@ extension Sweep {
     /// Extends the first carry over the small blocks before it. The policy advances every second, and would otherwise
     /// leave one block for the survivors of each second.
     mutating func absorbSmallBlocks() throws {
-        guard let first = carries.first, var bytes = first.summary.map({ Int($0.byteCount) }) else { return }
+        guard let first = carries.first else { return }
+        let group = smallBlocks(before: first)
+        guard !group.isEmpty else { return }
+        assert(mayCarry, "a carry with survivors needs permission")
+        // The sweep may carry, so the rewrite appends exactly one carry. Take that back, and join it with `first`.
+        try rewrite(group)
+        let rewritten = carries.removeLast()
+        carries[0] = rewritten.followed(by: first)
+    }
+
+    /// The blocks just before a carry that are worth joining with it, in id order. None if it has no survivors.
+    private func smallBlocks(before carry: Carry) -> [Block] {
+        guard let summary = carry.summary else { return [] }
+        var bytes = Int(summary.byteCount)
         let directory = contents.directory
         var group: [Block] = []
-        for block in directory.blocks[..<directory.position(reaching: first.ids.lowerBound)].reversed() {
+        for block in directory.blocks[..<directory.position(reaching: carry.ids.lowerBound)].reversed() {
             let size = Int(block.summary.byteCount)
             // Each copy grows a block by at least half, so a survivor is copied only a few times.
             let growsEnough = size <= 2 * bytes
@@ -68,11 +91,6 @@ extension Sweep {
             group.insert(block, at: 0)
             bytes += size
         }
-        guard !group.isEmpty else { return }
-        // `first` has survivors, so this sweep may carry, and the rewrite appends one carry.
-        assert(mayCarry, "a carry with survivors needs permission")
-        try rewrite(group)
-        let earlier = carries.removeLast()
-        carries[0] = earlier.followed(by: first)
+        return group
     }
 }

@@ -43,10 +43,7 @@ struct Sweep {
 
     /// The floor that the log will have once these carries are applied.
     var floor: UInt64
-    /// The unfinished carry for the latest originals, and the size of its survivors. Its ids are a placeholder
-    /// until `closeCarry` sets the last one.
-    var openCarry: Carry
-    var openBytes = 0
+    var openCarry: OpenCarry
     /// The log indexes of the blocks that these carries replace.
     var replaced: Set<UInt64> = []
 
@@ -59,7 +56,7 @@ struct Sweep {
         self.writeBudget = writeBudget
         contents = LogContents(judge.state.broker)
         floor = contents.floor
-        openCarry = Carry(ids: floor + 1...floor + 1)
+        openCarry = OpenCarry(after: floor)
         blockBytes = tuning.blockBytes
         readBudget = tuning.readBytes
     }

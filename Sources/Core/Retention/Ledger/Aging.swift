@@ -3,9 +3,17 @@ import TandemConsumers
 import TandemStateMachine
 import TandemStorage
 
-/// Finishes messages in the ledger when they pass a long `maxAge`, because their rounded deadlines are minutes later.
+/// Finishes messages in the ledger at the exact time when they pass a long `maxAge`.
 ///
-/// Timestamps ascend, so the messages that have reached one age since the last update are one range of the log.
+/// The ledger rounds each deadline up to a multiple of a *step*, which grows with the `maxAge`. With a step of about
+/// a minute, a message could fill its quota for that long after it is too old:
+///
+///     ───┬─────────────┬───────────────────┬─────────────┬───▶ time
+///     rounded     `agedThrough`      `ledger.time`    rounded
+///     deadline         └── exact deadlines ┘          deadline
+///
+/// The ledger does not store exact deadlines, so `advance` reads the messages whose exact deadlines are in that span.
+/// Timestamps ascend, so for each `maxAge` they are one range of ids.
 struct Aging {
     /// A rounding of up to this many milliseconds needs no correction.
     static let toleratedStep: UInt64 = 2048
@@ -24,10 +32,11 @@ struct Aging {
         self.rules = rules
         self.log = log
         contents = LogContents(ledger.state.broker)
+        // A message is too old one millisecond after its `maxAge`.
         lifetimes = ages.map { $0 + 1 }.filter { rules.step(forLifetime: $0) > Self.toleratedStep }.sorted()
     }
 
-    /// Advances `agedThrough` towards the ledger's time, as far as that reads about `bytesMax`.
+    /// Advances the ledger's `agedThrough` towards its time, as far as that reads about `bytesMax`.
     func advance(_ ledger: inout UsageLedger, bytesMax: Int) throws {
         var reader = ItemReader(contents, in: log)
         var target = ledger.time
@@ -38,13 +47,26 @@ struct Aging {
             target = (ledger.agedThrough + target) / 2
             due = try ranges(of: ledger, through: target)
         }
+        try finishMessages(in: due, tooOldBy: target, in: &ledger, reader: &reader)
+        ledger.agedThrough = target
+        ledger.nextAging = earliestExactDeadline(in: ledger)
+    }
+
+    /// Reads these ids, and charges each message as `finished` if its exact deadline has passed by this time.
+    private func finishMessages(
+        in ranges: [ClosedRange<UInt64>],
+        tooOldBy time: UInt64,
+        in ledger: inout UsageLedger,
+        reader: inout ItemReader
+    ) throws {
+        // These messages are counted already, so they need no new tally.
         var changes = LedgerChanges(talliesMax: 0)
         // The ranges of similar ages can overlap.
         var seen: Set<UInt64> = []
-        for ids in due {
+        for ids in ranges {
             try reader.visit(ids) { id, payload in
                 guard let charge = try rules.charge(of: id, payload), !ledger.hasEnded(charge) else { return }
-                guard charge.exactDeadline.isReached(at: target), seen.insert(id).inserted else { return }
+                guard charge.exactDeadline.isReached(at: time), seen.insert(id).inserted else { return }
                 var ended = charge
                 // A deadline of 0 has always passed, so the new charge counts as `finished`.
                 ended.deadline = 0
@@ -52,11 +74,9 @@ struct Aging {
             }
         }
         ledger.apply(changes)
-        ledger.agedThrough = target
-        ledger.nextAging = earliestExactDeadline(in: ledger)
     }
 
-    /// An exact deadline is at most one rounding step before the first rounded one.
+    /// No exact deadline passes before this time, because each is at most one step before its rounded one.
     private func earliestExactDeadline(in ledger: UsageLedger) -> UInt64? {
         guard let longest = lifetimes.last, let rounded = ledger.deadlines.first?.key.time else { return nil }
         return rounded - min(rounded, rules.step(forLifetime: longest))
@@ -78,6 +98,7 @@ struct Aging {
 
     /// The last id that is at least `lifetime` old at this time.
     private func lastID(reaching lifetime: UInt64, by time: UInt64, in ledger: UsageLedger) throws -> UInt64 {
+        // The messages that are old enough were sent before this time.
         let sent = Timestamp(millisecondsSinceEpoch: max(time + 1, lifetime) - lifetime)
         return try contents.place(before: sent, through: ledger.basis, in: log)
     }
