@@ -51,7 +51,7 @@ extension Cleaner {
         // Without a carry, nothing else would start the run that continues the policy.
         let mustContinuePolicy = result.isPolicyUnfinished && result.carries.isEmpty && !result.isBlocked
         if mustContinuePolicy { wake(for: .progress) }
-        term.isPolicyDue = term.isPolicyDue || result.isPolicyUnfinished
+        if result.isPolicyUnfinished { term.policyCursor.isDue = true }
     }
 
     /// Proposes the carries in order, until one is rejected. The policy's cursor moves only if none is.
@@ -66,7 +66,7 @@ extension Cleaner {
             // The next run starts once this carry is applied, even if the rest is rejected.
             wake(for: .progress)
         }
-        term.policyCursor = result.policyCursor
+        term.policyCursor.position = result.policyCursor
         totals.removedMessages += result.removedMessages
     }
 

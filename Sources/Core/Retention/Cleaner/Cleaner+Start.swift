@@ -16,11 +16,12 @@ extension Cleaner {
         checkLeadership()
         let wakeups = wakeups
         self.wakeups = []
-        let recoveryTarget = term.recovery.nextTarget(for: state, appended: term.measurements.appended, on: disk)
+        let appended = term.measurements.growth.appended
+        let recoveryTarget = term.recovery.nextTarget(for: state, appended: appended, on: disk)
         updatePass(recoveryTarget: recoveryTarget)
         let situation = observe(after: wakeups)
         let hasReviewedGrowth = !wakeups.isDisjoint(with: [.tick, .growth])
-        if hasReviewedGrowth { term.reviewedGrowth = term.measurements.appended }
+        if hasReviewedGrowth { term.reviewedGrowth = appended }
         let hasNothingToRemove = pass == nil && !broker.hasPolicyLimits
         if hasNothingToRemove { term.obstacle = nil }
 
@@ -46,11 +47,11 @@ extension Cleaner {
         let measurements = term.measurements
         let hasTime = host.trustedTime != nil
         var due: Set<CleanerTask.Step> = []
-        if measurements.isSurveyDue() { due.insert(.survey) }
-        if measurements.isScanDue() { due.insert(.scan) }
-        let isBusy = measurements.appended > term.reviewedGrowth
-        if measurements.isSampleDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
-        if broker.hasPolicyLimits, term.isPolicyDue { due.insert(.enforcePolicy) }
+        if measurements.surveys.isDue() { due.insert(.survey) }
+        if measurements.scans.isDue() { due.insert(.scan) }
+        let isBusy = measurements.growth.appended > term.reviewedGrowth
+        if measurements.samples.isDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
+        if broker.hasPolicyLimits, term.policyCursor.isDue { due.insert(.enforcePolicy) }
         if pass != nil { due.insert(.compact) }
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
@@ -67,35 +68,33 @@ extension Cleaner {
     /// Records that these steps begin, and copies what the run needs.
     private func makeRun(_ steps: Set<CleanerTask.Step>, recoveryTarget: UInt64) -> CleaningRun {
         let measurements = term.measurements
-        let settings = RetentionSettings(broker)
-        if settings != term.policySettings {
-            term.policySettings = settings
-            term.policyCursor = 0
-        }
-        if steps.contains(.sample) { measurements.beginSample(hasTime: host.trustedTime != nil) }
-        if steps.contains(.compact) { measurements.repeatSample() }
+        let cursor = term.policyCursor
+        cursor.restartIfSettingsChanged()
+        if steps.contains(.sample) { measurements.samples.begin(hasTime: host.trustedTime != nil) }
+        if steps.contains(.compact) { measurements.samples.repeatAfterPause() }
         if steps.contains(.enforcePolicy) {
-            term.isPolicyDue = false
-            term.policyCursor = measurements.rewound(term.policyCursor)
+            cursor.isDue = false
+            cursor.rewindToReleased()
         }
         return CleaningRun(
             steps: steps,
             judge: makeJudge(),
             tuning: tuning,
-            position: .init(policyCursor: term.policyCursor, target: term.target, recoveryTarget: recoveryTarget),
+            position: .init(policyCursor: cursor.position, target: term.target, recoveryTarget: recoveryTarget),
             allowance: .init(
                 mayCarry: obstacleToCarrying == nil,
                 writeBudget: writeBudget,
                 spareBytes: disk.isReserveLow ? disk.spareBytes : nil,
                 isDiskFull: disk.isRefusingWrites
             ),
-            ledger: steps.contains(.survey) ? measurements.beginSurvey() : nil,
-            scan: steps.contains(.scan) ? measurements.continueScan() : nil
+            ledger: steps.contains(.survey) ? measurements.surveys.begin() : nil,
+            scan: steps.contains(.scan) ? measurements.scans.beginOrContinue() : nil
         )
     }
 
     private func makeJudge() -> RetentionJudge {
-        var judge = RetentionJudge(state, now: host.trustedTime, cutoffs: term.measurements.cutoffs, tuning: tuning)
+        let cutoffs = term.measurements.scans.cutoffs
+        var judge = RetentionJudge(state, now: host.trustedTime, cutoffs: cutoffs, tuning: tuning)
         judge.keysEvictedThrough = host.keysEvictedThrough
         judge.isShortOfSpace = disk.isShortOfSpace
         judge.allowsSafeQueues = node.membership.format.allows(.safeQueues)

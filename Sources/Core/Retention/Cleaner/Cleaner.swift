@@ -43,19 +43,21 @@ final class Cleaner: RetentionComponent {
         /// A pass lasts until `cutThrough` reaches this index and `ReserveRecovery` needs no more space.
         var target: UInt64 = 0
         var pass: Pass?
-        /// The value of `measurements.appended` when the cleaner last chose a task.
+        /// The value of `measurements.growth.appended` when the cleaner last chose a task.
         var reviewedGrowth = 0
         /// Why the last run could not continue.
         var obstacle: CleaningStatus.Obstacle?
         var erasure = ErasureSchedule()
         var recovery = ReserveRecovery()
-        /// The last id for which the policy was enforced under `policySettings`.
-        var policyCursor: UInt64 = 0
-        var policySettings = RetentionSettings()
-        /// Whether the next run enforces the policy.
-        var isPolicyDue = false
+        let policyCursor: PolicyCursor
         /// The floor that was last announced to witnesses.
         var announcedFloor: UInt64 = 0
+
+        init(since: LogIndex?, usage: UsageTracker) {
+            self.since = since
+            measurements = Measurements(usage)
+            policyCursor = PolicyCursor(usage)
+        }
     }
 
     let context: RetentionContext
@@ -83,7 +85,7 @@ final class Cleaner: RetentionComponent {
         self.fence = fence
         self.quotas = quotas
         self.usage = usage
-        term = TermState(since: nil, measurements: Measurements(usage))
+        term = TermState(since: nil, usage: usage)
     }
 
     var hasWitness: Bool { node.membership.members.contains { $0.kind == .witness } }
@@ -100,8 +102,8 @@ final class Cleaner: RetentionComponent {
 
     var status: CleaningStatus {
         var status = totals
-        status.usage = term.measurements.survey?.usage
-        status.overbookedRecipients = term.measurements.survey?.exceeded.overbooked ?? []
+        status.usage = term.measurements.surveys.latest?.usage
+        status.overbookedRecipients = term.measurements.surveys.latest?.exceeded.overbooked ?? []
         status.liveBytes = term.measurements.liveBytes
         status.isCleaning = pass != nil
         // Hide a short trim delay. It is normal while a member catches up after a restart, and needs no operator.
@@ -114,7 +116,7 @@ final class Cleaner: RetentionComponent {
 
     /// Describes a broken invariant of the cleaner; nil if all hold.
     var brokenInvariant: String? {
-        if max(term.target, term.policyCursor) > broker.appliedIndex {
+        if max(term.target, term.policyCursor.position) > broker.appliedIndex {
             return "the cleaner is ahead of the applied state"
         }
         if term.announcedFloor > broker.floor { return "a witness may trim beyond the floor" }
@@ -125,7 +127,7 @@ final class Cleaner: RetentionComponent {
     /// Forgets the state of an earlier term.
     func checkLeadership() {
         guard term.since != node.leadingSince else { return }
-        term = TermState(since: node.leadingSince, measurements: Measurements(usage))
+        term = TermState(since: node.leadingSince, usage: usage)
     }
 
     // MARK: Events
@@ -136,7 +138,7 @@ final class Cleaner: RetentionComponent {
     func tick() {
         checkLeadership()
         if term.obstacle == nil { unblockedAt = now }
-        term.isPolicyDue = true
+        term.policyCursor.isDue = true
         wake(for: .tick)
     }
 
@@ -145,10 +147,10 @@ final class Cleaner: RetentionComponent {
         checkLeadership()
         var bytes = 0
         for position in payloads.indices { bytes += payloads[position].count + Entry.overhead }
-        term.measurements.appended += bytes
+        term.measurements.growth.appended += bytes
         // Carrying two bytes for each byte of clients keeps the log within twice its live size.
         term.pass?.debt += 2 * bytes
-        let unreviewedGrowth = term.measurements.appended - term.reviewedGrowth
+        let unreviewedGrowth = term.measurements.growth.appended - term.reviewedGrowth
         if unreviewedGrowth > disk.segmentBytes / 4 { wake(for: .growth) }
     }
 

@@ -5,7 +5,7 @@ import TandemStateMachine
 /// What the primary learns from one look at the `UsageLedger`, without reading the log: the usage report, the limits
 /// that are exceeded, and whether there is content to erase.
 struct Survey: Sendable {
-    /// The settings, the basis and the version of the ledger. `Measurements` compares them to tell if a survey is due.
+    /// The settings, the basis and the version of the ledger. `SurveySchedule` compares them with later ones.
     let settings: RetentionSettings
     let basis: UInt64
     let version: UInt64

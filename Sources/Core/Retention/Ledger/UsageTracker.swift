@@ -15,9 +15,7 @@ final class UsageTracker: RetentionComponent {
     private var isUpdating = false
     /// Whether a periodic update should begin.
     private var isDue = true
-    /// The entries that were applied since an update was last due, so that the next one need not read them. `bytes`
-    /// includes those that did not fit.
-    private var applied: (runs: [[Entry]], bytes: Int) = ([], 0)
+    private var applied = AppliedEntries()
     /// About how many existing tallies the last update changed.
     private var revisitedTallies = 0
     /// Whether the last update could not read the log. Nothing waits for the ledger then.
@@ -33,32 +31,28 @@ final class UsageTracker: RetentionComponent {
     /// Recounts and saves are paced by their size. These are the ends of the pauses.
     private var nextRecount = Instant.zero
     private var nextSave = Instant.zero
-    /// The applied index at recent ticks, oldest first.
-    private var recentIndexes: [(at: Instant, index: UInt64)] = []
-    /// The last id that is old enough for a size limit to hide it.
-    private var lastDisplaceable: UInt64 = 0
+    private let displacement: DisplacementDelay
     /// Whether the current round of `WindowUpdate`s must be followed by another.
     private var hasMovingWindow = false
     /// The first message that the policy may newly remove, because no `keep` consumer protects it any more.
     /// The cleaner clears it.
     var firstReleased: UInt64?
 
-    private static let bufferedBytesMax = 8 << 20
-    /// Bounds the memory that one update needs for its changes.
-    private static let bytesPerUpdateMax = 16 << 20
-    /// The entries that make it worth visiting a tally again before the tick.
-    private static let bytesPerTally = 2 << 10
     /// Bounds the work of `overdue` in one turn.
     private static let overdueMax = 2000
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
     private static let recountWait = Duration.seconds(1)
 
-    init(_ context: RetentionContext) { self.context = context }
+    init(_ context: RetentionContext) {
+        self.context = context
+        displacement = DisplacementDelay(context)
+    }
 
     // MARK: Questions about the ledger
 
     var ledger: UsageLedger? { snapshot?.ledger }
     var basis: UInt64 { snapshot?.ledger.basis ?? 0 }
+    var version: UInt64 { ledger?.version ?? 0 }
     /// Whether the first update since the node started is in flight. Until it ends, every recipient looks empty.
     var isLoading: Bool { isUpdating && !hasFailed && snapshot == nil }
     /// False if the ledger shows that no stored message has expired.
@@ -119,13 +113,10 @@ final class UsageTracker: RetentionComponent {
     func makeUpdateDue() { isDue = true }
 
     /// Buffers consecutive entries that were just applied.
-    func offer(_ entries: [Entry]) {
-        if !entries.isEmpty, applied.bytes < Self.bufferedBytesMax { applied.runs.append(entries) }
-        for position in entries.indices { applied.bytes += entries[position].payload.count + Entry.overhead }
-    }
+    func offer(_ entries: [Entry]) { applied.append(entries) }
 
     /// Called when a snapshot replaces the state, because it may have another history.
-    func discardOffered() { applied = ([], 0) }
+    func discardOffered() { applied = AppliedEntries() }
 
     /// Updates the ledger as soon as possible.
     func refresh() {
@@ -133,33 +124,17 @@ final class UsageTracker: RetentionComponent {
         check()
     }
 
-    /// An early update avoids reading the log, but costs more than that if many recipients recur.
-    private var bytesPerUpdate: Int {
-        min(max(revisitedTallies * Self.bytesPerTally, Self.bufferedBytesMax / 2), Self.bytesPerUpdateMax)
-    }
-
     /// Begins an update if one is due.
     func check() {
         guard !isUpdating else { return }
-        let isFarBehind = applied.bytes >= bytesPerUpdate
+        let isFarBehind = applied.isWorthEarlyUpdate(revisiting: revisitedTallies)
         if isDue || isNextRequested || isFarBehind { begin() }
-    }
-
-    /// A size limit hides a message only after two ticks, so that a subscriber that keeps up gets all of a burst.
-    private func advanceDisplaceable() {
-        let grace = tuning.tickInterval * 3 / 2
-        if recentIndexes.last?.index != broker.appliedIndex { recentIndexes.append((now, broker.appliedIndex)) }
-        // If even the newest entry is old, as after a restart, no id needs to wait.
-        let isAllOld = Expiry.after(grace * 2).moment(since: broker.latestStamp.timestamp) < host.time
-        while let first = recentIndexes.first, isAllOld || now.since(first.at) >= grace {
-            lastDisplaceable = recentIndexes.removeFirst().index
-        }
     }
 
     private func begin() {
         // Only a periodic update moves windows, because one that a quota waits for must be quick.
         let movesWindows = isDue
-        if movesWindows { advanceDisplaceable() }
+        if movesWindows { displacement.advance() }
         isCurrentRequested = isNextRequested
         isNextRequested = false
         isDue = false
@@ -176,7 +151,7 @@ final class UsageTracker: RetentionComponent {
             mayBeginRecount: mayBeginRecount,
             maySave: !disk.isShortOfSpace,
             hasSaveIntervalPassed: now >= nextSave,
-            lastDisplaceable: movesWindows ? lastDisplaceable : nil
+            lastDisplaceable: movesWindows ? displacement.lastDisplaceable : nil
         )
         host.begin(update)
     }

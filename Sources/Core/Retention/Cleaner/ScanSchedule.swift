@@ -1,0 +1,81 @@
+import Messaging
+import TandemConsumers
+import TandemRaft
+import TandemStateMachine
+import TandemStorage
+
+/// Keeps the `LimitScan` in progress and the cutoffs of the last complete one, and decides when the next begins.
+final class ScanSchedule: RetentionComponent {
+    let context: RetentionContext
+    /// The latest survey says which limits to scan.
+    private let surveys: SurveySchedule
+    private let growth: LogGrowth
+    /// The result of the latest complete scan.
+    private(set) var cutoffs = Cutoffs()
+    /// The scan in progress.
+    private var scan: LimitScan?
+    /// Whether the latest scan has found messages that a rule's limit removes.
+    private(set) var hasExcess = false
+    /// The erasure that had finished when the latest scan began.
+    private(set) var scannedErasure: UInt64?
+    private var lastScan: LogGrowth.Mark?
+    /// How much the latest complete scan has read.
+    private var lastScanBytes = 0
+
+    init(_ surveys: SurveySchedule, _ growth: LogGrowth) {
+        context = surveys.context
+        self.surveys = surveys
+        self.growth = growth
+    }
+
+    /// A scan in progress continues, or frequent changes would prevent every size limit.
+    func makeDue() { lastScan = nil }
+
+    /// Whether a limit is exceeded, and its messages may have changed since the latest scan began.
+    private var needsScan: Bool {
+        guard let survey = surveys.latest, !survey.exceeded.limits.isEmpty else { return false }
+        guard let lastScan else { return true }
+        let hasNewErasure = survey.finishedErasure != nil && survey.finishedErasure != scannedErasure
+        let hasNewSettings = survey.settings != cutoffs.settings
+        return survey.exceeded.version > lastScan.version || hasNewSettings || hasNewErasure
+    }
+
+    func isDue() -> Bool {
+        guard scan == nil else { return true }
+        guard needsScan else { return false }
+        guard let last = lastScan else { return true }
+        // Rate-limit scans: wait for a time or for writes in proportion to the size of the last one.
+        let cost = disk.isShortOfSpace ? lastScanBytes / 10 : lastScanBytes
+        let hasPaused = now.since(last.at) >= tuning.pause(afterScanOf: cost, under: broker.compaction.options)
+        let growthMax = cutoffs.hasExceededShare ? growth.urgentBytes() : max(cost / 2, growth.urgentBytes())
+        return hasPaused || growth.bytes(since: last) >= growthMax
+    }
+
+    /// Returns the scan in progress, or else a new one.
+    func beginOrContinue() -> LimitScan? {
+        guard scan == nil, let survey = surveys.latest else { return scan }
+        scan = LimitScan(survey.exceeded.limits, under: survey.settings)
+        hasExcess = false
+        scannedErasure = survey.finishedErasure
+        lastScan = growth.mark(version: survey.exceeded.version)
+        return scan
+    }
+
+    /// Takes over the progress of a run. Returns whether that has completed the scan.
+    func adopt(_ result: CleaningRun.Result) -> Bool {
+        if let progress = result.scan { scan = progress }
+        guard result.isScanComplete, let finished = scan else { return false }
+        cutoffs = finished.cutoffs
+        hasExcess = finished.hasExcess
+        lastScanBytes = finished.bytesRead
+        scan = nil
+        return true
+    }
+
+    /// Forgets the cutoffs once no limit is exceeded, unless a scan is in progress.
+    func forgetCutoffs() {
+        guard scan == nil else { return }
+        cutoffs = Cutoffs()
+        hasExcess = false
+    }
+}

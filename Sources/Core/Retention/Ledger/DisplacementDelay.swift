@@ -1,0 +1,24 @@
+import Messaging
+import TandemRaft
+
+/// Finds the last id that is old enough for a size limit to hide it. A limit hides a message only after two ticks, so
+/// that a subscriber that keeps up gets all of a burst.
+final class DisplacementDelay: RetentionComponent {
+    let context: RetentionContext
+    private(set) var lastDisplaceable: UInt64 = 0
+    /// The applied index at recent ticks, oldest first.
+    private var recentIndexes: [(at: Instant, index: UInt64)] = []
+
+    init(_ context: RetentionContext) { self.context = context }
+
+    /// Called before each periodic update of the ledger.
+    func advance() {
+        let grace = tuning.tickInterval * 3 / 2
+        if recentIndexes.last?.index != broker.appliedIndex { recentIndexes.append((now, broker.appliedIndex)) }
+        // If even the newest entry is old, as after a restart, no id needs to wait.
+        let isAllOld = Expiry.after(grace * 2).moment(since: broker.latestStamp.timestamp) < host.time
+        while let first = recentIndexes.first, isAllOld || now.since(first.at) >= grace {
+            lastDisplaceable = recentIndexes.removeFirst().index
+        }
+    }
+}
