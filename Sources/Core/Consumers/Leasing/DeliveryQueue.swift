@@ -3,7 +3,8 @@ import Messaging
 
 /// The primary's cache for one active consumer: its waiting lease requests and the messages to lease next.
 ///
-/// It only holds the data, and `QueueServer` acts on it. Nothing here is replicated, so an idle queue can be dropped.
+/// `QueueServer` acts on this data. The queue itself only says how much of the cache its lanes may use. Nothing here is
+/// replicated, so an idle queue can be dropped.
 final class DeliveryQueue {
     /// A lease request that has no messages yet.
     struct Waiter {
@@ -33,29 +34,35 @@ final class DeliveryQueue {
     /// The unread messages, by group and priority.
     private(set) var lanes: LaneSet
     let cache: MessageCache
-    /// How many unread messages to prefetch. It grows with demand.
-    var prefetch = 1
-    /// How many messages of one group the latest lease request could take or collapse; nil before the first request.
-    var groupBatch: Int?
     /// The running reads whose results the queue wants: at most one of messages, and one of lanes.
     var reads: [CandidateRead] = []
 
-    // The maintenance that `QueueServer` does before and after leasing.
+    // The demand, which `recordRequest` updates.
+
+    /// Whether a lease request has arrived. Only then may the stored position pass messages that don't match the
+    /// filter, because a client that reads without leases tracks that position itself.
+    private(set) var hasWorkers = false
+    /// How many unread messages to cache ahead of the requests, in all lanes together.
+    var prefetch = 1
+    /// How many messages of one group the latest request could take or collapse.
+    private var groupDemand = 1
+
+    // The progress of the maintenance that `QueueServer` does before and after leasing.
 
     /// Whether a lease request has started to move dead letters, in a consumer with `movesDeadOnLease`.
     var isMovingDead: Bool = false
     /// How many messages the move task has moved in this second, for its rate limit.
     var moveRate: (second: UInt32, count: Int) = (0, 0)
-    /// Whether to check if the consumer's retention hold can advance past messages that don't match its filter.
+    /// Whether `RetentionHolds` must check if this `keep` consumer protects old messages that don't match its filter.
     var checksHold = false
-    /// The last lane that `LanePositions.checkCursors` has checked; nil if no check is due.
-    var cursorCheck: LaneKey?
+    /// For an erasure, the lane after which `LanePositions.checkCursors` continues; nil if no check is due.
+    var cursorsCheckedThrough: LaneKey?
 
     // The relation to the other queues.
 
     /// Whether the queue was woken and not served yet. Only `DeliveryQueues` changes this.
     var isPending = false
-    /// Whether the queue was used since the last sweep. A sweep removes unused queues.
+    /// Whether the queue was used since the last `QueueServer.sweep`, which removes unused queues.
     var wasUsed = true
     /// The value of `DeliveryQueues.removalCount` when the cache last dropped what compaction had removed.
     var removalCount: Int
@@ -72,15 +79,28 @@ final class DeliveryQueue {
     var isUnused: Bool { !wasUsed && waiters.isEmpty && reads.isEmpty && !isPending }
     /// Whether a read of messages is running.
     var isReading: Bool { reads.contains { !$0.selection.isDiscovery } }
-    /// Whether a lease request has arrived. Only then may a search move the stored position, because a client that
-    /// reads without leases tracks that position itself.
-    var hasWorkers: Bool { groupBatch != nil }
+    var isCheckingCursors: Bool { cursorsCheckedThrough != nil }
+
+    // MARK: How much to cache
+
+    /// Adapts the demand to a request for up to `max` messages.
+    func recordRequest(max: Int, under settings: ConsumerSettings) {
+        hasWorkers = true
+        // Each request makes the queue read further ahead, up to two of the largest leases.
+        prefetch = min(prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
+        if settings.collapse {
+            groupDemand = LeaseSelector.collapsePrefetch
+        } else {
+            groupDemand = min(max, settings.maxBatchPerGroup ?? 1)
+        }
+    }
+
     /// Whether the cache has space for messages that no request needs yet.
     var mayPrefetch: Bool { cache.bytes < CandidateRead.bytesMax && !queues.isCacheFull }
     /// Whether a lease request may wait for more messages to be read.
     var hasCacheSpace: Bool { cache.bytes < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
     /// Each lane's share of `prefetch`.
-    var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch ?? 1) }
+    var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupDemand) }
 
     /// Whether the cache is full, and the lane holds more than twice its share of `prefetch`. It would then keep the
     /// next lanes out of the cache until its next visit.
@@ -88,6 +108,8 @@ final class DeliveryQueue {
         let hasTwiceItsShare = lane.unread.count * lanes.count > 2 * prefetch
         return hasTwiceItsShare && !mayPrefetch
     }
+
+    // MARK: Resetting
 
     /// Starts again from the stored position, after a request has moved it or changed the filter or a limit of groups.
     func restart(from stored: LaneCursors?, filter: MessageFilter? = nil, lastMessage: UInt64 = 0) {

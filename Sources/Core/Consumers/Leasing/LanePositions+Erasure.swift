@@ -1,37 +1,32 @@
 import DequeModule
 import Messaging
 
-// An erasure removes users' text from the disks. A stored cursor has the name of its group, so an erasure can remove
-// that name only once the cursor is gone. These methods find and remove the cursors of lanes that have no message left.
+// An *erasure* deletes removed text from all disks, but keeps the state. A stored cursor has the name of its group, so
+// the cursor of a finished lane must leave the state, even if no worker comes to lease. When an erasure begins or ends:
+//
+// 1. The dispatcher calls `advance` while `hasWork`. It marks each queue that has stored cursors for a check.
+// 2. `QueueServer` calls `checkCursors` for a marked queue, once in each turn, until it has seen all cursors.
+// 3. That calls `retire` for each finished lane, and stores the positions without its cursor.
 extension LanePositions {
-    /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
-    func retire(_ lane: Lane, of queue: DeliveryQueue) {
-        // A removed lane may still be scheduled, and another one may have its key.
-        if queue.lanes[lane.key] === lane { queue.lanes.markChanged(lane) }
-        // An erasure that has already begun leaves this name on the disks, so another one must follow.
-        let mayMissErasure = context.erasure.isRunning || hasWork || queue.cursorCheck != nil
-        guard mayMissErasure, lane.hasGroup else { return }
-        if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
-    }
-
-    /// Whether some consumers have yet to start the check of their cursors.
+    /// Whether `advance` has queues left to mark.
     var hasWork: Bool { context.erasure.cursorCheck.isRunning }
 
-    /// Starts a check of all cursors when an erasure begins or ends, because no worker may come to remove them.
+    /// Marks the next queues for a check of their cursors.
     func advance() {
         guard hasWork else { return }
         for (name, _) in context.erasure.cursorCheck.next(in: context.state.lanes) {
-            // The check continues after this key. The plain lane has no name to erase.
-            if let consumer = context.state[name] { context.activate(consumer).cursorCheck = .plain }
+            // The plain lane sorts first and has no name to erase, so the check starts after it.
+            if let consumer = context.state[name] { context.activate(consumer).cursorsCheckedThrough = .plain }
         }
     }
 
     /// Checks the next cursors, or starts the read that this requires.
     func checkCursors(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let cursors = context.state.lanes[consumer.name]?.byLane ?? SortedMap()
-        let keys = cursors.elements(after: queue.cursorCheck).prefix(ReadAhead.lanesPerReadMax).map { $0.key }
+        let unchecked = cursors.elements(after: queue.cursorsCheckedThrough)
+        let keys = unchecked.prefix(ReadAhead.lanesPerReadMax).map { $0.key }
         guard !keys.isEmpty else {
-            queue.cursorCheck = nil
+            queue.cursorsCheckedThrough = nil
             return
         }
         let floor = unreadFloor(of: consumer)
@@ -47,7 +42,7 @@ extension LanePositions {
                 }
             }
             // The next check repeats everything from the first lane that must be read.
-            if lanesToRead.isEmpty { queue.cursorCheck = key }
+            if lanesToRead.isEmpty { queue.cursorsCheckedThrough = key }
         }
         savePosition(of: &consumer, queue)
         if lanesToRead.isEmpty {
@@ -55,5 +50,15 @@ extension LanePositions {
         } else {
             prefetcher.read(ReadAhead(queue: queue, context: context).selection(of: lanesToRead), for: queue)
         }
+    }
+
+    /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
+    func retire(_ lane: Lane, of queue: DeliveryQueue) {
+        // A removed lane may still be scheduled, and another one may have its key.
+        if queue.lanes[lane.key] === lane { queue.lanes.markChanged(lane) }
+        // An erasure that has already begun leaves this name on the disks, so another one must follow.
+        let mayMissErasure = context.erasure.isRunning || hasWork || queue.isCheckingCursors
+        guard mayMissErasure, lane.hasGroup else { return }
+        if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
     }
 }

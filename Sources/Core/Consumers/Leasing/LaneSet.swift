@@ -14,12 +14,6 @@ import Messaging
 /// `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier` may be leased,
 /// because an undiscovered message of its group may precede it.
 final class LaneSet {
-    /// An applied message whose lane is not discovered yet. Its content is in the cache, if that had space.
-    private struct Arrival {
-        let id: UInt64
-        let lane: LaneKey
-    }
-
     /// Selects the consumer's messages.
     let filter: MessageFilter
     private let cache: MessageCache
@@ -36,8 +30,8 @@ final class LaneSet {
     private(set) var discovered: UInt64
     /// Messages up to this id are not in `arrivals`, so only a read can discover more of their lanes.
     private(set) var unobserved: UInt64
-    /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet, in id order.
-    private var arrivals: [Arrival] = []
+    /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet.
+    private var arrivals: Arrivals
     /// The progress of the reads between `discovered` and `unobserved`.
     var discovery = LaneDiscovery()
 
@@ -53,9 +47,7 @@ final class LaneSet {
 
     /// Whether the consumer has a total of expired messages. Reads then return those too.
     var countsExpired = false
-    /// The lost messages that the lanes have skipped, but that are still after the stored position. They are counted
-    /// in the batch that stores the position, so that a failover neither repeats nor loses the count.
-    private(set) var losses = SortedMap<UInt64, JobOutcome>()
+    private(set) var losses = UncountedLosses()
 
     init(_ filter: MessageFilter, _ stored: LaneCursors?, lastMessage: UInt64, cache: MessageCache) {
         self.filter = filter
@@ -64,6 +56,7 @@ final class LaneSet {
         byGroup = [plain.key.group: [plain]]
         discovered = stored?.frontier ?? 0
         unobserved = lastMessage
+        arrivals = Arrivals(cache: cache)
         restoring = stored?.byPosition.makeIterator()
         extend(plain, through: lastMessage)
     }
@@ -75,13 +68,13 @@ final class LaneSet {
     /// The id through which all lanes are discovered; `.max` if that covers all applied messages.
     var frontier: UInt64 {
         if needsDiscoveryRead { return discovered }
-        guard let next = arrivals.first else { return .max }
+        guard let next = arrivals.all.first else { return .max }
         return next.id - 1
     }
     /// Whether the lanes of all applied messages are discovered.
-    var isFullyDiscovered: Bool { !needsDiscoveryRead && arrivals.isEmpty }
+    var isFullyDiscovered: Bool { !needsDiscoveryRead && arrivals.all.isEmpty }
     /// No applied message after this id matches the consumer's filter.
-    var lastMatch: UInt64 { max(plain.lastMatch, unobserved, arrivals.last?.id ?? 0) }
+    var lastMatch: UInt64 { max(plain.lastMatch, unobserved, arrivals.all.last?.id ?? 0) }
     /// Whether the consumer certainly has no unread message.
     var isIdle: Bool { plain.isFinished && count == 0 && isRestored && isFullyDiscovered }
 
@@ -114,21 +107,20 @@ final class LaneSet {
 
     /// Records an applied message that is not plain. Its content is nil if the cache has no space.
     func recordArrival(_ id: UInt64, in lane: LaneKey, _ message: Message?) {
-        guard arrivals.count < DispatcherPart.stepsPerTurn else { return dropArrivals(through: id) }
-        arrivals.append(Arrival(id: id, lane: lane))
-        if let message { cache.load(message) }
+        guard !arrivals.isFull else { return dropArrivals(through: id) }
+        arrivals.append(id, in: lane, message)
     }
 
     /// Forgets all arrivals. Unless their lanes are discovered, that takes a read up to this id.
     func dropArrivals(through id: UInt64) {
-        while let arrival = arrivals.popLast() { cache.unload(arrival.id) }
+        arrivals.removeAll()
         unobserved = max(unobserved, id)
     }
 
     /// Moves the arrivals into their lanes, which keep up to `cachedMax` messages each.
     func discoverArrivals(cachedMax: Int) {
-        guard !needsDiscoveryRead, let last = arrivals.last else { return }
-        for arrival in arrivals where arrival.id > discovered {
+        guard !needsDiscoveryRead, let last = arrivals.all.last else { return }
+        for arrival in arrivals.all where arrival.id > discovered {
             let lane = discover(arrival.lane, first: arrival.id, through: arrival.id)
             // A lane caches its messages without gaps, so this one must wait on disk if an earlier one does.
             let isNext = lane.scanned == arrival.id - 1
@@ -225,7 +217,7 @@ final class LaneSet {
     func recordLoss(of id: UInt64, as outcome: JobOutcome, in lane: Lane) {
         let isCountedExpiry = countsExpired && outcome == .expired
         guard isCountedExpiry || outcome == .beyondLimit else { return }
-        losses.set(id, outcome)
+        losses.add(id, as: outcome)
         markChanged(lane)
         // Unlike an expired message, a dropped one counts as backlog until the stored position passes it.
         if outcome == .beyondLimit { hasUnsavedSearch = true }
@@ -233,12 +225,6 @@ final class LaneSet {
 
     /// Removes and returns the losses up to an id that meet a condition.
     func takeLosses(through last: UInt64, where isTaken: (UInt64) -> Bool = { _ in true }) -> [JobOutcome: [UInt64]] {
-        let taken = losses.prefix { $0.key <= last }.filter { isTaken($0.key) }
-        var byOutcome: [JobOutcome: [UInt64]] = [:]
-        for (id, outcome) in taken {
-            losses.remove(id)
-            byOutcome[outcome, default: []].append(id)
-        }
-        return byOutcome
+        losses.take(through: last, where: isTaken)
     }
 }

@@ -30,13 +30,7 @@ struct QueueServer {
         if !consumer.isWatched, formatStoresWorkers { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
-        // Each request makes the queue read further ahead, up to two of the largest leases.
-        queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
-        if consumer.settings.collapse {
-            queue.groupBatch = LeaseSelector.collapsePrefetch
-        } else {
-            queue.groupBatch = min(max, consumer.settings.maxBatchPerGroup ?? 1)
-        }
+        queue.recordRequest(max: max, under: consumer.settings)
         if !mayWait { queue.callsToEnd.append(call) }
     }
 
@@ -65,7 +59,7 @@ struct QueueServer {
         let hadWaiters = !queue.waiters.isEmpty
         guard serveWaiters(of: &consumer, queue) else { return }
         endOverdueWaits(in: queue)
-        if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
+        if queue.isCheckingCursors { positions.checkCursors(of: &consumer, queue) }
         let mustFreeCache = queues.isCacheFull && queue.cache.bytes > 0 && !queue.isReading
         if mustFreeCache {
             queue.cache.clear()
@@ -144,7 +138,7 @@ struct QueueServer {
             if queue.isUnused, queue.cache.bytes > 0 { queue.cache.clear() }
             queue.wasUsed = false
             // A failed read or a full disk may have blocked maintenance, and a full state may have blocked leasing.
-            let hasMaintenance = deadLetters.exist(in: queue) || queue.cursorCheck != nil
+            let hasMaintenance = deadLetters.exist(in: queue) || queue.isCheckingCursors
             let couldLease = !queue.lanes.isIdle && !queue.waiters.isEmpty
             if hasMaintenance || couldLease { queues.wake(queue) }
         }
