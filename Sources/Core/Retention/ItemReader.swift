@@ -5,6 +5,7 @@ import TandemStateMachine
 import TandemStorage
 
 /// Visits the stored messages and records in ranges of ids, whether they are in blocks or in their own entries.
+/// The ledger and `LimitScan` use it on the disk thread. It counts what it reads, so that they can keep to a budget.
 struct ItemReader {
     private let contents: LogContents
     private let log: SegmentedLog
@@ -12,6 +13,7 @@ struct ItemReader {
     private var cached: (index: UInt64, items: [Carry.Item])?
     private(set) var bytesRead = 0
 
+    /// The most bytes of original entries that one read takes.
     private static let readStep = 1 << 20
 
     init(_ contents: LogContents, in log: SegmentedLog) {

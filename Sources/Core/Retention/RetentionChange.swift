@@ -2,7 +2,7 @@ package import Messaging
 package import TandemConsumers
 package import TandemRaft
 
-/// An operator's change to retention.
+/// An operator's change to retention, as the API passes it to the primary, which proposes it as a directive.
 package enum RetentionChange: Sendable {
     /// Replaces the policy's limits, and the options that are not nil.
     case policy(RetentionPolicy, RetentionOptions = RetentionOptions())

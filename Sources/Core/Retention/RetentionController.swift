@@ -148,7 +148,8 @@ package final class RetentionController: RetentionComponent {
         setup.directive(setting: policy, options)
     }
 
-    /// Appends a directive. All directives must be proposed here, or be reported with `recordRuleChange`.
+    /// Appends a directive, whose outcome Raft reports under `ticket`.
+    /// All directives must be proposed here, or be reported with `recordRuleChange`.
     package func propose(_ directive: Directive, for ticket: Ticket) {
         let previous = fence.lastRuleChange
         guard fence.propose(directive, for: ticket) else { return }

@@ -1,4 +1,8 @@
-/// The cluster's disk space. Messages must leave a *reserve* for records, and records must leave one for carries.
+/// What retention needs to know about the cluster's disk space. `DiskSpaceMonitor` implements it.
+///
+/// Messages must leave a *reserve* for records, and records must leave one for carries. As a disk fills:
+///
+///     │ the log │ free for messages │ reserve for records │ reserve for carries │
 package protocol RetentionDisk: AnyObject {
     /// The size of the largest segment.
     var segmentBytes: Int { get }

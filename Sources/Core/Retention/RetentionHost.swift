@@ -2,7 +2,7 @@ package import Messaging
 package import TandemRaft
 package import TandemStateMachine
 
-/// What retention needs from its replica. No call blocks.
+/// What retention needs from its replica, whose `RetentionAdapter` implements it. No call blocks.
 package protocol RetentionHost: AnyObject {
     /// The monotonic clock at the beginning of this turn.
     var now: Instant { get }

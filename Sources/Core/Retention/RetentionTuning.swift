@@ -4,7 +4,7 @@ import Messaging
 package struct RetentionTuning: Sendable {
     /// False turns off the ledger and the cleaner. Only the simulator does that.
     package var isEnabled: Bool = true
-    /// The time between two periodic checks.
+    /// The time between two ticks.
     package var tickInterval: Duration = .seconds(1)
     /// How long expired messages stay in the log.
     package var expiredGracePeriod: Duration = .seconds(60)
@@ -20,20 +20,24 @@ package struct RetentionTuning: Sendable {
     package var sampleInterval: Duration = .seconds(10)
     /// The number of recipients above which the `UsageLedger` pools those that need no tally of their own.
     package var talliesMax: Int = 200_000
-    /// How long the key of a removed message is remembered.
+    /// How long after its send the idempotency key of a removed message is remembered.
     package var keyWindow: Duration = .seconds(600)
     /// The same for the ID of a webhook's delivery.
     package var hookKeyWindow: Duration = .seconds(3 * 86400)
     /// Makes one in three garbage estimates compact the whole log, even without garbage. Only the simulator sets it.
     package var carriesNeedlessly: Bool = false
 
+    /// The average rate at which repeated scans may read.
+    private static let scanBytesPerSecond = 2 << 20
+    private static let oneDay = Duration.seconds(86400)
+
     package init() {}
 
     /// The pause after reading this many bytes that limits repeated scans to about 1% of a core. It is at most a sixth
     /// of `eraseWithin`, because an erasure may wait for the next scan.
     func pause(afterScanOf bytes: Int, under options: RetentionOptions) -> Duration {
-        let pause = Duration.seconds(1) * bytes / (2 << 20)
-        guard let eraseWithin = options.eraseWithin else { return min(pause, .seconds(86400)) }
+        let pause = Duration.seconds(1) * bytes / Self.scanBytesPerSecond
+        guard let eraseWithin = options.eraseWithin else { return min(pause, Self.oneDay) }
         return min(pause, .milliseconds(eraseWithin) / 6)
     }
 }

@@ -2,6 +2,7 @@ package import Messaging
 import TandemRaft
 
 /// The messages that this node, as the primary, deleted before a `keep` consumer had handled them.
+/// `RetentionController.reportLosses` counts them for the metrics, the consumers' report and a warning in the log.
 package struct UnhandledRemovals: Hashable, Sendable {
     /// The total since the node started. A message counts once for each consumer that lost it.
     package private(set) var total = 0
@@ -23,6 +24,7 @@ package struct UnhandledRemovals: Hashable, Sendable {
         return isNew
     }
 
+    /// Forgets the consumers that have lost nothing for `reportTime`. Called with each tick.
     mutating func expire(now: Instant) {
         for (name, end) in reportUntil where end <= now {
             recent[name] = nil

@@ -4,6 +4,8 @@ import TandemRaft
 import TandemStateMachine
 
 // Takes over the result of a run. The state may have changed meanwhile, so each part is checked before it is used.
+//
+// `term` is what the cleaner remembers while this node leads. `wake(for:)` lets a later turn choose the next task.
 extension Cleaner {
     /// Adopts the parts of a run's result that later changes have not outdated, and proposes its carries.
     ///
@@ -38,7 +40,7 @@ extension Cleaner {
         proposeCarries(of: result, countedIn: latest ?? state.consumers, proposed: proposed)
     }
 
-    /// Adopts the shares, the estimate, the target and the obstacle.
+    /// Adopts the shares, the estimate, the target and the obstacle, which tells operators why the run was blocked.
     private func adoptFindings(of result: CleaningRun.Result) {
         if let survey = result.survey, survey.settings == RetentionSettings(broker) {
             quotas.beyondShare = survey.exceeded.beyondShare
@@ -55,6 +57,8 @@ extension Cleaner {
     }
 
     /// Proposes the carries in order, until one is rejected. The policy's cursor moves only if none is.
+    ///
+    /// - Parameter consumers: the state to which the carries add their casualties.
     private func proposeCarries(
         of result: CleaningRun.Result,
         countedIn consumers: ConsumerState,

@@ -4,6 +4,9 @@ import TandemStateMachine
 import TandemStorage
 
 // Begins the cleaner's next task: observes what is due, lets `CleanerTask` choose, and prepares the run.
+//
+// `RetentionController` calls `start` in a turn after a *wakeup*, which is an event such as a tick. `term` is what the
+// cleaner remembers while this node leads. An *obstacle* is the reason why the last run could not continue.
 extension Cleaner {
     /// A run carries this fraction of the debt. A client's write waits for the carries ahead of it, so many small runs
     /// delay it less than one run that catches up after a burst.
@@ -17,9 +20,11 @@ extension Cleaner {
         let wakeups = wakeups
         self.wakeups = []
         let appended = term.measurements.growth.appended
+        // Nonzero if a full disk needs a pass to get its reserve back.
         let recoveryTarget = term.recovery.nextTarget(for: state, appended: appended, on: disk)
         updatePass(recoveryTarget: recoveryTarget)
         let situation = observe(after: wakeups)
+        // The next wakeup for growth counts the appended bytes from here.
         let hasReviewedGrowth = !wakeups.isDisjoint(with: [.tick, .growth])
         if hasReviewedGrowth { term.reviewedGrowth = appended }
         let hasNothingToRemove = pass == nil && !broker.hasPolicyLimits
@@ -53,6 +58,7 @@ extension Cleaner {
         if measurements.samples.isDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
         if broker.hasPolicyLimits, term.policyCursor.isDue { due.insert(.enforcePolicy) }
         if pass != nil { due.insert(.compact) }
+        // An erasure for which a member had no space must be repeated.
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
         return CleanerTask.Situation(
@@ -71,6 +77,7 @@ extension Cleaner {
         let cursor = term.policyCursor
         cursor.restartIfSettingsChanged()
         if steps.contains(.sample) { measurements.samples.begin(hasTime: host.trustedTime != nil) }
+        // Compaction outdates the last sample.
         if steps.contains(.compact) { measurements.samples.repeatAfterPause() }
         if steps.contains(.enforcePolicy) {
             cursor.isDue = false
@@ -129,6 +136,8 @@ extension Cleaner {
     var obstacleToCarrying: CleaningStatus.Obstacle? {
         if hasWitness, node.status.isDegraded { return .degradedPair }
         let contents = LogContents(broker)
+        // Copies would only grow a log that is not being trimmed. The margin allows for a normal delay: a trim deletes
+        // whole segments, and writes `trimBytes` itself.
         let untrimmed = log.bytes(after: 0, through: contents.cutThrough)
         let isTrimDelayed = untrimmed > 2 * log.largestSegmentBytes + 4 * state.trimBytes
         // Don't pause an erasure for a delayed trim, because the erasure has a deadline.

@@ -18,7 +18,7 @@ import TandemStorage
 ///    `RetentionJudge` keeps into carries. Whatever a carry omits is removed.
 /// 4. `finish` proposes the carries. It discards them if `RemovalFence` has seen a change since step 1 that could make
 ///    an omitted message live again, or if the leadership has changed. Any later change follows the carries in the log,
-///    and the dispatcher learns of each carry at once.
+///    and the dispatcher, which leases jobs, learns of each carry at once.
 /// 5. Every node applies the carries, which advances `cutThrough`. Runs repeat until it reaches the target.
 /// 6. Every node trims its own log through `cutThrough` (`LogTrimmer`). Only this step frees disk space.
 ///
@@ -42,8 +42,9 @@ final class Cleaner: RetentionComponent {
         let measurements: Measurements
         /// A pass lasts until `cutThrough` reaches this index and `ReserveRecovery` needs no more space.
         var target: UInt64 = 0
+        /// Nil between passes.
         var pass: Pass?
-        /// The value of `measurements.growth.appended` when the cleaner last chose a task.
+        /// The bytes that clients had appended when the cleaner last chose a task after a tick or growth.
         var reviewedGrowth = 0
         /// Why the last run could not continue.
         var obstacle: CleaningStatus.Obstacle?

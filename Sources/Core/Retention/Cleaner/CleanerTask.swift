@@ -1,4 +1,5 @@
 /// What the `Cleaner` does next. The choice is a pure function of the recent events and the work that is due.
+/// `Cleaner.start` fills in a `Situation`, calls `next`, and performs the task.
 enum CleanerTask: Equatable {
     case rest
     case beginErasure
@@ -22,7 +23,7 @@ enum CleanerTask: Equatable {
 
     /// An event after which the cleaner chooses its next task.
     enum Wakeup: CaseIterable {
-        /// The periodic check.
+        /// The periodic check, once a second.
         case tick
         /// Clients have written a quarter of a segment. Under heavy load, that is long before the next tick.
         case growth
@@ -43,9 +44,9 @@ enum CleanerTask: Equatable {
         var due: Set<Step> = []
         var isErasureDue = false
         var isFloorUnannounced = false
-        /// Whether the last run met an obstacle.
+        /// Whether the last run could not continue, for example because the disk is full.
         var isBlocked = false
-        /// Whether the log has outgrown its bound during a pass.
+        /// Whether clients write faster than the pass frees the log, so that they are slowed down.
         var isBehind = false
     }
 
@@ -59,12 +60,13 @@ enum CleanerTask: Equatable {
         if isCompacting { steps.remove(.sample) }
         // Clients wait for a pass that is behind.
         if situation.isBehind { steps.remove(.scan) }
+        // Work that is due begins only after an event that could let it get further than last time.
         let mayAdvance = situation.wakeups.contains { wakeup in
             switch wakeup {
             case .tick, .growth, .progress: true
             case .result: steps.contains(.scan)
             case .space: isCompacting
-            // A run that only measures would clear the obstacle.
+            // A run that only measures is never blocked, so it would hide that the last one was.
             case .ledger: !isCompacting && !situation.isBlocked
             }
         }

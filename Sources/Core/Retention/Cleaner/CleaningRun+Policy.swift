@@ -6,6 +6,11 @@ import TandemStorage
 
 // Finds the last id that the cluster's policy removes. `PolicyCutoff` does that for `maxMessages` and `maxAge`.
 // `maxBytes` limits the log itself, including its garbage, so a `SizePlan` both removes messages and starts a pass.
+//
+// `run` calls `policyLimit`. For example, a log of 12 GB with `maxBytes` of 10 GB:
+//
+// - With no blocks and little garbage, the plan removes and compacts the oldest 2 GB.
+// - With 5 GB of garbage, it removes no message, and compacts a prefix that holds 2 GB of that garbage.
 extension CleaningRun {
     /// Space for the entries that a removal appends. Without it, each removal could cause the next.
     static let removalBytes = 256
@@ -27,6 +32,7 @@ extension CleaningRun {
     /// Returns the last id that falls outside the policy's limits. Raises the target if `maxBytes` needs a pass.
     func policyLimit(in log: SegmentedLog, _ cutoffs: Cutoffs, _ result: inout Result) throws -> UInt64 {
         guard let policy = broker.retention else { return 0 }
+        // If a rule or a cleanup exempts some messages from the policy, only a limit scan can count the others.
         let cutoff = PolicyCutoff(broker: broker, log: log, scanned: state.exemptsFromPolicy ? cutoffs[.policy] : nil)
         // A consumer that holds the log suspends these limits, but not `maxBytes`.
         var last = withinHold(try cutoff.last(under: policy, now: judge.now))
@@ -69,6 +75,7 @@ extension CleaningRun {
         return max(maxBytes, unremovable * 3 / 2 + maxBytes / 4)
     }
 
+    /// Chooses what to remove and what to compact, so that the log shrinks to `budget` bytes.
     private func plan(toFit budget: Int, _ estimate: GarbageEstimate, in log: SegmentedLog) throws -> SizePlan {
         let excess = estimate.storedBytes - budget
         guard excess > 0 else { return SizePlan() }

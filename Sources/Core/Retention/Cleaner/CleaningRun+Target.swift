@@ -4,6 +4,9 @@ import TandemStateMachine
 import TandemStorage
 
 // Decides from a `GarbageEstimate` whether a pass is worthwhile, and how far it goes.
+//
+// After a sample, the run tries `passTarget`, and then `fullDiskTarget`. A *share* here is the fraction of a prefix
+// that is garbage. `hasRemovableContent` means that the garbage includes messages or key stubs, and not only records.
 extension CleaningRun {
     /// The minimum fractions of garbage at which a part of the log is compacted. `cheapShare` always applies,
     /// `usualShare` once the log exceeds 1.5 times its live size, `urgentShare` when disk space is short, and
@@ -27,6 +30,7 @@ extension CleaningRun {
     func passTarget(_ estimate: GarbageEstimate, slack: Int) -> UInt64? {
         if wantsNeedlessPass { return broker.appliedIndex }
         let isWasteful = estimate.garbageBytes > estimate.liveBytes / 2 + slack
+        // The cases go from the most urgent to the least.
         if allowance.isDiskFull, estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare, atLeast: slack)
                 ?? estimate.longestPrefix(withGarbageShare: Self.lastShare)
@@ -47,7 +51,7 @@ extension CleaningRun {
     /// but never accept a job again. Each such pass removes messages or finishes a segment, so the passes end.
     func fullDiskTarget(_ estimate: GarbageEstimate, in log: SegmentedLog) -> UInt64? {
         guard allowance.isDiskFull, steps.contains(.sample), !awaitsTrim(log) else { return nil }
-        // The entries that are cut take space until the rest of their segment is cut too.
+        // Entries up to `cutThrough` take space until it passes the rest of their segment, so finish that segment.
         let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
         let isPartlyCut = log.bytes(after: 0, through: contents.cutThrough) > log.largestSegmentBytes / 64
         if isPartlyCut, end < broker.appliedIndex { return end }

@@ -10,6 +10,7 @@ package import TandemStorage
 /// `run` has three parts: measure, enforce the cluster policy, and continue the pass. `CleaningRun+Target.swift`
 /// decides how far a pass goes, and `CleaningRun+Policy.swift` how far the policy removes. A `Sweep` makes carries.
 package struct CleaningRun: Sendable {
+    /// What the run has found and made. `Cleaner.finish` adopts the parts that are still valid.
     package struct Result: Sendable {
         /// The applied index of the state that the run used.
         let basis: UInt64
@@ -39,13 +40,13 @@ package struct CleaningRun: Sendable {
         var policyCursor: UInt64 = 0
         /// The log index through which the current pass compacts. There is no pass unless it is after `cutThrough`.
         var target: UInt64 = 0
-        /// Like `target`, but only for this run. See `ReserveRecovery`.
+        /// A further target for this run only, to get back the reserve of a full disk; 0 for none.
         var recoveryTarget: UInt64 = 0
     }
 
     /// What the run may write.
     struct Allowance {
-        /// False if `Cleaner` has an obstacle to copying survivors.
+        /// False if survivors may not be copied now, because a pair lacks its backup or a trim is delayed.
         let mayCarry: Bool
         /// How many bytes it may copy.
         let writeBudget: Int
@@ -57,7 +58,9 @@ package struct CleaningRun: Sendable {
         var isReserveLow: Bool { spareBytes != nil }
     }
 
+    /// The parts of the work that are due.
     let steps: Set<CleanerTask.Step>
+    /// Decides which items survive, from the run's copy of the applied state.
     let judge: RetentionJudge
     let tuning: RetentionTuning
     var position = Position()
@@ -75,7 +78,8 @@ package struct CleaningRun: Sendable {
         var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: position.target, scan: scan)
         var judge = judge
         judge.cutoffs = judge.cutoffs.valid(under: RetentionSettings(broker))
-        // With `--keep log`, a consumer may have rewound to before the policy's cursor.
+        // The policy removes the ids up to `policyThrough`. That is its cursor, unless a consumer that holds the log
+        // (`--keep log`) has rewound to before it.
         judge.policyThrough = withinHold(policyCursor)
 
         // 1. Measure, and choose a target if there is enough garbage.
@@ -128,6 +132,7 @@ package struct CleaningRun: Sendable {
 
     // MARK: Sweeping
 
+    /// Sweeps in id order, from the policy's cursor towards `judge.policyThrough`.
     private func enforcePolicy(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
         var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
         // Copies in id order free no segment, so they are not allowed on a full disk.
@@ -138,6 +143,7 @@ package struct CleaningRun: Sendable {
         result.add(sweep)
     }
 
+    /// Sweeps in log order, from `cutThrough` towards the target.
     private func compact(through target: UInt64, _ judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result)
         throws
     {

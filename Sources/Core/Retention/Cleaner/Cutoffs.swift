@@ -1,6 +1,8 @@
 import Messaging
 
 /// For each size limit that is exceeded, the id of the newest message that it displaces. A `LimitScan` finds these ids.
+///
+/// With `maxMessages: 3` and the messages 1 to 5, the cutoff is 2. `RetentionJudge` then lets 1 and 2 be removed.
 struct Cutoffs: Sendable {
     /// The settings under which the scan began.
     let settings: RetentionSettings

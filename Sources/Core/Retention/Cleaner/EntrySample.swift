@@ -5,6 +5,8 @@ import TandemStateMachine
 import TandemStorage
 
 /// How many bytes of one log entry are still needed. `GarbageEstimate` scales these counts up to the whole log.
+///
+/// `exempt` and `protected` are parts of `live`. They tell how far the cluster policy's `maxBytes` can shrink the log.
 struct EntrySample {
     /// The bytes that were judged. Those that are not `live` are garbage.
     private(set) var total: Int = 0
@@ -46,6 +48,7 @@ struct EntrySample {
         for stub in carry.stubs {
             total += KeyStub.byteCount
             guard block.ids.contains(stub.ids.lowerBound) else { continue }
+            // A stub covers the messages of one write. Those after this block are not judged here, so assume they stay.
             let continuesAfterBlock = stub.ids.upperBound > block.ids.upperBound
             let hasSurvivor = continuesAfterBlock || stub.ids.contains(where: survivors.contains)
             if judge.keeps(stub, hasSurvivor: hasSurvivor) {
@@ -74,6 +77,7 @@ struct EntrySample {
             return false
         }
         live += bytes
+        // A kept item without these facts is a record, or an expired message in its grace period.
         guard let message = verdict.message else {
             if !item.isMessage { exempt += bytes }
             return true

@@ -3,7 +3,10 @@ import TandemRaft
 
 /// Decides when the primary begins an erasure: a pass over the whole log, so that no disk holds removed content for
 /// longer than `eraseWithin`. The pass follows from the directive, which sets `CompactionState.eraseThrough`.
+///
+/// With `eraseWithin: 24h`, erasures begin at least 8 hours apart, and each must finish within 12 hours.
 struct ErasureSchedule {
+    /// When this primary began its latest erasure; nil if it has begun none in this term.
     private var lastBegan: Instant?
 
     /// - Parameter hasRemovedContent: whether the log holds content to erase; nil while that is unknown.
@@ -16,6 +19,7 @@ struct ErasureSchedule {
         // The ledger does not show what a carry has already removed, but that stays in its entry until a trim. Before
         // the first carry, the `forget` directives of earlier releases may have left content up to the floor.
         let lastToErase = max(compaction.lastEntryToErase, compaction.lastCarry == nil ? broker.floor : 0)
+        // The latest erasure has covered the entries up to `eraseThrough`.
         return hasRemovedContent || lastToErase > compaction.eraseThrough
     }
 

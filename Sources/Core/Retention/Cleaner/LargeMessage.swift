@@ -5,6 +5,8 @@ import TandemStateMachine
 import TandemStorage
 
 /// A large message that is read without its content, which a sample does not need. The read verifies no checksum.
+///
+/// `EntrySample` tries this first, so that judging a large message costs a few small reads.
 struct LargeMessage {
     /// The message, with its content left out.
     let item: Carry.Item
@@ -17,7 +19,9 @@ struct LargeMessage {
     /// Nil unless the entry holds a single large message, as an original or as the only item of a block.
     init?(at index: UInt64, _ contents: LogContents, _ log: SegmentedLog) {
         let isLarge = log.bytes(after: index - 1, through: index) >= Self.bytesMin
+        // `count` is the size of the entry's payload, and `read` returns a range of its bytes.
         guard isLarge, let (count, read) = log.unverifiedPayload(at: LogIndex(index)) else { return nil }
+        // An original's id is its index, and the message is its whole payload. In a block, both must be looked up.
         var id = index
         var start = 0
         if let block = contents.directory.blocks(storedIn: index...index).first?.summary {
@@ -38,7 +42,7 @@ struct LargeMessage {
     ///     │ the rest of the carry │ id │ length │ message │
     ///                             ▲ result                ▲ `count`
     ///
-    /// Nil if the block has several ids, or if the id is not there, because the carry ends with totals.
+    /// Nil if the block has several ids, or if the id is not there, because the carry ends with consumers' totals.
     private static func startOfOnlyItem(
         of block: Block.Summary,
         inPayloadOf count: Int,

@@ -6,7 +6,7 @@ import TandemStateMachine
 struct ExceededLimits: Sendable {
     /// The limits that remove messages. A `LimitScan` must find their cutoffs.
     var limits: [LimitScope: LimitScan.Limit] = [:]
-    /// The latest version of a tally on which `limits` depend. A scan is repeated when it grows.
+    /// The ledger's version when a tally on which `limits` depend last changed. A scan is repeated when it grows.
     var version: UInt64 = 0
     /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`, if that refuses senders.
     var beyondShare: Set<ExactText> = []
@@ -36,7 +36,7 @@ struct LimitCheck {
 
     mutating func add(_ tally: Tally, of key: TallyKey, under rule: RetentionRule?) {
         if let rule {
-            // A pool has no size limit.
+            // A pool has no `ownRecipient`, and no size limit.
             if let recipient = key.ownRecipient { check(rule, of: recipient, tally) }
         } else if hasPolicyLimits {
             addUnderPolicy(tally, of: key)
@@ -45,6 +45,7 @@ struct LimitCheck {
 
     mutating func finish() -> ExceededLimits {
         checkPolicyCount()
+        // With `--keep log`, there are no shares.
         if !state.broker.keepHoldsLog { checkShares() }
         return exceeded
     }
@@ -56,7 +57,9 @@ struct LimitCheck {
 
     // MARK: Rules
 
+    /// Records the rule's limit if it removes messages, and notes a quota that scheduled messages will exceed.
     private mutating func check(_ rule: RetentionRule, of recipient: ExactText, _ tally: Tally) {
+        // The limit applies twice: to the regular messages, and to all of them including the expendable ones.
         for kind in WindowKind.allCases {
             var limit = LimitScan.Limit(rule.limits)
             limit.removable = kind.removable(in: tally, under: rule)
@@ -110,6 +113,7 @@ struct LimitCheck {
     }
 
     /// The per-recipient size cap that makes all sizes fit in `total`; nil if they fit already.
+    /// For a total of 90 and the sizes 10, 50 and 70, it is 40.
     private static func fairShare(of total: Int, among sizes: [Int]) -> Int? {
         var remaining = total
         for (position, size) in sizes.sorted().enumerated() {

@@ -3,7 +3,9 @@ import TandemStateMachine
 import TandemStorage
 
 /// Finds the cutoffs of the size limits that are exceeded. It counts the messages from the newest one backwards, a
-/// slice at a time, until each limit is reached.
+/// slice at a time, until each limit is reached. A `CleaningRun` calls `advance` for one slice.
+///
+///     maxMessages: 3      1   2 │ 3   4   5      counts 5, 4 and 3, so the cutoff is 2
 ///
 /// The ledger only chooses the limits to check. Unlike a `LimitWindow`, the scan reads only the log: its removals are
 /// permanent, and it must free a full disk even if the message index has failed.
@@ -18,23 +20,23 @@ struct LimitScan: Sendable {
         var removable = 0
         /// Whether the limit also removes messages that a `keep` consumer still needs.
         var dropsUnhandled = false
-        /// The newest messages so far.
+        /// The number and size of the messages that the scan has counted so far.
         fileprivate var counted = Amount()
 
         init(_ limits: RetentionPolicy) { self.limits = limits }
     }
 
     private(set) var cutoffs: Cutoffs
-    /// Whether a rule's cutoff removes any message.
+    /// Whether a rule's cutoff removes any message. If so, an erasure has content to erase.
     private(set) var hasExcess = false
     private(set) var bytesRead = 0
     /// The limits whose cutoffs are not found yet.
-    private var open: [LimitScope: Limit]
-    /// The ids after this one are counted.
+    private var unresolved: [LimitScope: Limit]
+    /// The scan has counted the ids after this one. It is `.max` before the first slice.
     private var cursor = UInt64.max
 
     init(_ limits: [LimitScope: Limit], under settings: RetentionSettings) {
-        open = limits
+        unresolved = limits
         cutoffs = Cutoffs(settings: settings)
     }
 
@@ -44,7 +46,7 @@ struct LimitScan: Sendable {
         defer { bytesRead += reader.bytesRead }
         let hasSameRules = judge.state.broker.compaction.rules == cutoffs.settings.rules
         cursor = min(cursor, judge.state.broker.appliedIndex)
-        while !open.isEmpty, cursor > 0 {
+        while !unresolved.isEmpty, cursor > 0 {
             guard reader.bytesRead < bytesMax else { return false }
             let start = reader.startOfRead(endingAt: cursor)
             var found: [(id: UInt64, bytes: Int, message: RetentionJudge.Facts)] = []
@@ -62,6 +64,7 @@ struct LimitScan: Sendable {
         return true
     }
 
+    /// Counts a message in its own scope, and in the wider one where it takes space but can't be displaced.
     private mutating func count(_ id: UInt64, bytes: Int, _ message: RetentionJudge.Facts) {
         let scope = message.terms.scope(for: message.recipient)
         count(id, bytes: bytes, isProtected: message.isUnhandled, in: scope)
@@ -70,15 +73,16 @@ struct LimitScan: Sendable {
 
     /// Adds a message to a limit. If newer ones already fill the limit, this message is its cutoff.
     private mutating func count(_ id: UInt64, bytes: Int, isProtected: Bool, in scope: LimitScope) {
-        guard var limit = open[scope] else { return }
+        guard var limit = unresolved[scope] else { return }
         guard limit.counted.fills(limit.limits) else {
             limit.counted += Amount(messages: 1, bytes: bytes)
-            if limit.dropsUnhandled || !isProtected { limit.removable -= 1 }
-            open[scope] = limit
+            let isRemovable = limit.dropsUnhandled || !isProtected
+            if isRemovable { limit.removable -= 1 }
+            unresolved[scope] = limit
             return
         }
         assert(cutoffs[scope] == 0, "a limit has one cutoff")
-        open[scope] = nil
+        unresolved[scope] = nil
         cutoffs[scope] = id
         switch scope {
         case .rule, .expendable: hasExcess = hasExcess || limit.removable > 0

@@ -4,6 +4,9 @@ import TandemStateMachine
 import TandemStorage
 
 /// Deletes the segments that carries have made unnecessary. Every node trims its own log, and only this frees space.
+///
+/// `RetentionController` calls `begin` with each tick or when `isDue`, and `finish` once the disk thread is done.
+/// A trim ends at the lowest of three positions: `cutThrough`, what the ledger has read, and what peers still need.
 final class LogTrimmer: RetentionComponent {
     let context: RetentionContext
     private let usage: UsageTracker
@@ -22,11 +25,12 @@ final class LogTrimmer: RetentionComponent {
     func begin() {
         guard !isTrimming, node.mayTrim else { return }
         isDue = false
+        // `possibleBeginning` lowers an index to where a trim can end. It is nil if that would delete no segment.
         guard let wanted = log.possibleBeginning(through: LogIndex(LogContents(broker).cutThrough)) else { return }
         // The ledger must first read the removed messages, to learn whose they were.
-        let released = min(wanted, LogIndex(usage.releasedThrough))
-        if released < wanted { usage.makeUpdateDue() }
-        let unneeded = min(released, trimLimitForPeers() ?? released)
+        let readByLedger = min(wanted, LogIndex(usage.releasedThrough))
+        if readByLedger < wanted { usage.makeUpdateDue() }
+        let unneeded = min(readByLedger, trimLimitForPeers() ?? readByLedger)
         guard let index = log.possibleBeginning(through: unneeded) else { return }
         assert(index <= wanted, "a trim deletes only entries that are cut")
         isTrimming = true
@@ -47,6 +51,7 @@ final class LogTrimmer: RetentionComponent {
             let mayHaveOnlyCopy = isPair && node.leader == nil
             return mayHaveOnlyCopy ? Self.trimNothing : nil
         }
+        // A peer's `match` is the last entry that it is known to have.
         let peers = node.status.peers.filter { membership[$0.id]?.kind != .witness }
         let backups = peers.filter { membership[$0.id]?.kind == .voter }
         // The primary of a pair waits until a backup has all blocks.

@@ -39,6 +39,7 @@ final class Measurements: RetentionComponent {
         erasedVersion = nil
     }
 
+    /// Called when an erasure begins.
     func recordErasure() { erasedVersion = usage.version }
 
     /// Takes over the scan and the survey of a finished run.
@@ -56,10 +57,13 @@ final class Measurements: RetentionComponent {
         samples.repeatAfterPause()
     }
 
-    /// Whether the log holds content to erase; nil until the measurements include this state's last erasure.
+    /// Whether the log holds content to erase; nil until a survey was made after the latest erasure had finished.
+    /// An erasure is identified by the index of its directive, `erasureIndex`.
+    ///
+    /// - Parameter hasTime: whether the clock is trusted.
     func hasRemovedContent(hasTime: Bool) -> Bool? {
         guard let survey = surveys.latest, survey.finishedErasure == broker.compaction.erasureIndex else { return nil }
-        // An erasure removes the excess that an earlier scan has found.
+        // The *excess* is what rules' size limits remove. An erasure has removed the excess that an earlier scan found.
         let isScanAfterErasure = scans.scannedErasure == broker.compaction.erasureIndex
         let isExcessStored = scans.hasExcess && !survey.exceeded.limits.isEmpty && isScanAfterErasure
         // Without a trusted clock, an erasure keeps the messages that the ledger counts as aged. So would the next one.

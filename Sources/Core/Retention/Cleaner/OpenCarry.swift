@@ -1,6 +1,8 @@
 import Messaging
 
 /// The unfinished carry in which a `Sweep` collects the survivors of original entries, until they fill a block.
+///
+/// For each item in id order, the sweep asks `overflows`, calls `close` if so, and then calls `add`.
 struct OpenCarry {
     /// Only the first of its ids is known. `close` sets the last.
     private var carry: Carry
@@ -14,7 +16,9 @@ struct OpenCarry {
 
     /// Copies an item or records its removal, and adds the stub of its key.
     ///
-    /// - Parameter added: the size of what the carry keeps of both.
+    /// - Parameters:
+    ///   - affectedConsumers: the consumers that lose the item as an unhandled job.
+    ///   - added: the size of what the carry keeps of the item and the stub.
     mutating func add(
         _ item: Carry.Item,
         _ verdict: RetentionJudge.Verdict,

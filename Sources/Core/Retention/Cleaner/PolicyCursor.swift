@@ -5,6 +5,10 @@ import TandemStateMachine
 import TandemStorage
 
 /// How far the primary has enforced the cluster's policy in this term. A run sweeps only the ids after `position`.
+///
+/// The cursor passes the messages that the policy may not remove, such as unhandled jobs. So before a run,
+/// `Cleaner.start` lets it move back: if the settings have changed, or if such a job was *released*, which means that
+/// no `keep` consumer protects it any more. If job 7 is acked while the cursor is at 90, the cursor returns to 6.
 final class PolicyCursor: RetentionComponent {
     let context: RetentionContext
     private let usage: UsageTracker
@@ -32,6 +36,7 @@ final class PolicyCursor: RetentionComponent {
     /// Moves the cursor before the first id that it may have skipped, but can now remove. That reads the blocks after
     /// it again, so it is done at the pace of a scan.
     func rewindToReleased() {
+        // The ledger's updates record the lowest released id. It stays there until this method clears it.
         guard let id = usage.firstReleased else { return }
         let hasCursorPassed = id <= position
         if hasCursorPassed, now < nextRewind { return }

@@ -7,8 +7,11 @@ import TandemRaft
 /// the basis can outdate the decision. Every directive and carry is proposed through this type, which therefore sees
 /// them itself. Consumer records are not: the dispatcher must set `ConsumerBatch.changesProtection` for those that make
 /// more messages needed.
+///
+/// For example, a run with basis 100 omits a handled job, and entry 103 rewinds its queue. `isCurrent(100)` is then
+/// false, so the cleaner discards the run's carries.
 final class RemovalFence: RetentionComponent {
-    /// The indexes of this node's latest proposals of each kind in one term. A later leader may overwrite them.
+    /// The indexes of this node's latest proposals of each kind in one term; 0 for none.
     private struct Marks {
         var term: Term
         var removal: UInt64 = 0
@@ -24,6 +27,7 @@ final class RemovalFence: RetentionComponent {
         latest = Marks(term: context.node.term)
     }
 
+    /// The marks of the current term. Those of an earlier one are void, because a leader may overwrite their entries.
     private var marks: Marks {
         get { latest.term == node.term ? latest : Marks(term: node.term) }
         set { latest = newValue }
@@ -75,6 +79,7 @@ final class RemovalFence: RetentionComponent {
     /// Records that the last batch, a `SetupTransaction`, changes rules or the policy.
     func recordRuleChange() { marks.ruleChange = node.lastIndex.rawValue }
 
+    /// Returns the index of the new entry; nil if Raft has rejected the proposal.
     private func append(_ proposal: Proposal) -> UInt64? {
         let previous = node.lastIndex
         host.propose(proposal)

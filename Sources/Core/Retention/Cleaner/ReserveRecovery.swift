@@ -17,12 +17,14 @@ struct ReserveRecovery {
     /// pass can reclaim it. Only acks can then free the disk.
     private(set) var lendsReserve = false
 
-    /// Returns the index through which to compact now, or 0.
+    /// Returns the index through which to compact now, or 0. `Cleaner.start` calls it before it chooses a task.
+    ///
+    /// - Parameter appended: the bytes that clients have appended in this term.
     mutating func nextTarget(for state: ReplicatedState, appended: Int, on disk: any RetentionDisk) -> UInt64 {
         lendsReserve = false
         guard disk.isReserveLow else { return 0 }
         let cutThrough = LogContents(state.broker).cutThrough
-        // Only new entries justify another pass, so that an idle cluster writes nothing.
+        // Another pass waits until clients have appended an eighth of the reserve, so an idle cluster writes nothing.
         let hasGrown = target == 0 || appended - appendedBefore > disk.recordHeadroom / 8
         let mayHaveGarbage = state.hasRecords || !state.broker.compaction.rules.isEmpty
         if !isUnfinished(at: cutThrough), hasGrown, mayHaveGarbage {

@@ -4,13 +4,16 @@ import TandemStateMachine
 
 /// Decides whether a carry must keep a stored item. Every sweep, sample and limit scan asks this type.
 ///
-/// It gives `RemovalTerms.fate` the time and the cutoffs of the limits.
+/// `verdict` is the main method. A record stays while the consumers' state needs it. A message is checked for deletion,
+/// then for expiry, and then `RemovalTerms.fate` decides, with the time and the cutoffs that the judge gives it.
+/// `Cleaner.start` makes a judge for each run, and the run sets `policyThrough` and `isOverBudget`.
 struct RetentionJudge: Sendable {
     /// The decision about one item.
     struct Verdict {
         var fate: Fate = .kept
         /// Nil for a record, and for a message that readers no longer see.
         var message: Facts?
+        /// Whether the message's own expiry time has passed. It may still be kept for a grace period.
         var hasExpired = false
     }
 
@@ -26,13 +29,15 @@ struct RetentionJudge: Sendable {
     let state: ReplicatedState
     /// The current time; nil while the clock may be wrong, which suspends removal by age or expiry.
     let now: Timestamp?
+    /// The result of the latest limit scan.
     var cutoffs: Cutoffs
     /// The last id that falls outside the policy's limits.
     var policyThrough: UInt64 = 0
     /// Whether the log exceeds the policy's `maxBytes`.
     var isOverBudget: Bool = false
+    /// Whether the disk is nearly full, so that `held` messages are removed.
     var isShortOfSpace = false
-    /// Whether all members can read carries that count casualties and keep the keys of hooks.
+    /// Whether the cluster has format 5, whose carries count casualties and keep the keys of webhooks.
     var allowsSafeQueues = false
     /// The time by which the totals of consumers tell expired messages from dropped ones. It need not be trusted.
     var reportTime = Timestamp(millisecondsSinceEpoch: 0)
@@ -52,7 +57,7 @@ struct RetentionJudge: Sendable {
         keyWindow = UInt64(tuning.keyWindow / .milliseconds(1))
         hookKeyWindow = UInt64(tuning.hookKeyWindow / .milliseconds(1))
         let grace = UInt64(tuning.expiredGracePeriod / .milliseconds(1))
-        // An erasure can't begin before the grace period is over.
+        // An erasure can't begin before the grace period is over, so that may take only an eighth of `eraseWithin`.
         expiredGracePeriod = state.broker.compaction.options.eraseWithin.map { min(grace, $0 / 8) } ?? grace
     }
 
@@ -78,6 +83,7 @@ struct RetentionJudge: Sendable {
         return Verdict(fate: fate, message: message)
     }
 
+    /// The last id that the limit of this scope displaces; 0 for none.
     private func cutoff(of scope: LimitScope) -> UInt64 {
         switch scope {
         case .rule, .expendable: return cutoffs[scope]
@@ -86,6 +92,7 @@ struct RetentionJudge: Sendable {
             // If consumers hold the whole log, unhandled messages get no further protection here: only `maxBytes` can
             // move `policyThrough` past them.
             guard !state.broker.keepHoldsLog else { return policyThrough }
+            // A share applies only while the whole log exceeds `maxBytes`.
             return isOverBudget ? cutoffs[scope] : 0
         }
     }
@@ -95,6 +102,8 @@ struct RetentionJudge: Sendable {
     {
         // No consumer misses a message that stays, or that is finished without having expired.
         let isOrdinary = verdict.fate == .kept || (verdict.fate == .finished && !verdict.hasExpired)
+        // A *watched* consumer is one whose losses are reported. An *abandoned* message is one that only consumers
+        // without `keep` (the "others") still await, and may no longer hold.
         let mayAffectConsumers = state.consumers.hasWatchedConsumer || verdict.fate == .abandoned
         guard !isOrdinary, mayAffectConsumers, let envelope = try item.envelope else { return nil }
         let names =
@@ -111,6 +120,8 @@ struct RetentionJudge: Sendable {
     func isLasting(_ stored: StoredKey) -> Bool { allowsSafeQueues && stored.key.scope == IdempotencyKey.hookScope }
 
     /// Whether a write's key must be remembered. Without the key, a slow retry would run a handled job again.
+    ///
+    /// - Parameter hasSurvivor: whether a message of that write stays, which keeps the key regardless of its age.
     func keepsKey(at id: UInt64, stamp: HybridTimestamp, isLasting: Bool, hasSurvivor: Bool) -> Bool {
         let window = isLasting ? hookKeyWindow : keyWindow
         return id > keysEvictedThrough && (hasSurvivor || !hasPassed(window, since: stamp.timestamp))
@@ -120,6 +131,7 @@ struct RetentionJudge: Sendable {
         keepsKey(at: stub.ids.lowerBound, stamp: stub.stamp, isLasting: stub.isLasting, hasSurvivor: hasSurvivor)
     }
 
+    /// False while the clock is not trusted.
     private func hasPassed(_ milliseconds: UInt64, since start: Timestamp) -> Bool {
         now.map { start.millisecondsSinceEpoch + milliseconds <= $0.millisecondsSinceEpoch } ?? false
     }

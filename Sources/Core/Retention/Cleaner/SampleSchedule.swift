@@ -6,10 +6,13 @@ import TandemStorage
 
 /// Decides when the cleaner samples the log for a `GarbageEstimate`: after growth, after a change of the ledger, when
 /// space is short, and once more when expired messages and key stubs have turned into garbage.
+///
+/// `Cleaner.start` asks `isDue`, and calls `begin` if the next run takes the sample.
 final class SampleSchedule: RetentionComponent {
     let context: RetentionContext
     private let usage: UsageTracker
     private let growth: LogGrowth
+    /// The time, the appended bytes and the ledger's version at the last sample; nil makes the next one due at once.
     private var lastSample: LogGrowth.Mark?
     /// When to sample again without a change, because expired messages and key stubs turn into garbage over time.
     private var laterSamples: [Instant] = []
@@ -30,7 +33,9 @@ final class SampleSchedule: RetentionComponent {
     /// Takes another sample after the usual pause, because the last one is outdated or unreliable.
     func repeatAfterPause() { if !laterSamples.contains(where: { $0 <= now }) { laterSamples.append(now) } }
 
-    /// - Parameter isBusy: whether clients are writing.
+    /// - Parameters:
+    ///   - isBusy: whether clients are writing.
+    ///   - hasTime: whether the clock is trusted.
     func isDue(isBusy: Bool, hasTime: Bool) -> Bool {
         guard let last = lastSample else { return true }
         // Growth matters only if new entries can become garbage.
@@ -47,7 +52,8 @@ final class SampleSchedule: RetentionComponent {
         return hasGrown || disk.isShortOfSpace || (isOutdated && now.since(last.at) >= pause)
     }
 
-    /// A sample can't detect a change much smaller than one of its parts.
+    /// Whether a new sample could differ. It reads one entry from each of `sampleCount` equal parts of the log, so it
+    /// can't detect a change much smaller than a part.
     private func hasChangedSinceSample() -> Bool {
         guard let last = lastSample else { return true }
         // The ledger's version grows with the bytes whose charges change.
@@ -57,6 +63,8 @@ final class SampleSchedule: RetentionComponent {
         return changedBytes > quarterOfPart
     }
 
+    /// Records that a sample begins. After a change, also plans samples for when its garbage may have appeared.
+    ///
     /// - Parameter hasTime: whether the clock is trusted.
     func begin(hasTime: Bool) {
         laterSamples.removeAll { $0 <= now }

@@ -5,6 +5,9 @@ import TandemStateMachine
 import TandemStorage
 
 /// Keeps the `LimitScan` in progress and the cutoffs of the last complete one, and decides when the next begins.
+///
+/// A scan takes many runs. For each, `Cleaner.start` asks `isDue` and gives the run the scan from `beginOrContinue`.
+/// `adopt` then takes the advanced scan back.
 final class ScanSchedule: RetentionComponent {
     let context: RetentionContext
     /// The latest survey says which limits to scan.
@@ -16,8 +19,10 @@ final class ScanSchedule: RetentionComponent {
     private var scan: LimitScan?
     /// Whether the latest scan has found messages that a rule's limit removes.
     private(set) var hasExcess = false
-    /// The erasure that had finished when the latest scan began.
+    /// The index of the erasure that had finished when the latest scan began; nil if one was running. An erasure
+    /// removes the excess, so `hasExcess` is outdated after a later one.
     private(set) var scannedErasure: UInt64?
+    /// The time, the appended bytes and the tallies' version when the latest scan began; nil skips the next pause.
     private var lastScan: LogGrowth.Mark?
     /// How much the latest complete scan has read.
     private var lastScanBytes = 0
@@ -28,7 +33,7 @@ final class ScanSchedule: RetentionComponent {
         self.growth = growth
     }
 
-    /// A scan in progress continues, or frequent changes would prevent every size limit.
+    /// Lets the next scan begin at once. One in progress continues, or frequent changes would keep all from finishing.
     func makeDue() { lastScan = nil }
 
     /// Whether a limit is exceeded, and its messages may have changed since the latest scan began.
@@ -45,8 +50,10 @@ final class ScanSchedule: RetentionComponent {
         guard needsScan else { return false }
         guard let last = lastScan else { return true }
         // Rate-limit scans: wait for a time or for writes in proportion to the size of the last one.
+        // While disk space is short, only a tenth of that size counts.
         let cost = disk.isShortOfSpace ? lastScanBytes / 10 : lastScanBytes
         let hasPaused = now.since(last.at) >= tuning.pause(afterScanOf: cost, under: broker.compaction.options)
+        // While a recipient exceeds its share of `maxBytes`, a large scan does not raise the growth to wait for.
         let growthMax = cutoffs.hasExceededShare ? growth.urgentBytes() : max(cost / 2, growth.urgentBytes())
         return hasPaused || growth.bytes(since: last) >= growthMax
     }

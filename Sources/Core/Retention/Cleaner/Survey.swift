@@ -3,7 +3,7 @@ import TandemConsumers
 import TandemStateMachine
 
 /// What the primary learns from one look at the `UsageLedger`, without reading the log: the usage report, the limits
-/// that are exceeded, and whether there is content to erase.
+/// that are exceeded, and whether there is content to erase. A `CleaningRun` makes it on the disk thread.
 struct Survey: Sendable {
     /// The settings, the basis and the version of the ledger. `SurveySchedule` compares them with later ones.
     let settings: RetentionSettings
@@ -35,6 +35,7 @@ struct Survey: Sendable {
         var report = UsageReportBuilder(of: ledger, at: time, isTimeTrusted: isTimeTrusted)
         var check = LimitCheck(of: ledger.state)
         var hasGarbage = false
+        // The primary tallies count each message once.
         for (key, tally) in ledger.tallies where !key.isSecondary {
             let rule = ledger.rule(of: key)
             hasGarbage = hasGarbage || tally.hasGarbage(under: rule)

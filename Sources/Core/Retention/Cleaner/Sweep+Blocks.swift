@@ -4,6 +4,10 @@ import TandemStateMachine
 import TandemStorage
 
 // Sweeps the items up to the floor, which are in blocks: reads a block, and makes a carry of its survivors.
+//
+// A pass calls `rewrite`, which replaces whole blocks. The policy calls `clip`, which replaces the front of one.
+// Both use up the sweep's `readBudget` and `writeBudget`, and append to its `carries`. If there are survivors but
+// `mayCarry` is false, they append nothing and set `isBlocked`, which ends the sweep.
 extension Sweep {
     /// Rewrites a block, together with the small ones that follow it in id order.
     mutating func rewrite(from block: Block) throws {
@@ -27,6 +31,7 @@ extension Sweep {
             readBudget -= Int(member.summary.byteCount)
             removed += try addSurvivors(of: contents.read(member, in: log), at: member.index, to: &carry)
         }
+        // The directory still lists these blocks, so remember not to rewrite them again in this sweep.
         replaced.formUnion(group.map(\.index))
         addReplacement(carry, removing: removed)
     }
@@ -44,7 +49,7 @@ extension Sweep {
         if removed > 0 { addReplacement(carry, removing: removed) }
     }
 
-    /// Adds the survivors of a block to a carry, and returns how many messages it omits.
+    /// Adds the survivors of the block in entry `index` to a carry, and returns how many messages it omits.
     private mutating func addSurvivors(of block: Carry, at index: UInt64, to carry: inout Carry) throws -> Int {
         var removed = 0
         var removedByPolicy: Set<UInt64> = []

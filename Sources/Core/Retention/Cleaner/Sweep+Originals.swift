@@ -6,6 +6,9 @@ import TandemStorage
 
 // Sweeps the items after the floor, which are in their original entries. It adds their survivors to `openCarry`,
 // one batch at a time, and closes that carry whenever it has a block's worth.
+//
+// `floor` is the sweep's own copy, which advances with each batch. `mayContinue` turns false once `readBudget` or
+// `writeBudget` is used up, or once `isBlocked` is set, because a batch has survivors but `mayCarry` is false.
 extension Sweep {
     /// The most bytes that one read takes. It is small, because the next run reads again what this one leaves unused.
     private static let readStep: Int = 128 << 10
@@ -41,6 +44,7 @@ extension Sweep {
     /// Returns false if the batch has survivors that the sweep may not copy.
     private mutating func compact(batch: ArraySlice<Entry>) throws -> Bool {
         readBudget -= batch.reduce(0) { $0 + $1.payload.count + Entry.overhead }
+        // Only messages and records are items. The items of a carry are swept in its block.
         let entries = batch.filter { $0.kind.holdsClientData && !Carry.isCarry($0.payload) }
         let verdicts = try entries.map {
             try judge.verdict(on: $0.index.rawValue, $0.payload)
@@ -71,9 +75,11 @@ extension Sweep {
         -> KeyStub?
     {
         guard let first = entries.first, let key = try Command.key(of: first.payload) else { return nil }
+        // The write's first message has the key, which says how many messages belong to the write.
         let fates = verdicts.prefix(Int(key.count)).map(\.fate)
         let id = first.index.rawValue
         let stamp = Command.stamp(of: first.payload) ?? .zero
+        // A lasting key is that of a webhook's delivery. It is remembered for days.
         let isLasting = judge.isLasting(key)
         // The policy removes a key together with its messages.
         let isRemovedByPolicy = !isLasting && fates.allSatisfy { $0 == .beyondPolicy }

@@ -28,6 +28,7 @@ extension Sweep {
     /// The same for the ids after the floor, which are in their original entries.
     private mutating func enforcePolicyOnOriginals(after cursor: UInt64) throws -> UInt64 {
         let cutoff = judge.policyThrough
+        // Whether any message lies between the floor and the cutoff.
         let firstOriginal = judge.state.broker.nextID(after: floor)
         let hasMessages = firstOriginal.isReached(at: cutoff)
         // Compact entries without messages only if that frees a segment. Otherwise each carry would itself need
@@ -35,6 +36,7 @@ extension Sweep {
         let endOfWholeSegments = log.possibleBeginning(through: LogIndex(cutoff))?.rawValue ?? 0
         let freesSegment = endOfWholeSegments > floor
         guard hasMessages || freesSegment else { return cutoff }
+        // Read the entries only if necessary. `compactOriginals` advances `floor` as far as it gets.
         if mustReadOriginals {
             defer { closeCarry(at: floor) }
             let isFinished = try compactOriginals(through: cutoff)

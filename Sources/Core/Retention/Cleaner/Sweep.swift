@@ -22,6 +22,7 @@ struct Sweep {
     let log: SegmentedLog
     let contents: LogContents
     let judge: RetentionJudge
+    /// The target size of a block.
     let blockBytes: Int
     /// How many more bytes the sweep may read, and how many it may copy. It stops once either is used up.
     var readBudget: Int
@@ -43,6 +44,7 @@ struct Sweep {
 
     /// The floor that the log will have once these carries are applied.
     var floor: UInt64
+    /// The unfinished carry that collects the survivors of original entries.
     var openCarry: OpenCarry
     /// The log indexes of the blocks that these carries replace.
     var replaced: Set<UInt64> = []
@@ -116,6 +118,7 @@ extension Carry {
     ) {
         guard verdict.fate != .kept else { return items.append(item) }
         lastEntryToErase = max(lastEntryToErase, index)
+        // Items come in id order, so this leaves the last id that each rule has removed, where readers see a gap.
         if case .beyondLimit(let rule) = verdict.fate { gaps[rule] = item.id }
         for name in affectedConsumers { losses[name, default: 0] += 1 }
     }

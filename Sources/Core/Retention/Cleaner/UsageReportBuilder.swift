@@ -8,7 +8,8 @@ import TandemStateMachine
 /// this node's clock, even if that clock is not trusted.
 struct UsageReportBuilder {
     private let ledger: UsageLedger
-    /// A copy of the ledger at the report's time; nil unless a deadline has passed only by an untrusted clock.
+    /// The ledger passes deadlines only by a trusted clock. If this node's clock is not trusted and a deadline is
+    /// due, this is a copy that has passed it. Otherwise it is nil.
     private let aged: UsageLedger?
     private var usage: StorageUsage
     /// Once the report is full, the size of its smallest recipient.
@@ -28,9 +29,10 @@ struct UsageReportBuilder {
         return (aged?.time ?? 0)..<(nextDeadline ?? .max)
     }
 
+    /// Adds a tally to the total, and lists its recipient if that may be among the largest.
     mutating func add(_ stored: Tally, of key: TallyKey, under rule: RetentionRule?) {
         var tally = aged?.tallies[key] ?? stored
-        // A pool has no size limit.
+        // A pool has no `ownRecipient`, and no size limit.
         if let rule, let recipient = key.ownRecipient { tally = withoutHidden(tally, of: recipient, under: rule) }
 
         let kept = tally.kept(under: rule) + tally[.rejected]
@@ -50,15 +52,17 @@ struct UsageReportBuilder {
         return usage
     }
 
-    /// For each category that the size limit removes, replaces the recipient's amount with that in its window.
+    /// The tally without the messages that the rule's size limit hides. Readers see only those in the window, so for
+    /// each category that the limit removes, the window's amount replaces the recipient's.
     private func withoutHidden(_ tally: Tally, of recipient: ExactText, under rule: RetentionRule) -> Tally {
         var visible = tally
         for kind in WindowKind.allCases where ledger.windows.cutoff(kind, of: recipient, under: rule) > 0 {
             let key = WindowKey(kind: kind, recipient: recipient)
             guard let window = ledger.windows[key] else { continue }
-            // Messages in the window may have aged since it was last in place.
+            // `newer` is what the window held when it was last in place. Some of that may have aged since.
             let remaining = aged.map { $0.tallies[.window(key)] ?? Tally() } ?? window.newer
             for category in RetentionCategory.allCases where kind == .regular || category.isExpendable {
+                // Ask whether the limit removes this category, with a message that is too new to be removed by age.
                 let terms = RemovalTerms(sent: .latest, rule: rule, category: category)
                 let isRemovedIfDisplaced = terms.fate(at: nil, isDisplaced: true) != .kept
                 guard isRemovedIfDisplaced else { continue }
@@ -81,6 +85,7 @@ struct UsageReportBuilder {
 
     /// Shortens the report to its largest recipients.
     private mutating func keepLargest() {
+        // By descending size, and then by name.
         usage.recipients.sort { ($1.amount.bytes, $0.name) < ($0.amount.bytes, $1.name) }
         usage.recipients = Array(usage.recipients.prefix(StorageUsage.recipientsMax))
         guard usage.recipients.count == StorageUsage.recipientsMax, let smallest = usage.recipients.last else { return }
