@@ -59,7 +59,7 @@ struct UsageReportBuilder {
         for kind in WindowKind.allCases where ledger.windows.cutoff(kind, of: recipient, under: rule) > 0 {
             let key = WindowKey(kind: kind, recipient: recipient)
             guard let window = ledger.windows[key] else { continue }
-            // `newer` is what the window held when it was last in place. Some of that may have aged since.
+            // `newer` is what the window held when it was last full or in place. Some of that may have aged since.
             let remaining = aged.map { $0.tallies[.window(key)] ?? Tally() } ?? window.newer
             for category in RetentionCategory.allCases where kind == .regular || category.isExpendable {
                 // Ask whether the limit removes this category, with a message that is too new to be removed by age.
