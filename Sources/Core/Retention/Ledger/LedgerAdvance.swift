@@ -49,7 +49,9 @@ struct LedgerAdvance {
         oldRules = ChargeRules(old, precision: previous.precision)
         newRules = ChargeRules(new, precision: previous.precision)
         reader = ItemReader(LogContents(old.broker), in: log)
-        changes = LedgerChanges(talliesMax: tuning.talliesMax)
+        // Most entries change one tally, which usually exists already.
+        let entryCount = Int(new.broker.appliedIndex - previous.basis)
+        changes = LedgerChanges(talliesMax: tuning.talliesMax, expectedCount: min(entryCount, previous.tallies.count))
         effects = EntryEffects(after: old)
         guard canAdvance(to: new) else { throw NeedsRebuild() }
 

@@ -21,7 +21,11 @@ struct LedgerChanges {
     /// Marks an unused element of `plainSlots`.
     private static let noSlot: Int32 = -1
 
-    init(talliesMax: Int) { self.talliesMax = talliesMax }
+    /// - Parameter expectedCount: about how many tallies will change.
+    init(talliesMax: Int, expectedCount: Int = 0) {
+        self.talliesMax = talliesMax
+        if expectedCount > 0 { slots.reserveCapacity(expectedCount) }
+    }
 
     var count: Int { tallies.count }
 
@@ -30,8 +34,11 @@ struct LedgerChanges {
 
     func existingSlot(for key: TallyKey) -> Int? { slots[key] }
 
-    mutating func slot(for key: TallyKey) -> Int {
-        if let slot = slots[key] { return slot }
+    mutating func slot(for key: TallyKey) -> Int { slots[key] ?? addSlot(for: key) }
+
+    /// For a key that is known to have no slot, which saves a lookup.
+    mutating func addSlot(for key: TallyKey) -> Int {
+        assert(slots[key] == nil, "a tally has only one slot")
         slots[key] = tallies.count
         tallies.append((key, Tally()))
         return tallies.count - 1

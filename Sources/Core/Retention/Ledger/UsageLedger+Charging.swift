@@ -67,11 +67,11 @@ extension UsageLedger {
         let mayBePooled = isCrowded || hasOrdinaryPool || recipient.isJobResult
         if mayBePooled {
             let hasOwnTally = tallies[own] != nil
-            if hasOwnTally { return changes.slot(for: own) }
+            if hasOwnTally { return changes.addSlot(for: own) }
             if let slot = poolSlot(for: recipient, tallyCount: tallyCount, rules, &changes) { return slot }
         }
         changes.newCount += 1
-        return changes.slot(for: own)
+        return changes.addSlot(for: own)
     }
 
     /// The position of the pool in `changes`, for a recipient without a tally; nil if it gets a tally of its own.
@@ -87,9 +87,6 @@ extension UsageLedger {
         let isPoolInUse = tallies[pool] != nil
         let talliesMax = changes.talliesMax / (recipient.isJobResult ? Self.resultsDivisor : 1)
         guard isPoolInUse || tallyCount >= talliesMax else { return nil }
-        return changes.slot(for: pool)
+        return changes.addSlot(for: pool)
     }
-
-    /// Whether there is a pool for other recipients than those of job results. Its key would sort first.
-    private var hasOrdinaryPool: Bool { if case .pool? = tallies.first?.key { true } else { false } }
 }

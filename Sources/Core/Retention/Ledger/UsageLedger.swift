@@ -35,6 +35,8 @@ struct UsageLedger: Sendable {
     private(set) var tallies = SortedMap<TallyKey, Tally>()
     /// The number of `finished` messages in all tallies.
     private(set) var finishedCount = 0
+    /// Whether there is a pool for other recipients than those of job results.
+    private(set) var hasOrdinaryPool = false
     /// The last record that removed users' text from the state, which an erasure must then remove from the log.
     var lastErasableRecord: UInt64 = 0
     /// The messages that the tallies still lack.
@@ -92,6 +94,7 @@ struct UsageLedger: Sendable {
         self.tallies = tallies
         self.deadlines = deadlines
         finishedCount = tallies.reduce(0) { $0 + $1.value[.finished].messages }
+        updateHasOrdinaryPool()
     }
 
     // MARK: Reading
@@ -205,7 +208,7 @@ struct UsageLedger: Sendable {
         for (deadline, _) in deadlines where keys.contains(deadline.key) { deadlines.remove(deadline) }
     }
 
-    /// Changes one tally, removes it if that empties it, and keeps `finishedCount` and `dirtyRecipients` in step.
+    /// Changes one tally, removes it if that empties it, and updates the fields that follow from the tallies.
     private mutating func update(_ key: TallyKey, _ body: (inout Tally) -> Void) {
         var newlyFinished = 0
         let isComplete = recount.isIdle
@@ -219,6 +222,12 @@ struct UsageLedger: Sendable {
             return !tally.isEmpty
         }
         finishedCount += newlyFinished
+        if key.isPool { updateHasOrdinaryPool() }
         if let recipient = key.ownRecipient { markDirty(recipient) }
+    }
+
+    /// The key of such a pool would sort first.
+    private mutating func updateHasOrdinaryPool() {
+        hasOrdinaryPool = if case .pool? = tallies.first?.key { true } else { false }
     }
 }
