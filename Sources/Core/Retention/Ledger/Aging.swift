@@ -14,6 +14,9 @@ import TandemStorage
 ///
 /// The ledger does not store exact deadlines, so `advance` reads the messages whose exact deadlines are in that span.
 /// Timestamps ascend, so for each `maxAge` they are one range of ids.
+///
+/// For example, a `maxAge` of a week has a step of about two minutes. A message that is too old at 12:00:10 may have
+/// the rounded deadline 12:02:00, but the first `UsageUpdate` after 12:00:10 calls `advance`, which finishes it.
 struct Aging {
     /// A rounding of up to this many milliseconds needs no correction.
     static let toleratedStep: UInt64 = 2048
@@ -37,6 +40,7 @@ struct Aging {
     }
 
     /// Advances the ledger's `agedThrough` towards its time, as far as that reads about `bytesMax`.
+    /// Also sets its `nextAging`, the time from which `UsageTracker` starts updates for this purpose.
     func advance(_ ledger: inout UsageLedger, bytesMax: Int) throws {
         var reader = ItemReader(contents, in: log)
         var target = ledger.time
@@ -89,6 +93,7 @@ struct Aging {
             // The last rounded deadline that has passed.
             let passed = ledger.time / step * step
             let start = max(ledger.agedThrough, passed)
+            // A message that is due now still waits for the next rounded deadline, so that one must exist.
             guard start < target, ledger.hasDeadline(at: passed + step) else { return nil }
             let after = try lastID(reaching: lifetime, by: start, in: ledger)
             let last = try lastID(reaching: lifetime, by: target, in: ledger)
@@ -107,6 +112,7 @@ struct Aging {
 extension UsageLedger {
     /// Whether any tally has a deadline at exactly this time.
     fileprivate func hasDeadline(at time: UInt64) -> Bool {
+        // No deadline of this time sorts before this one.
         let lowest = Deadline(time: time, key: .pool(rule: ""), category: .unhandled)
         var later = deadlines.elements(after: lowest)
         return deadlines[lowest] != nil || later.next()?.key.time == time

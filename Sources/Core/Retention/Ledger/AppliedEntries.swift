@@ -2,16 +2,18 @@ import TandemRaft
 import TandemStorage
 
 /// Buffers the entries that were applied since a `UsageUpdate` was last due, so that the next one need not read them.
+/// `UsageTracker` appends to it, and replaces it with an empty one whenever an update is due.
 struct AppliedEntries {
-    /// Each run has consecutive entries.
+    /// The buffered entries, in log order. Each inner array has consecutive ones.
     private(set) var runs: [[Entry]] = []
     /// The size of all entries, including those that did not fit in `runs`.
     private var bytes = 0
 
+    /// An update reads the entries beyond this size from the log.
     private static let bufferedBytesMax = 8 << 20
     /// Bounds the memory that one update needs for its changes.
     private static let bytesPerUpdateMax = 16 << 20
-    /// The entries that make it worth visiting a tally again before the tick.
+    /// Changing one tally is worth it for this many bytes of new entries.
     private static let bytesPerTally = 2 << 10
 
     mutating func append(_ entries: [Entry]) {
@@ -19,9 +21,12 @@ struct AppliedEntries {
         for position in entries.indices { bytes += entries[position].payload.count + Entry.overhead }
     }
 
-    /// Whether an update should begin before the tick. That avoids reading the log, but costs more than the read if
-    /// it must visit many tallies again.
+    /// Whether an update should begin before the tick. It does once the buffer is half full, to avoid reading the log.
+    /// If updates change many tallies, fewer and larger ones are cheaper, so it then waits for more entries.
+    ///
+    /// - Parameter tallies: about how many existing tallies the last update changed.
     func isWorthEarlyUpdate(revisiting tallies: Int) -> Bool {
-        bytes >= min(max(tallies * Self.bytesPerTally, Self.bufferedBytesMax / 2), Self.bytesPerUpdateMax)
+        let worthwhileBytes = max(tallies * Self.bytesPerTally, Self.bufferedBytesMax / 2)
+        return bytes >= min(worthwhileBytes, Self.bytesPerUpdateMax)
     }
 }

@@ -1,11 +1,13 @@
 import Messaging
 
-/// What one stored item adds to the `UsageLedger`.
+/// What one stored item adds to the `UsageLedger`. `ChargeRules` computes it.
+///
+/// The ledger stores only sums. To subtract a charge, it reads the item again, and computes the same charge.
 struct Charge: Equatable {
     var recipient: ExactText
     var category: RetentionCategory
     var bytes: Int
-    /// When the message becomes `finished` without any further entry, in milliseconds since 1970.
+    /// When the message becomes `finished` without any further entry, in milliseconds since 1970, rounded up.
     var deadline: UInt64?
     /// The deadline before rounding, if it is that of a long `maxAge`. See `Aging`.
     var exactDeadline: UInt64?

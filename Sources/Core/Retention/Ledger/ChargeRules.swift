@@ -3,12 +3,18 @@ import TandemConsumers
 import TandemStateMachine
 
 /// Computes the charges of stored items, under one version of the state.
+///
+/// `MessageClassifier` gives the category. The deadline is the earliest of the message's expiry, its rule's `maxAge`
+/// and, once it is handled, its cleanup. It is rounded up to a multiple of a *step*: a lifetime of an hour usually has
+/// a step of 512 ms, so the messages that a recipient gets within half a second share one deadline.
 final class ChargeRules {
+    /// The messages that were deleted, but are still stored.
     let deleted: IDSet
     private let consumers: ConsumerState
     private let classifier: MessageClassifier
     /// Whether the policy has `maxBytes`, of which each recipient's unhandled messages get a share.
     private let hasShares: Bool
+    /// Whether any queue has `maxMessages` or `maxBytes`.
     private let hasLimitedQueue: Bool
     /// A deadline is rounded by at most `2^-precision` of the message's lifetime.
     private let precision: Int
@@ -17,6 +23,8 @@ final class ChargeRules {
 
     /// The smallest rounding step, in milliseconds.
     private static let stepMin: UInt64 = 128
+    /// A step is at most `eraseWithin` divided by this number.
+    private static let stepsPerErasure: UInt64 = 8
 
     init(_ state: ReplicatedState, precision: Int) {
         self.precision = precision
@@ -25,7 +33,7 @@ final class ChargeRules {
         classifier = MessageClassifier(state.consumers, state.broker.compaction.rules)
         hasShares = state.broker.retention?.maxBytes != nil
         hasLimitedQueue = state.consumers.hasLimitedQueue
-        stepMax = state.broker.compaction.options.eraseWithin.map { max(1, $0 / 8) }
+        stepMax = state.broker.compaction.options.eraseWithin.map { max(1, $0 / Self.stepsPerErasure) }
     }
 
     /// Nil for a record, unless it holds a scheduled message that is not due yet.
@@ -49,7 +57,8 @@ final class ChargeRules {
         // rule's `untilHandled` needs no recount.
         if terms.category == .handled, terms.cleanupAge != nil { end = earlier(end, terms.releasedAt) }
         guard let end else { return charge }
-        let step = step(forLifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
+        let lifetime = end - min(end, stamp.timestamp.millisecondsSinceEpoch)
+        let step = step(forLifetime: lifetime)
         charge.deadline = (end + step - 1) / step * step
         // `Aging` finds messages by their timestamps, so it can correct only a deadline that follows from `maxAge`.
         if step > Aging.toleratedStep, end == terms.tooOldAt { charge.exactDeadline = end }
@@ -63,12 +72,13 @@ final class ChargeRules {
         return !classifier.hasClaims || !classifier.keeping.mayClaim(charge.recipient)
     }
 
-    /// The pool that may count a recipient's messages; nil if a decision needs its own tally.
+    /// The pool that may count a recipient's messages; nil if a size limit, a queue or a share needs its own tally.
     func pool(of recipient: ExactText) -> TallyKey? {
         let rule = classifier.rules.rule(for: recipient.text)
-        // A prefix can cover millions of recipients. They need tallies only for shares of the policy's `maxBytes`.
         let hasShare = hasShares && rule == nil
         if let rule, rule.limitsSize { return nil }
+        // A queue's recipient has its own tally if the filter names it. A prefix can cover millions of recipients, so
+        // those get tallies only for their shares of the policy's `maxBytes`.
         if classifier.keeping.include(recipient, byName: !hasShare) { return nil }
         return .pool(of: recipient, under: rule)
     }

@@ -6,6 +6,11 @@ import TandemStateMachine
 ///
 /// An entry can remove messages (`removals`), name single ones as an ack does (`touchedRanges`), or concern whole
 /// recipients by changing a rule (`ruleNames`) or a consumer (`changedClaims`).
+///
+/// A consumer's *claim* (`KeepClaim`) is its effect on categories: its filter, its `keep` and cleanup, and how far it
+/// has got. A consumer that can neither protect nor hold a message has none.
+///
+/// `LedgerAdvance` calls `collect` for the entries, then `changedClaims`, and reads `touchedRanges` last.
 struct EntryEffects {
     /// The state before the entries.
     private let old: ReplicatedState
@@ -20,7 +25,8 @@ struct EntryEffects {
     private var jumpedConsumers: Set<ExactText> = []
     /// A cache of whether each consumer claims messages. Only then can its acks change their category.
     private var isClaiming: [ExactText: Bool] = [:]
-    /// A consumer's earlier filter can still claim messages. These timestamps identify those that came or went.
+    /// The *former filters* that came or went, each identified by the time when it ended. After a consumer's filter
+    /// has changed, the former one still covers the earlier messages.
     private var formerFilters: [HybridTimestamp] = []
     /// The queues with a size limit whose claims have changed, each with the id from which to recount it.
     private(set) var changedQueues: [ExactText: UInt64] = [:]
@@ -56,7 +62,9 @@ struct EntryEffects {
         case .addFormerFilter(let former): formerFilters.append(former.ended)
         case .removeFormerFilter(let ended): formerFilters.append(ended)
         case .deleteMessage(let id): touch([id])
+        // The number of a schedule is the id of its record.
         case .unschedule(let numbers): touch(numbers)
+        // Periods are part of the filter.
         case .setPeriods(let name, _, _): changedConsumers.insert(name)
         case .define(let consumer): changedConsumers.insert(consumer.name)
         case .remove(let name), .seek(let name, _), .ackThrough(let name, _):
@@ -121,6 +129,7 @@ struct EntryEffects {
         bytesMax: Int
     ) -> Bool {
         guard before.terms == after.terms else { return false }
+        // Only `first...last` can differ. In both states, earlier ids are handled, and later ones are unread or new.
         let first = min(before.handledThrough, after.handledThrough) + 1
         let last = min(max(before.unreadAfter, after.unreadAfter), old.broker.appliedIndex)
         // A consumer that has not jumped has closed each message by its id, which has touched it already.

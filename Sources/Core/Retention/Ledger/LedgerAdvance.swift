@@ -9,6 +9,9 @@ import TandemStorage
 ///
 /// Such a message is *touched*: its charge under the old state is subtracted, and that under the new state is added.
 /// The result therefore does not depend on how many entries concern it, or in which order.
+///
+/// For example, entry 50 acks job 42. The advance reads message 42, subtracts it as `unhandled`, and adds it as
+/// `handled`. The initializer does all the work, in four numbered steps, and `UsageUpdate` takes `ledger` from it.
 struct LedgerAdvance {
     /// Thrown if counting all messages again is the cheaper or the only way.
     struct NeedsRebuild: Error {}
@@ -26,11 +29,17 @@ struct LedgerAdvance {
     private let newRules: ChargeRules
     /// Reads under the old state. The log is not trimmed beyond what that state needs.
     private let reader: ItemReader
+    /// The charges to add and subtract in step 4.
     private var changes: LedgerChanges
+    /// What the new entries mean for earlier messages.
     private var effects: EntryEffects
 
     /// The most bytes that one read of new entries takes.
     private static let readStep = 1 << 20
+    /// An advance may read this many times `tuning.readBytes`.
+    private static let readsMax = 16
+    /// A reclassification may list messages for `bytesMax` divided by this number.
+    private static let reclassificationDivisor = 4
 
     /// - Parameter applied: slices of the new entries, in log order. Those that are missing are read from the log.
     init(
@@ -59,7 +68,8 @@ struct LedgerAdvance {
         try readEntries(through: LogIndex(new.broker.appliedIndex), applied: applied)
 
         // 2. Find the earlier messages that changed consumers and rules affect.
-        var reclassification = Reclassification(of: previous, to: new, reader, search, bytesMax: bytesMax / 4)
+        let listedBytesMax = bytesMax / Self.reclassificationDivisor
+        var reclassification = Reclassification(of: previous, to: new, reader, search, bytesMax: listedBytesMax)
         let changedClaims = effects.changedClaims(in: new, reader, bytesMax: tuning.readBytes)
         for filter in changedClaims { reclassification.addClaim(on: filter) }
         for name in effects.ruleNames.sorted() { reclassification.addRule(name) }
@@ -78,6 +88,7 @@ struct LedgerAdvance {
         markRecipientsOfChangedRules(in: previous)
     }
 
+    /// False if the deadlines must be rounded differently, or if the new entries are too many.
     private func canAdvance(to new: ReplicatedState) -> Bool {
         // `eraseWithin` decides how all deadlines are rounded.
         let keepsRounding = old.broker.compaction.options.eraseWithin == new.broker.compaction.options.eraseWithin
@@ -108,7 +119,7 @@ struct LedgerAdvance {
     }
 
     /// Bounds the time of one advance, because it can't be interrupted. Beyond it, a rebuild works in steps.
-    private var bytesMax: Int { 16 * tuning.readBytes }
+    private var bytesMax: Int { Self.readsMax * tuning.readBytes }
 
     /// Charges an item of the new entries. `.minus` cancels that.
     private mutating func chargeNew(_ id: UInt64, _ payload: [UInt8], sign: Charge.Sign) throws {
@@ -124,6 +135,7 @@ struct LedgerAdvance {
         var next = LogIndex(old.broker.appliedIndex + 1)
         var slices = applied[...]
         while next <= last {
+            // The entries before the next slice must be read from the log.
             let lastOnDisk = slices.first?.first?.index.previous ?? last
             let isInMemory = next > lastOnDisk
             let entries =
@@ -139,8 +151,10 @@ struct LedgerAdvance {
         }
     }
 
+    /// Charges a message, passes a directive or a carry to `effects`, and does both for a consumer record.
     private mutating func read(_ entry: Entry, id: UInt64) throws {
         assert(entry.index.rawValue == id, "the new entries are consecutive")
+        // An entry with `payloadElsewhere` has no content, as on a witness.
         let isStoredMessage = if case .command = entry.kind { !entry.payloadElsewhere } else { false }
         // The fast path: most messages are charged without being decoded.
         if isStoredMessage, !newRules.deleted.contains(id), try changes.addIfPlain(entry.payload) { return }
@@ -174,7 +188,7 @@ struct LedgerAdvance {
         }
     }
 
-    /// Replaces the charge of each touched message that is still stored.
+    /// Replaces the charge of each touched message that is still stored. Also finds `firstReleased`.
     private mutating func rechargeTouched(in new: ReplicatedState, reclassified: Set<UInt64>) throws {
         var reader = reader
         for ids in effects.touchedRanges {

@@ -1,6 +1,9 @@
 import Messaging
 
 /// Charges that are collected for one call of `UsageLedger.apply`, so that each tally is looked up only once.
+///
+/// The methods in `UsageLedger+Charging.swift` choose the tally, get its `slot`, and `add` the charge there. A thousand
+/// messages to one recipient thus become one change of its tally.
 struct LedgerChanges {
     /// What to add to each tally. A position in this array is called a *slot*.
     private(set) var tallies: [(key: TallyKey, change: Tally)] = []
@@ -9,7 +12,7 @@ struct LedgerChanges {
     private(set) var deadlines: [UsageLedger.Deadline: Amount] = [:]
     /// The size of all charges, whether added or subtracted.
     private(set) var bytes = 0
-    /// An upper bound for the tallies that the ledger does not have yet.
+    /// At most this many recipients' tallies are new to the ledger. They count towards `talliesMax`.
     var newCount = 0
     /// The number of tallies above which new recipients go into pools.
     let talliesMax: Int
@@ -17,6 +20,7 @@ struct LedgerChanges {
     /// of a batch need no decoding. See `ChargeRules.isPlain`. Empty until it has a slot.
     private var plainSlots: [Int32] = []
 
+    /// `plainSlots` has `2^bucketBits` elements. A recipient replaces an earlier one in the same bucket.
     private static let bucketBits = 16
     /// Marks an unused element of `plainSlots`.
     private static let noSlot: Int32 = -1
@@ -59,6 +63,7 @@ struct LedgerChanges {
 
     // MARK: The fast path for plain messages
 
+    /// Lets `addIfPlain` count the next messages of this recipient in this slot.
     mutating func markPlain(_ slot: Int, of recipient: ExactText) {
         if plainSlots.isEmpty { plainSlots = Array(repeating: Self.noSlot, count: 1 << Self.bucketBits) }
         plainSlots[Self.bucket(of: recipient.text.utf8)] = Int32(slot)
@@ -77,6 +82,7 @@ struct LedgerChanges {
         return true
     }
 
+    /// A position in `plainSlots`: the top bits of a cheap multiplicative hash.
     private static func bucket(of name: some Sequence<UInt8>) -> Int {
         let hash = name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 }
         return Int(hash >> (64 - bucketBits))

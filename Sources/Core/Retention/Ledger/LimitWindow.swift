@@ -11,12 +11,15 @@ import TandemStateMachine
 ///
 /// The window has a secondary tally, so moving it reads only the messages that enter or leave. It is *in place* when it
 /// just fills the limit. That place depends on the stored messages alone, and is therefore the same on every node.
+///
+/// A window is *closed* when a recount or `WindowUpdate` has emptied its tally. It then grows again from the newest
+/// message, and readers keep its last `cutoff` meanwhile.
 struct LimitWindow: Sendable {
     /// The window has the recipient's messages after this id. Nil while it is closed, and has none.
     var after: UInt64?
     /// The value of `after` when the window was last full or in place. Readers use this one.
     var cutoff: UInt64 = 0
-    /// The window's tally at that moment.
+    /// The window's tally at that moment: the messages that are newer than `cutoff`.
     var newer = Tally()
 
     func contains(_ id: UInt64) -> Bool {
@@ -25,6 +28,7 @@ struct LimitWindow: Sendable {
     }
 }
 
+// The cutoffs that readers use. `RuleLimits` has a copy of the ledger's windows.
 extension SortedMap<WindowKey, LimitWindow> {
     /// The id through which newer messages displace those of a recipient; 0 for none. The rule may be newer than the
     /// window, so the cutoff counts only if the messages after it fill the current limit.
@@ -55,7 +59,7 @@ extension UsageLedger {
         return windowKeys(of: recipient).filter { windows[$0]?.contains(id) ?? false }
     }
 
-    /// The queues in which a message takes space; none if a window has hidden it.
+    /// The queues in which a job takes space; none if its recipient's rule has dropped it.
     func queues(counting charge: Charge, of id: UInt64) -> [TallyKey] {
         guard !charge.queues.isEmpty else { return [] }
         let isDropped = id <= (droppedThrough[charge.recipient] ?? 0)
@@ -73,10 +77,10 @@ extension UsageLedger {
     /// Schedules an update of a recipient's windows after a change of its tally or its rule.
     mutating func markDirty(_ recipient: ExactText) {
         guard state.broker.compaction.rules.hasLimits || !windows.isEmpty else { return }
-        if isFull(recipient) || !windowKeys(of: recipient).isEmpty { dirtyRecipients.set(recipient, ()) }
+        if needsAnyWindow(recipient) || !windowKeys(of: recipient).isEmpty { dirtyRecipients.set(recipient, ()) }
     }
 
-    private func isFull(_ recipient: ExactText) -> Bool {
+    private func needsAnyWindow(_ recipient: ExactText) -> Bool {
         guard let rule = rule(for: recipient) else { return false }
         return WindowKind.allCases.contains { needsWindow(WindowKey(kind: $0, recipient: recipient), under: rule) }
     }

@@ -1,6 +1,7 @@
 package import Messaging
 
-/// Why a quota refuses a write.
+/// Why a quota refuses a write. If a recipient is full, the case names the category that takes the most
+/// space, so that the error can suggest a remedy.
 package enum QuotaRefusal: Hashable, Sendable {
     /// The write alone exceeds the quota.
     case oversizedWrite

@@ -4,8 +4,10 @@ import TandemConsumers
 import TandemRaft
 import TandemStateMachine
 
-/// Refuses writes for recipients and queues that are full. Each holds what the `UsageLedger` has counted, plus the
-/// proposals that the ledger does not include yet.
+/// Refuses writes for recipients and queues that are full. The primary calls `check` before it appends a write to the
+/// log, and `recordProposed` afterwards. A write fits if this sum is within the quota:
+///
+///     the tally in the ledger + the proposals that the ledger lacks (`recentTotals`) + the write (`Demand`)
 ///
 /// The ledger lags behind the log. If that could change a verdict, `check` requests an update and answers `unknown`,
 /// and the replica holds the write until then.
@@ -23,12 +25,13 @@ final class Quotas: RetentionComponent {
 
     let context: RetentionContext
     private let usage: UsageTracker
+    /// Knows the index of the last entry that changed a rule or a `keep` consumer.
     private let fence: RemovalFence
     private(set) var refusedWrites = 0
     /// When a write was last refused, for up to `refusalsMax` recipients.
     private(set) var refusals: [ExactText: Instant] = [:]
 
-    /// The term to which the remaining state belongs.
+    /// The Raft term to which the fields below belong. A new term resets them.
     private var term: Term?
     /// The proposals after the ledger's basis, and their totals.
     private var recent: Deque<(lastID: UInt64, key: TallyKey, amount: Amount)> = []
@@ -37,7 +40,7 @@ final class Quotas: RetentionComponent {
     private var lastChange: UInt64 = 0
     /// `recent` may lack the entries up to this index, because they were proposed before that change was applied.
     private var unrecordedThrough: UInt64 = 0
-    /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`.
+    /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`. The cleaner sets it.
     var beyondShare: Set<ExactText> = []
 
     /// How long `refusals` lists a recipient.
@@ -80,7 +83,7 @@ final class Quotas: RetentionComponent {
             let proposed = recentTotals[key] ?? .zero
             let total = tally.kept(under: rule) + proposed + amount
             guard isOver(total, in: key, under: rule) else {
-                // The write fits, unless the ledger is incomplete.
+                // The write fits, unless the sum is too low: a recount has emptied the tally, or entries are missing.
                 isUnknown = usage.expediteRecount(of: key) || lacksEntries() || isUnknown
                 continue
             }
@@ -112,6 +115,7 @@ final class Quotas: RetentionComponent {
         let change = max(fence.lastRuleChange, consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
         let isNewlyApplied = change != lastChange && change <= appliedIndex
         if isNewlyApplied {
+            // `recordProposed` may have skipped any entry so far, because the quota did not exist yet.
             lastChange = change
             unrecordedThrough = node.lastIndex.rawValue
         }
@@ -126,6 +130,7 @@ final class Quotas: RetentionComponent {
 
     /// Names the largest category of a full recipient, so that the error can suggest a remedy.
     private static func cause(of tally: Tally, _ proposed: Amount, under rule: RetentionRule) -> QuotaRefusal {
+        // Compare in the unit of the limit.
         func size(_ category: RetentionCategory) -> Int {
             rule.limits.maxMessages == nil ? tally[category].bytes : tally[category].messages
         }
@@ -183,6 +188,7 @@ final class Quotas: RetentionComponent {
             }
             add(to: .recipient(recipient), under: broker.compaction.rules.rule(for: recipient.text))
             for name in consumers.limitedQueues(receiving: envelope) {
+                // A queue's own limits are checked like a rule that refuses senders.
                 var quota = RetentionRule(name: name, recipient: recipient, isPrefix: false)
                 quota.limits = consumers.sizeLimits(of: name) ?? RetentionPolicy()
                 quota.whenFull = .refuse

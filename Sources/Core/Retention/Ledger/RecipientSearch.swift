@@ -2,13 +2,14 @@ package import Messaging
 package import TandemStorage
 
 /// Finds the messages of some recipients without reading all others. A node uses its message index.
+/// `Reclassification` calls `ids`, and `WindowUpdate` calls `messages`.
 package protocol RecipientSearch {
     /// The ids of all stored messages that match, including the expired and deleted ones. Nil if there are more than
     /// `limit`, or if they can't be found quickly.
     func ids(matching filter: MessageFilter, in contents: LogContents, through: UInt64, limit: Int) -> [UInt64]?
 
     /// The first stored messages of a recipient in a range, including the expired and deleted ones, and the last id
-    /// that was checked. Nil if they can't be found now.
+    /// that was checked, after which the next search continues. Nil if they can't be found now.
     func messages(
         to recipient: ExactText,
         among ids: ClosedRange<UInt64>,
@@ -18,7 +19,7 @@ package protocol RecipientSearch {
     ) -> (found: [EncodedMessage], checked: UInt64)?
 }
 
-/// Stands in for the message index in the simulator and in tests.
+/// Stands in for the message index in the simulator and in tests. It reads every item in the range.
 package struct ScanningSearch: RecipientSearch {
     private let log: SegmentedLog
 

@@ -4,6 +4,11 @@ import TandemStateMachine
 
 /// What a ledger must count again because consumers, rules or the policy have changed for whole recipients. If these
 /// have few messages, the reclassification lists them. Otherwise it names the tallies for a `Recount`.
+///
+/// For example, a new queue for `mail` turns that recipient's `unclaimed` messages into `unhandled` ones. With 100
+/// messages, their ids go into `ids`. With a million, `mail` goes into `staleRecipients`.
+///
+/// `LedgerAdvance` calls `addClaim` and `addRule` for each change, and then reads the three results.
 struct Reclassification {
     /// The messages whose charges or tallies may have changed.
     private(set) var ids: Set<UInt64> = []
@@ -12,13 +17,16 @@ struct Reclassification {
     /// Whether the pools need a recount.
     private(set) var hasStalePools = false
 
+    /// The ledger before the changes.
     private let ledger: UsageLedger
+    /// The state after them.
     private let new: ReplicatedState
     private let reader: ItemReader
     private let search: (any RecipientSearch)?
     /// How much more the listed messages may cost to read.
     private var bytesLeft: Int
 
+    /// The most messages that are listed for one filter.
     private static let idsMax = 10_000
 
     init(
@@ -49,6 +57,7 @@ struct Reclassification {
         let after = new.broker.compaction.rules
         guard before[name] != after[name] else { return }
         let states = [ledger.state.consumers, new.consumers]
+        // The rule before and after the change. A new or removed rule has only one version.
         let versions = [before[name], after[name]].compactMap { $0 }
         // Whether the rule exists before and after, for the same recipients. One version then stands for both.
         let keepsScope = before[name]?.filter == after[name]?.filter
@@ -64,6 +73,10 @@ struct Reclassification {
     }
 
     /// Lists the messages of a filter if they are few, and otherwise marks their tallies as stale.
+    ///
+    /// - Parameters:
+    ///   - recipients: the affected recipients that have tallies of their own.
+    ///   - affectsPools: whether pooled recipients can be affected too.
     private mutating func add(_ filter: MessageFilter, recipients: [ExactText], affectsPools: Bool) {
         let pools = affectsPools && !hasStalePools ? pools(matching: filter) : []
         guard !recipients.isEmpty || !pools.isEmpty else { return }
@@ -83,7 +96,8 @@ struct Reclassification {
         return filter.recipientNames.map(ledger.key).filter(\.isPool).compactMap { ledger.tallies[$0] }
     }
 
-    /// Returns false if the messages are unknown or too many. Those that the new state has removed are not needed.
+    /// Adds the filter's messages and these records to `ids`. Returns false if they are unknown or too many. Messages
+    /// that the new state has removed are not needed.
     private mutating func listMessages(matching filter: MessageFilter, and records: [UInt64]) -> Bool {
         guard bytesLeft > 0 else { return false }
         let contents = LogContents(new.broker)

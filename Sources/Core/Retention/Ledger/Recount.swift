@@ -5,13 +5,19 @@ import Messaging
 /// A new ledger must count all stored messages. Later, some changes affect too many messages to follow one by one: for
 /// example a new `keep` consumer for existing messages. The ledger then resets the tallies concerned, and counts them
 /// again. Meanwhile these tallies are too low, so a quota or a limit never acts too early.
+///
+/// A reset tally first *waits* (`add`). Then one scan takes all waiting tallies (`begin`), and reads the log in parts:
+///
+///     counted by the scan │ not counted yet │ newer than the reset, so counted as usual ──▶ ids
+///                     `cursor`            `end`
 struct Recount: Sendable {
     /// The tallies that a scan fills.
     fileprivate enum Scope {
-        /// Each has the last id to count.
+        /// These tallies, each with the last id to count.
         case only([TallyKey: UInt64])
         /// For a recount of the pools. Their recipients are unknown, so the scope lists the tallies to skip.
         case allExcept(Set<TallyKey>)
+        /// For a rebuild.
         case all
     }
 
@@ -43,7 +49,7 @@ struct Recount: Sendable {
 
     init() {}
 
-    /// Counts all messages up to an id, except those of the exempt recipients.
+    /// Counts all messages up to an id, except those of the exempt tallies. Without `exempt`, this is a rebuild.
     init(through end: UInt64, except exempt: Set<TallyKey>? = nil) {
         scan = Scan(cursor: 0, end: end, scope: exempt.map { .allExcept($0) } ?? .all)
     }
@@ -71,6 +77,8 @@ struct Recount: Sendable {
     }
 
     /// Records that a tally was reset while `last` was the last entry.
+    ///
+    /// - Parameter firstID: the tally has no earlier message, so the scan can begin there.
     mutating func add(_ key: TallyKey, firstID: UInt64, through last: UInt64) {
         // The `firstID` of an incomplete tally ignores the messages that the current scan has yet to reach.
         if let scan, covers(key) { waitingAfter = min(waitingAfter, scan.cursor) }

@@ -3,6 +3,9 @@ import TandemConsumers
 
 /// The parts of a rule that decide the categories and deadlines of a recipient's messages. If they change, the ledger
 /// must count those messages again.
+///
+/// `Reclassification` compares the effects before and after a change of a rule. A new `maxAge` makes them differ. A
+/// higher `maxMessages` does not.
 struct RuleEffect: Equatable {
     private let maxAge: UInt64?
     /// Whether a message can be `held`.

@@ -31,13 +31,13 @@ struct Amount: AdditiveArithmetic, Hashable, Sendable {
 
 /// The amounts of some stored messages, by category. A `TallyKey` says which messages.
 struct Tally: Sendable {
-    /// Most tallies have only one category, which needs no array.
+    /// The only category with its amount, while `amounts` is empty. Most tallies have just one, and need no array.
     private var sole = (amount: Amount.zero, category: RetentionCategory.unclaimed)
     /// Empty, or one for each `RetentionCategory`. It then replaces `sole`.
     private var amounts: [Amount] = []
     /// No counted message has a lower id.
     var firstID = UInt64.max
-    /// The ledger's `version` when the amounts last changed.
+    /// The ledger's `version` when the amounts last changed. It tells the cleaner whether a tally has changed.
     var version: UInt64 = 0
 
     var isEmpty: Bool { amounts.isEmpty && sole.amount == .zero }

@@ -1,6 +1,7 @@
 import Messaging
 
-// A key in the file `usage` is a recipient, or a name after a tag.
+// Converts a `TallyKey` to and from its text in the file `usage`. A recipient is saved as it is, and any other key as a
+// tag and a name: `.recipient("mail")` is "mail", and `.queue("mail")` is "\u{2}mail".
 extension TallyKey {
     /// The first byte of a saved key. No recipient begins with one of these control characters.
     private enum Tag: UInt8 {

@@ -2,7 +2,7 @@ import Messaging
 
 /// Says which messages a `Tally` counts. The ledger relies on the order of the cases to find all pools at once.
 enum TallyKey: Comparable, Hashable, Sendable {
-    /// The recipients under this rule that have no tally of their own. `policyName` stands for the policy.
+    /// The recipients under this rule that have no tally of their own. The empty `policyName` stands for the policy.
     case pool(rule: ExactText)
     /// The same for the recipients of job results (`QUEUE.results.ID`), which are many and short-lived.
     case resultPool(rule: ExactText)

@@ -4,6 +4,7 @@ import TandemStateMachine
 package import TandemStorage
 
 // Checks a ledger for the simulator and tests: counts the whole log again in a simpler way, and compares the results.
+// The primary tallies are compared with what the cleaner would keep, and the secondary ones with fresh charges.
 
 extension UsageUpdate.Result {
     /// The index of the last entry that the ledger includes.
@@ -20,6 +21,7 @@ extension UsageLedger {
     /// What is compared for each primary tally.
     private struct Figures: Equatable {
         var stored = Amount()
+        /// The messages that the cleaner would keep if no size limit applied.
         var kept = Amount()
         var expendable = Amount()
         var unhandled = Amount()
@@ -79,6 +81,7 @@ extension UsageLedger {
             let schedule = verdict.fate == .kept ? try Schedule(record: payload) : nil
             guard let name = try Command.parties(of: payload)?.recipient ?? schedule?.recipient else { return }
             let recipient = ExactText(name)
+            // A recipient that must not be pooled is expected in its own tally, wherever the ledger has put it.
             let key = rules.pool(of: recipient) == nil ? TallyKey.recipient(recipient) : key(of: recipient)
             figures[key, default: Figures()].stored += amount
             if schedule != nil { figures[key]?.scheduled += amount }

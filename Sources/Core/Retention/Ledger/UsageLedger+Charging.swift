@@ -4,6 +4,10 @@ import TandemStateMachine
 
 // Chooses the tallies that a charge belongs in: one primary tally, and any number of secondary ones. These methods
 // only collect the charge in a `LedgerChanges`. The ledger changes when it applies them.
+//
+// A *slot* is the position of a tally in the `LedgerChanges`. A recipient keeps the primary tally that it has. A new
+// one gets its own, until its pool is in use or the ledger has `talliesMax` tallies. From then on it joins the pool,
+// if `ChargeRules.pool` allows that.
 extension UsageLedger {
     /// The recipients of job results (`QUEUE.results.ID`) are many and short-lived. They get tallies of their own only
     /// below `talliesMax` divided by this number, so that they displace no other recipient.
@@ -19,6 +23,7 @@ extension UsageLedger {
     ) {
         let slot = slot(for: charge.recipient, rules, &changes)
         changes.add(charge, of: id, sign: sign, hasEnded: hasEnded(charge), in: slot)
+        // The fast path for the recipient's next messages changes only this slot, so it can't serve a window.
         guard rules.isPlain(charge), windowKeys(of: charge.recipient).isEmpty else { return }
         changes.markPlain(slot, of: charge.recipient)
     }

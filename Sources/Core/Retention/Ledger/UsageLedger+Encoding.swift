@@ -3,14 +3,15 @@ import TandemCoding
 import TandemConsumers
 import TandemStateMachine
 
-/// The encoding of a complete ledger. It is derived data, so a release may change it together with the first byte.
+/// The encoding of a complete ledger in the file `usage`. It is derived data, so a release may change it together with
+/// the first byte. The numbers in parentheses are sizes in bytes, and an amount is messages (8) and bytes (8).
 ///
 /// ```
 /// 5 │ precision (1) │ agedThrough (8) │ time (8) │ lastErasableRecord (8)
 /// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each category (1), their amounts
 /// deadlines   count (8), each: time (8), key, category (1), amount
 /// windows     count (8), each: key, after (8)
-/// dropped     count (8), each: recipient, id (8)
+/// dropped     count (8), each: recipient, the id through which its rule drops its jobs (8)
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
@@ -58,6 +59,7 @@ extension UsageLedger {
             bytes.append(deadline.category.rawValue)
             bytes.append(amount)
         }
+        // A window without a tally is empty, and opens again after a restart if it is needed.
         let openWindows = windows.filter { tallies[.window($0.key)] != nil }
         bytes.append(ids: openWindows.map { (TallyKey.window($0.key).savedText, $0.value.after ?? 0) })
         bytes.append(ids: droppedThrough.map { ($0.key.text, $0.value) })
@@ -153,6 +155,7 @@ extension UsageLedger {
         resetAll { key, tally in
             guard let recipient = key.ownRecipient else { return false }
             let effect = RuleEffect(on: recipient, rules: state.broker.compaction.rules, [state.consumers])
+            // An earlier release may have counted `rejected` messages as `unclaimed`.
             let mayHaveRejected = effect.mayReject && tally[.unclaimed].messages > 0
             let isNeverPooled = rules.pool(of: recipient) == nil
             return isNeverPooled && !mayHaveRejected && !recipient.isJobResult

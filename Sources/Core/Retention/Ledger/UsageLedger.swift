@@ -8,7 +8,7 @@ import TandemStateMachine
 /// `recount` has yet to count. `UsageUpdate` keeps it true when the state advances. Copying a ledger is cheap.
 ///
 /// All counted messages of a recipient are in one primary tally: its own if it has one, and otherwise its pool. It
-/// always has its own if a decision needs that. Others get one only while there are few tallies, for the usage report.
+/// always has its own if a limit needs that. Others get one only while there are few tallies, for the usage report.
 ///
 /// To change the tallies, collect charges in a `LedgerChanges` (`UsageLedger+Charging.swift`), and then `apply` them.
 /// Only passing deadlines and resets change them directly.
@@ -24,7 +24,7 @@ struct UsageLedger: Sendable {
         }
     }
 
-    /// The `precision` of a new ledger.
+    /// The `precision` of a new ledger. It rounds a deadline by at most 1/4096 of the message's lifetime.
     static let precisionMax = 12
 
     // MARK: Tallies
@@ -67,7 +67,7 @@ struct UsageLedger: Sendable {
     var droppedThrough = SortedMap<ExactText, UInt64>()
     /// The recipients whose windows may have to open, move or end.
     var dirtyRecipients = SortedMap<ExactText, Void>()
-    /// The last dirty recipient that `WindowUpdate` has visited; nil if it has visited all.
+    /// The dirty recipient after which the next `WindowUpdate` continues; nil if the last one has visited all.
     var windowCursor: ExactText?
 
     // MARK: Creating
@@ -139,6 +139,7 @@ struct UsageLedger: Sendable {
     func recipients(matching filter: MessageFilter) -> [ExactText] {
         guard filter.recipientNames.isEmpty else { return filter.recipientNames.filter { tally(of: $0) != nil } }
         let prefix = filter.recipientPrefix ?? ""
+        // The names with a prefix are adjacent in `tallies`, and begin with the prefix itself.
         var found = tally(of: prefix) == nil ? [] : [prefix]
         for (key, _) in tallies.elements(after: .recipient(prefix)) {
             guard let recipient = key.ownRecipient, recipient.hasPrefix(prefix) else { break }
@@ -183,7 +184,7 @@ struct UsageLedger: Sendable {
         removeTallies(keys)
     }
 
-    /// Empties the pools, and all other tallies except those that are complete and exempt.
+    /// Empties the pools, and all other tallies except those that are complete and exempt. A recount fills them again.
     mutating func resetAll(except isExempt: (TallyKey, Tally) -> Bool) {
         var exempt: Set<TallyKey> = []
         var others: Set<TallyKey> = []

@@ -8,13 +8,20 @@ import TandemStorage
 ///
 /// At most one `UsageUpdate` is in flight. One begins with each tick, after many entries, and when a quota or
 /// a trim waits for it. None begins while nothing has changed.
+///
+///     makeUpdateDue (a *periodic* update) ─┐
+///     refresh (a *requested* update) ──────┼─▶ check ─▶ begin ─▶ `UsageUpdate` on a disk thread ─▶ finish
+///     offer (many new entries) ────────────┘
+///
+/// The replica calls `check` in each turn. `RetentionComponent` provides `host`, `now`, `tuning` and the applied state.
 final class UsageTracker: RetentionComponent {
     let context: RetentionContext
-    /// The result of the last update.
+    /// The result of the last update, with the ledger. It is not a Raft snapshot.
     private var snapshot: UsageUpdate.Snapshot?
     private var isUpdating = false
     /// Whether a periodic update should begin.
     private var isDue = true
+    /// The new entries for the next update.
     private var applied = AppliedEntries()
     /// About how many existing tallies the last update changed.
     private var revisitedTallies = 0
@@ -32,7 +39,7 @@ final class UsageTracker: RetentionComponent {
     private var nextRecount = Instant.zero
     private var nextSave = Instant.zero
     private let displacement: DisplacementDelay
-    /// Whether the current round of `WindowUpdate`s must be followed by another.
+    /// Whether a window is not in place yet, so that another round over all dirty recipients must follow this one.
     private var hasMovingWindow = false
     /// The first message that the policy may newly remove, because no `keep` consumer protects it any more.
     /// The cleaner clears it.
@@ -42,6 +49,8 @@ final class UsageTracker: RetentionComponent {
     private static let overdueMax = 2000
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
     private static let recountWait = Duration.seconds(1)
+    /// A recount pauses like a scan of its bytes divided by this number, so it may use ten times as much CPU.
+    private static let recountPauseDivisor = 10
 
     init(_ context: RetentionContext) {
         self.context = context
@@ -64,7 +73,8 @@ final class UsageTracker: RetentionComponent {
     /// Whether some windows may have to move.
     var hasDirtyRecipients: Bool { !(ledger?.dirtyRecipients.isEmpty ?? true) }
 
-    /// Whether this node keeps a ledger, and can read the messages of the applied state.
+    /// Whether this node keeps a ledger, and can read the messages of the applied state. After a Raft snapshot, it
+    /// can do that only once it has applied the awaited carry.
     private var isTracking: Bool { isEnabled && !host.isWitness && broker.awaitedCarry == nil }
 
     /// The index through which the log may be trimmed, because no update will read those entries.
@@ -102,6 +112,7 @@ final class UsageTracker: RetentionComponent {
         return tally.kept(under: rule)
     }
 
+    /// Whether the ledger lacks applied entries, or has deadlines that have passed.
     private var isBehind: Bool {
         guard let ledger else { return true }
         return ledger.basis < appliedIndex || ledger.hasDeadline(by: host.trustedTime)
@@ -115,7 +126,7 @@ final class UsageTracker: RetentionComponent {
     /// Buffers consecutive entries that were just applied.
     func offer(_ entries: [Entry]) { applied.append(entries) }
 
-    /// Called when a snapshot replaces the state, because it may have another history.
+    /// Called when a Raft snapshot replaces the state, because it may have another history.
     func discardOffered() { applied = AppliedEntries() }
 
     /// Updates the ledger as soon as possible.
@@ -167,7 +178,8 @@ final class UsageTracker: RetentionComponent {
         return isBehind || canRecount || canSave || canMove || canAge
     }
 
-    /// Returns whether the update was a periodic one.
+    /// Takes the result of the update in flight, and plans the next. Returns false if a quota had requested the
+    /// update, or if it has failed.
     ///
     /// - Parameter result: nil if the log could not be read. The next tick retries.
     func finish(_ result: UsageUpdate.Result?) -> Bool {
@@ -186,7 +198,7 @@ final class UsageTracker: RetentionComponent {
         // Pause in proportion to the work done.
         let options = ledger.state.broker.compaction.options
         if let bytes = result.recountedBytes {
-            nextRecount = now + tuning.pause(afterScanOf: bytes / 10, under: options)
+            nextRecount = now + tuning.pause(afterScanOf: bytes / Self.recountPauseDivisor, under: options)
         }
         if let bytes = result.savedBytes { nextSave = now + tuning.pause(afterScanOf: bytes, under: options) }
 

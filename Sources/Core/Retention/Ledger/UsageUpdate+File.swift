@@ -4,13 +4,14 @@ import TandemStateMachine
 import TandemStorage
 
 // Caches the ledger in the file `usage`, so that a restarted node need not count its whole log again.
+// The first update after a start calls `load`. Each update ends with `save`, which rarely writes.
 extension UsageUpdate {
     /// What this node knows about the file `usage`.
     struct Saved {
         /// The basis of the saved ledger.
         var basis: UInt64 = 0
         var byteCount = 0
-        /// The saved ledger needs the entries after this index. Nil if there is no file.
+        /// The saved ledger can advance only while the log has the entries after this index. Nil if there is no file.
         var cutThrough: UInt64?
         /// Whether the saved ledger would need a recount, during which its quotas are not in force.
         var isOutdated = false
@@ -45,7 +46,7 @@ extension UsageUpdate {
         }
 
         guard snapshot.ledger.recount.isIdle else { return nil }
-        // A log that one step can count needs no file.
+        // A log that one update can count needs no file.
         snapshot.needsSaving = !snapshot.saved.isUsable && log.uncutBytes(of: state.broker) >= tuning.readBytes
         let isFarBehind = bytesSinceSave >= max(Self.growthPerSave * snapshot.saved.byteCount, tuning.readBytes)
         let isReplacementDue = snapshot.needsSaving && hasSaveIntervalPassed

@@ -5,13 +5,15 @@ import TandemStateMachine
 import TandemStorage
 
 // Reads the next part of the log for the ledger's `Recount`, and charges the items that the tallies still lack.
+// Each update reads about `tuning.readBytes`, so a long scan takes many updates.
 extension UsageUpdate {
     /// Continues the recount. Returns the bytes that its scan has read, if the scan has finished or was restarted.
     /// `UsageTracker` then pauses in proportion.
     ///
-    /// - Parameter earlier: the recount before this step advanced the ledger.
+    /// - Parameter earlier: the recount before this update advanced the ledger.
     func recount(_ ledger: inout UsageLedger, after earlier: Recount, in log: SegmentedLog) throws -> Int? {
-        // Changes that keep restarting a scan must wait like those that follow a finished one.
+        // The advance may have replaced the scan with a new one. Report what the old one had read, so that changes that
+        // keep restarting a scan cause pauses too.
         let isRestarted = earlier.isInProgress && !ledger.recount.isInProgress
         if isRestarted { return earlier.scan?.bytesRead }
 
@@ -24,11 +26,12 @@ extension UsageUpdate {
         return isFinished ? scan.bytesRead : nil
     }
 
+    /// Charges the items after the scan's cursor, and moves the cursor past them.
     private func countNextItems(of scan: inout Recount.Scan, into ledger: inout UsageLedger, in log: SegmentedLog)
         throws
     {
         let rules = ChargeRules(state, precision: ledger.precision)
-        // Only a rebuild has lost `lastErasableRecord`.
+        // A rebuild must also find `lastErasableRecord` again: the last record that removed text of a user.
         let findsErasable = ledger.recount.isRebuilding
         var reader = ItemReader(LogContents(state.broker), in: log)
         var changes = LedgerChanges(talliesMax: tuning.talliesMax)

@@ -4,13 +4,14 @@ import TandemRaft
 import TandemStateMachine
 package import TandemStorage
 
-/// One step of the `UsageTracker`, on a disk thread: brings the ledger up to date, and saves it after enough changes.
+/// Brings the ledger up to date on a disk thread, and saves it after enough changes. `UsageTracker` starts each update.
 /// `run` lists the parts. The recount and the file are in `UsageUpdate+Recount.swift` and `UsageUpdate+File.swift`.
 package struct UsageUpdate: Sendable {
-    /// What one step passes to the next: the ledger, its position in this node's log, and the state of its file.
+    /// What one update passes to the next: the ledger, its position in this node's log, and the state of its file.
     package struct Snapshot: Sendable {
         var ledger: UsageLedger
-        /// The last entry that the ledger includes. A forced promotion or a Raft snapshot can replace it.
+        /// The last entry that the ledger includes, and the hash of the log through it. A forced promotion or a Raft
+        /// snapshot can replace that entry, and the ledger must then be rebuilt.
         var last: (id: EntryID, chain: ChainValue)
         var saved = Saved()
         /// Whether a restart would have much to count, because the file is missing or outdated.
@@ -21,9 +22,9 @@ package struct UsageUpdate: Sendable {
         let snapshot: Snapshot
         /// The first message that the policy may newly remove, because no `keep` consumer protects it any more.
         var firstReleased: UInt64?
-        /// The bytes that a recount has read, if this step has finished or restarted one.
+        /// The bytes that a recount has read, if this update has finished or restarted one.
         var recountedBytes: Int?
-        /// The size of the file, if this step has saved it.
+        /// The size of the file, if this update has saved it.
         var savedBytes: Int?
         /// Whether the saved ledger is ahead of the applied state, as it can be after a restart. It can only wait then.
         var isAhead = false
@@ -33,16 +34,18 @@ package struct UsageUpdate: Sendable {
         var revisitedTallies = 0
     }
 
-    /// Nil for the first step, which loads the saved ledger.
+    /// Nil for the first update, which loads the saved ledger.
     let snapshot: Snapshot?
     /// The state to advance to.
     let state: ReplicatedState
-    /// Runs of the new entries that are in memory, in log order. The others are read from the log.
+    /// Slices of the new entries that are in memory, in log order. The others are read from the log.
     var applied: [[Entry]] = []
     /// Nil while the clock may be wrong.
     let now: Timestamp?
     let tuning: RetentionTuning
+    /// Whether the pause after the last recount is over.
     let mayBeginRecount: Bool
+    /// False while the disk is short of space.
     let maySave: Bool
     /// Whether the pause after the last save is over. It grows with the size of the file.
     var hasSaveIntervalPassed = false
@@ -51,7 +54,7 @@ package struct UsageUpdate: Sendable {
 
     /// A ledger whose time is this many milliseconds ahead has seen a wrong clock, and has finished messages too early.
     private static let clockErrorMax: UInt64 = 60_000
-    /// `Aging` may read this many times `tuning.readBytes` in one step.
+    /// `Aging` may read this many times `tuning.readBytes` in one update.
     private static let agingReads = 16
     /// How much precision a ledger with too many deadlines gives up. Its deadlines become 16 times coarser.
     private static let precisionStep = 4
@@ -76,7 +79,7 @@ package struct UsageUpdate: Sendable {
         if !isRebuilding, let previous { snapshot.saved = previous.saved }
         if let now { snapshot.ledger.passDeadlines(through: now) }
 
-        // 2. Continue the work that takes many steps: the recount, aging and the windows.
+        // 2. Continue the work that takes many updates: the recount, aging and the windows.
         if !snapshot.ledger.recount.isIdle { snapshot.saved.isOutdated = true }
         let recountedBytes = try recount(&snapshot.ledger, after: previous?.ledger.recount ?? Recount(), in: log)
         let agingBytes = Self.agingReads * tuning.readBytes
@@ -136,6 +139,7 @@ package struct UsageUpdate: Sendable {
         ledger.deadlines.count > 2 * max(tuning.talliesMax, ledger.tallies.count) && ledger.precision > 0
     }
 
+    /// The start of a rebuild. It rounds more coarsely if the previous ledger had too many deadlines.
     private func emptyLedger(after previous: UsageLedger?) -> UsageLedger {
         var precision = previous?.precision ?? UsageLedger.precisionMax
         if let previous, hasTooManyDeadlines(previous) { precision -= Self.precisionStep }

@@ -12,6 +12,7 @@ enum WindowKind: CaseIterable, Comparable, Sendable {
 
     /// Whether the rule's size limit removes the messages that a window of this kind hides.
     func applies(under rule: RetentionRule) -> Bool {
+        // Ask for one category that such a window hides. `unhandled` jobs are a special case, see `removable`.
         let typicalCategory: RetentionCategory = self == .expendable ? .held : .unclaimed
         return rule.limits(removing: typicalCategory).limitsSize
     }
@@ -25,6 +26,7 @@ enum WindowKind: CaseIterable, Comparable, Sendable {
     func removable(in tally: Tally, under rule: RetentionRule) -> Int {
         guard applies(under: rule), amount(of: tally, under: rule).exceeds(rule.limits) else { return 0 }
         guard self == .regular else { return tally.expendable.messages }
+        // Only a rule with `whenFull: drop` removes unhandled jobs.
         let protected = rule.limits(removing: .unhandled).limitsSize ? 0 : tally[.unhandled].messages
         return tally.kept(under: rule).messages - protected
     }

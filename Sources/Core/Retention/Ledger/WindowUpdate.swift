@@ -6,6 +6,13 @@ import TandemStateMachine
 ///
 /// A window *grows* towards older messages until it is full, and *shrinks* while it is more than full. It is then *in
 /// place*. If the rule drops unhandled jobs, the update also takes the hidden ones out of the tallies of their queues.
+///
+/// The initializer does all the work, and `UsageUpdate` takes `ledger` from it. For each dirty recipient:
+///
+///     settle(recipient) ─┬─▶ settle(window), for both kinds ─▶ move ─▶ grow or shrink ─▶ read
+///                        └─▶ settleQueues ─▶ rechargeQueues ─▶ read
+///
+/// Each `read` is one search in the message index. If that is not enough, the recipient stays dirty.
 struct WindowUpdate {
     /// The messages that one search has found, and the last id that it has checked.
     private typealias Page = (charges: [(id: UInt64, charge: Charge)], checked: UInt64)
@@ -72,6 +79,7 @@ struct WindowUpdate {
         var edge = Edge(key: key, rule: rule, after: window.after ?? ledger.basis)
         edge.tally = ledger.tallies[.window(key)] ?? Tally()
 
+        // A new window waits until the messages before it are old enough to be hidden.
         let mayMove = edge.after <= lastDisplaceable
         let isInPlace = try mayMove && move(&edge)
         window.after = edge.after
@@ -115,6 +123,7 @@ struct WindowUpdate {
             edge.after = id - 1
             if edge.isFull { return true }
         }
+        // The search has found all of the recipient's messages down to `checked`.
         edge.after = checked - 1
         return edge.after == 0
     }
@@ -183,12 +192,13 @@ struct WindowUpdate {
         // Messages that don't count towards the limit, such as finished ones, may lie in between.
         let total = ledger.tally(of: edge.key.recipient) ?? Tally()
         let outsideLimit = total.stored.messages - edge.key.kind.amount(of: total, under: edge.rule).messages
-        let limit =
-            max(1, min(edge.distance, Self.messagesPerSearch)) + min(max(0, outsideLimit), Self.extraMessagesMax)
-        return try read(ids, of: edge.key.recipient, newestFirst: newestFirst, limit: limit)
+        let needed = max(1, min(edge.distance, Self.messagesPerSearch))
+        let extra = min(max(0, outsideLimit), Self.extraMessagesMax)
+        return try read(ids, of: edge.key.recipient, newestFirst: newestFirst, limit: needed + extra)
     }
 
-    /// Nil if the message index is not ready. A later update then continues.
+    /// Searches once, and pays for it from `bytesLeft`. Nil if the message index is not ready. A later update then
+    /// continues.
     private mutating func read(_ ids: ClosedRange<UInt64>, of recipient: ExactText, newestFirst: Bool, limit: Int)
         throws -> Page?
     {

@@ -11,7 +11,8 @@ package enum LimitScope: Hashable, Sendable {
     /// All messages under the policy. This limit does not displace the unhandled ones.
     case policy
 
-    /// The wider scope in which these messages also take space, although its limit can't displace them.
+    /// The wider scope in which these messages also take space, although its limit can't displace them. For
+    /// example, unhandled jobs leave less of the policy's `maxBytes` for the other messages.
     package var enclosing: LimitScope? {
         switch self {
         case .rule(let recipient): .expendable(recipient)

@@ -8,6 +8,7 @@ import TandemStateMachine
 /// compares it with the time and the size limits, and the `UsageLedger` sums it.
 package final class MessageClassifier: Sendable {
     let rules: RetentionRules
+    /// Answers which consumers match a message, and which have yet to handle it.
     package let keeping: KeepingConsumers
     /// Whether any consumer has `keep` or a cleanup. Otherwise all messages are `unclaimed`.
     let hasClaims: Bool
@@ -18,21 +19,28 @@ package final class MessageClassifier: Sendable {
         hasClaims = consumers.hasKeepingConsumer || consumers.hasCleanup
     }
 
+    /// The terms of one message. Its `envelope` has what filters match, and `stamp` says when it was sent.
     package func terms(of id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, expires: Timestamp?) -> RemovalTerms
     {
         var terms = RemovalTerms(sent: stamp.timestamp, rule: rules.rule(for: envelope.recipient))
         if hasClaims { addClaims(on: id, envelope, stamp: stamp, to: &terms) }
-        // Another queue's prefix can cover the result of a job, whose sender may ask for it until it expires.
+        // The sender of a job may ask for its result until that expires. So if another queue's prefix covers the
+        // result, that queue's cleanup must not remove it earlier.
         if let expires, let age = terms.cleanupAge, ExactText(envelope.recipient).isJobResult {
             terms.cleanupAge = max(age, max(expires, terms.sent).duration(since: terms.sent))
         }
         return terms
     }
 
-    /// Sets the category and the cleanup, which depend on the consumers that match the message.
+    /// Sets the category and the cleanup, which depend on the consumers that match the message. The first match wins:
+    ///
+    ///     a `keep` consumer has yet to handle it                       unhandled
+    ///     no `keep` consumer matches it, and no cleanup applies        unclaimed, or rejected
+    ///     it would be removed, but a consumer without `keep` waits     held
+    ///     otherwise                                                    handled
     private func addClaims(on id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, to terms: inout RemovalTerms) {
         let cleanupAge = keeping.removalAge(of: id, envelope, stamp: stamp)
-        // Unlike `== nil`, this does not copy the rule for each message.
+        // A rule replaces the cleanup. Unlike `== nil`, this does not copy the rule for each message.
         if case .none = terms.rule { terms.cleanupAge = cleanupAge }
         terms.awaiting = keeping.awaiting(id, envelope)
         guard terms.awaiting.isEmpty else {

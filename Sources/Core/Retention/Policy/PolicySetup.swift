@@ -12,6 +12,7 @@ import TandemStateMachine
 /// `RetentionComponent` provides `broker`, `consumers`, `node` and `host`.
 final class PolicySetup: RetentionComponent {
     let context: RetentionContext
+    /// Tells since when this node has led, and whether a change of the settings is still unapplied.
     private let fence: RemovalFence
     /// The policy in this node's options.
     private let configured: RetentionPolicy?
@@ -36,7 +37,7 @@ final class PolicySetup: RetentionComponent {
         return options.isEmpty ? .retain(policy) : .configure(policy, options)
     }
 
-    /// The policy that the primary should propose without an operator's request, if any.
+    /// The policy that the primary should propose without an operator's request, if any. It asks with each tick.
     var policyToPropose: RetentionPolicy? {
         guard let current = broker.retention else { return mayUseConfigured ? configured : nil }
         // Setting the same policy again upgrades it, because `directive(setting:_:)` adds `keepsPerMessage`.

@@ -1,7 +1,8 @@
 package import Messaging
 
 extension RetentionRule {
-    /// The limits that remove messages of this category. A paused rule has none.
+    /// The limits that remove messages of this category. A paused rule has none. Here, `RetentionPolicy` is only
+    /// a set of limits (`maxAge`, `maxMessages`, `maxBytes`), and an empty one removes nothing.
     ///
     ///     category      size limits remove it                 `maxAge` removes it
     ///     unhandled     only with `whenFull: drop`            no

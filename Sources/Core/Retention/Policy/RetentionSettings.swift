@@ -1,6 +1,7 @@
 import Messaging
 
-/// The operator's settings that decide what retention removes. A result keeps a copy, to notice when they change.
+/// The operator's settings that decide what retention removes. The cleaner keeps a copy with what it has computed
+/// from them, such as a survey or cutoffs, to notice when that is outdated.
 struct RetentionSettings: Equatable, Sendable {
     let rules: RetentionRules
     let policy: RetentionPolicy?

@@ -23,8 +23,9 @@ package final class RuleLimits: LeaseLimits, Sendable {
     /// Returns bounds for the id of the last message that is older than this many milliseconds.
     package typealias AgeSearch = (UInt64) throws -> ClosedRange<UInt64>
 
+    /// The index of the state from which the limits were made.
     package let appliedIndex: UInt64
-    /// The consumers' `protectionVersion`. The limits must be made again when it changes.
+    /// Changes whenever a `keep` consumer may need more messages than before. The limits must then be made again.
     package let protectionVersion: Int
     private let classifier: MessageClassifier
     private let windows: SortedMap<WindowKey, LimitWindow>
@@ -100,8 +101,10 @@ package final class RuleLimits: LeaseLimits, Sendable {
     // MARK: Ranges of ids
 
     /// Bounds the hidden messages of a filter, so that a read can skip them without checking each one.
+    /// For several recipients, that is the lowest `allThrough` and the highest `someThrough`.
     package func extent(of filter: MessageFilter, lastOlder: AgeSearch) throws -> Extent {
         let extents = try filter.possibleRecipients.map { try extent(ofRecipient: $0, lastOlder: lastOlder) }
+        // There are no extents if the filter does not list its recipients.
         guard let allThrough = extents.map(\.allThrough).min(), let someThrough = extents.map(\.someThrough).max()
         else { return try extent(ofUnlistedRecipients: filter, lastOlder: lastOlder) }
         return Extent(allThrough: allThrough, someThrough: someThrough)
