@@ -3,6 +3,14 @@ import TandemCoding
 
 /// Decides what becomes of a message whose lease ends without an ack. An attempt counts only if the handler reported a
 /// failure, or if the lease timed out while the cluster was available.
+///
+/// `timedOut`, `rejected` (a nack) and `released` each return the message's next state, which the caller writes. A
+/// grant has already added 1 to `attempt`, so a lease that must not count subtracts it again. A message has a `state`,
+/// which lasts from `since` to `until`:
+///
+///     leased ─┬─ nack or timeout ────────────────▶ waiting until the backoff ends, or dead after the last attempt
+///             ├─ release ────────────────────────▶ waiting; the attempt does not count
+///             └─ timeout because of an outage ───▶ as after a release; the lease is called *interrupted*
 final class Attempts: DispatcherPart {
     /// What a worker reports with a nack.
     struct Failure {
@@ -57,6 +65,8 @@ final class Attempts: DispatcherPart {
     }
 
     /// The message's state after a nack; nil if the nack changes nothing.
+    ///
+    /// A nack can arrive after its lease has timed out. It then counts an attempt only if the timeout did not.
     func rejected(_ message: OpenMessage, of consumer: Consumer, _ failure: Failure) -> OpenMessage? {
         let isNewFailure = message.state == .leased || isInterrupted(message)
         let changesRetry = message.state == .waiting && (failure.isDead || failure.delay != nil)
@@ -119,7 +129,9 @@ final class Attempts: DispatcherPart {
         return message.entering(.waiting, at: now, until: now.adding(delay))
     }
 
+    /// How long the message waits for its next attempt.
     private func backoff(of message: OpenMessage, under settings: ConsumerSettings) -> Duration {
+        // The list has a delay for each attempt, and its last one repeats.
         let step = settings.backoff.prefix(message.attempt).last ?? .zero
         // Up to 20 % of jitter, from a multiplicative hash, so that messages that failed together spread out.
         let hash = (message.stamp.rawValue &+ message.id) &* 0x9E37_79B9_7F4A_7C15

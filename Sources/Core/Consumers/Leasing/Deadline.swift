@@ -1,6 +1,8 @@
 package import Messaging
 
 /// The time at which an open message, a schedule or a timer is next due.
+///
+/// A `SortedMap` with these keys is a queue of timers, earliest first. The id and the consumer make each key unique.
 struct Deadline: Comparable {
     /// The `id` of a deadline that concerns no single message or schedule.
     static let wholeConsumer: UInt64 = 0

@@ -1,11 +1,13 @@
 import DequeModule
 
-/// A source of jobs, as `DeficitRoundRobin` sees it. Only the scheduler changes these properties.
+/// A source of jobs, as the scheduler `DeficitRoundRobin` below sees it. `Lane` is its subclass. Only the scheduler
+/// changes these properties.
 class Flow {
     enum State {
         /// The flow has no jobs.
         case idle
-        /// The flow is in the list of that name, or the current lease has visited it.
+        /// The flow waits in line, or the current lease has visited it. A *new* flow has just got jobs, and goes before
+        /// the *old* ones.
         case new, old
         /// The flow has jobs, but may not supply them.
         case blocked
@@ -49,14 +51,15 @@ final class DeficitRoundRobin<Member: Flow> {
         let deficit: Int
     }
 
-    /// The active flows, by priority.
+    /// The line of each priority. `ActiveLists` decides whether a new or an old flow is next.
     private var lists: [ActiveLists<Member>]
     /// How many jobs a full visit may take.
     private(set) var quantum = 1
     /// How many jobs must be leased until every flow has had the current quantum. Only then may the quantum shrink.
     /// Otherwise small leases could always give the same flows a short visit.
     private var jobsLeftInRound = 0
-    /// False until a quantum exceeds 1, because a round of single jobs is short enough to wait for.
+    /// Whether a flow that gets jobs starts as `.new`. False until a quantum exceeds 1, because a round of single jobs
+    /// is short enough to wait for.
     private var prefersNewFlows = false
 
     /// The flows that the current lease has removed from the lists, in order.
@@ -96,7 +99,9 @@ final class DeficitRoundRobin<Member: Flow> {
 
     /// Starts a lease of up to `size` jobs, and adjusts the quantum to it.
     ///
-    /// - Parameter flowLimit: the most jobs that one flow can supply to a lease; nil if there is no limit.
+    /// - Parameters:
+    ///   - flowLimit: the most jobs that one flow can supply to a lease; nil if there is no limit.
+    ///   - flowCount: how many flows the queue has, apart from its plain lane.
     func begin(size: Int, flowLimit: Int?, flowCount: Int) {
         precondition(visited.isEmpty, "the previous lease was neither committed nor rolled back")
         for priority in lists.indices { lists[priority].saveCredit() }
@@ -104,6 +109,7 @@ final class DeficitRoundRobin<Member: Flow> {
         let hasFinishedRound = jobsLeftInRound <= 0
         guard wanted >= quantum || hasFinishedRound else { return }
         quantum = wanted
+        // Enough for this lease, and then a full visit of every flow.
         jobsLeftInRound = size + quantum * flowCount
     }
 
@@ -161,7 +167,8 @@ final class DeficitRoundRobin<Member: Flow> {
         jobsLeftInRound -= jobs
         if quantum > 1, flowCount > 0 { prefersNewFlows = true }
         let last = served.last
-        // The flows line up again, beginning with the one after the last served.
+        // The flows line up again, beginning with the one after the last served. If the lease took `a b c a`, the line
+        // is `b c a`, unless `a` has a deficit.
         var start = 0
         if let last, let position = visited.lastIndex(where: { $0 === last.flow }) { start = position + 1 }
         for offset in visited.indices {

@@ -33,8 +33,9 @@ final class DeliveryQueue {
     var callsToEnd: [UInt64] = []
     /// The unread messages, by group and priority.
     private(set) var lanes: LaneSet
+    /// Counts the bytes that the lanes hold, and holds the contents of retries.
     let cache: MessageCache
-    /// The running reads whose results the queue wants: at most one of messages, and one of lanes.
+    /// The running disk reads whose results the queue wants: at most one of messages, and one that discovers lanes.
     var reads: [CandidateRead] = []
 
     // The demand, which `recordRequest` updates.
@@ -49,11 +50,12 @@ final class DeliveryQueue {
 
     // The progress of the maintenance that `QueueServer` does before and after leasing.
 
-    /// Whether a lease request has started to move dead letters, in a consumer with `movesDeadOnLease`.
+    /// Whether a lease request has started to move dead letters to `deadTo`. In an SQS queue they wait for one.
     var isMovingDead: Bool = false
     /// How many messages the move task has moved in this second, for its rate limit.
     var moveRate: (second: UInt32, count: Int) = (0, 0)
-    /// Whether `RetentionHolds` must check if this `keep` consumer protects old messages that don't match its filter.
+    /// A consumer with `keep` *holds* the messages after its position, so that retention spares them. True if
+    /// `RetentionHolds` must check whether it holds old ones that don't match its filter.
     var checksHold = false
     /// For an erasure, the lane after which `LanePositions.checkCursors` continues; nil if no check is due.
     var cursorsCheckedThrough: LaneKey?
@@ -64,10 +66,11 @@ final class DeliveryQueue {
     var isPending = false
     /// Whether the queue was used since the last `QueueServer.sweep`, which removes unused queues.
     var wasUsed = true
-    /// The value of `DeliveryQueues.removalCount` when the cache last dropped what compaction had removed.
+    /// How many of compaction's removals the cache has seen. `DeliveryQueues` compares it with its own count.
     var removalCount: Int
     private unowned let queues: DeliveryQueues
 
+    /// - Parameter stored: the cursors in the replicated state; nil if the consumer has none.
     init(_ consumer: Consumer, _ stored: LaneCursors?, lastMessage: UInt64, in queues: DeliveryQueues) {
         name = consumer.name
         cache = MessageCache(partOf: queues.cache)
@@ -95,9 +98,9 @@ final class DeliveryQueue {
         }
     }
 
-    /// Whether the cache has space for messages that no request needs yet.
+    /// Whether the cache has space for messages that no request needs yet. They may take as much as one read returns.
     var mayPrefetch: Bool { cache.bytes < CandidateRead.bytesMax && !queues.isCacheFull }
-    /// Whether a lease request may wait for more messages to be read.
+    /// Whether a lease request may wait for more messages to be read. They may take as much as one reply holds.
     var hasCacheSpace: Bool { cache.bytes < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
     /// Each lane's share of `prefetch`.
     var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupDemand) }

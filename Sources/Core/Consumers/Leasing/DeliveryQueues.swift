@@ -29,9 +29,9 @@ final class DeliveryQueues {
     private(set) var removalCount = 0
     /// What the latest of those carries have removed, oldest first.
     private var removals: Deque<Removal> = []
-    /// The progress of `wakeAll`.
+    /// The progress of `wakeAll`. A `Traversal` visits the queues in name order, a part in each turn.
     private var waking = Traversal<ExactText>()
-    /// Whether `wakeAll` was called after `waking` had passed some queues.
+    /// Whether `wakeAll` was called after `waking` had passed some queues, so that it must start over when it ends.
     private var wakesAgain = false
 
     var hasPending: Bool { !pending.isEmpty || waking.isRunning }
@@ -55,6 +55,7 @@ final class DeliveryQueues {
         return queue
     }
 
+    /// Drops the queues of consumers that are idle or deleted.
     func remove(_ queues: [DeliveryQueue]) {
         for queue in queues {
             queue.cache.clear()
@@ -106,6 +107,7 @@ final class DeliveryQueues {
         continueWaking()
     }
 
+    /// Wakes the next part of the queues. `QueueServer` calls it in every turn.
     func continueWaking() {
         guard waking.isRunning else { return }
         for (_, queue) in waking.next(in: byName) { wake(queue) }
@@ -129,6 +131,7 @@ final class DeliveryQueues {
 
     /// Applies the events for all queues that this one has not seen.
     private func catchUp(_ queue: DeliveryQueue) {
+        // `unobserved` is the id up to which the queue already knows that it must read the log to find its lanes.
         if queue.lanes.unobserved < missedThrough {
             // The missed messages may belong to the plain lane or to any other, so both kinds must be read.
             queue.lanes.extend(queue.lanes.plain, through: missedThrough)

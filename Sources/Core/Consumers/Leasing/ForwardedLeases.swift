@@ -1,6 +1,7 @@
 import Messaging
 
-/// A member that forwards workers' requests, as the primary sees it.
+/// A member of the cluster that forwards workers' requests, as the primary sees it. `ForwarderWatch` keeps it up to
+/// date, and `ForwardedLeases` below reads it.
 package final class ForwardingMember {
     /// Whether the primary has not heard from the member for too long.
     package private(set) var isSilent = false
@@ -17,6 +18,12 @@ package final class ForwardingMember {
 }
 
 /// The running leases that were granted or last extended through another member.
+///
+///     worker ◀──▶ forwarding member ◀──▶ primary
+///
+/// If that member fails, a lease times out through no fault of its handler, which must not cost the job an attempt.
+/// `OpenTracker` inserts and removes the leases, the member *confirms* each response that it has sent on, and
+/// `OpenTimers` asks `wasCutOff` when a lease times out.
 ///
 /// They are not replicated, because a failover is an outage for all leases anyway.
 struct ForwardedLeases {
@@ -38,6 +45,7 @@ struct ForwardedLeases {
     private static let confirmableLeaseMin = Duration.milliseconds(500)
 
     mutating func insert(_ lease: Lease, through member: ForwardingMember, needsConfirmation: Bool) {
+        // An extension proves that the worker has the response, and so the other leases in it.
         if !needsConfirmation { confirm(lease.stamp) }
         let route = Route(member: member, silentTurns: member.silentTurns, needsConfirmation: needsConfirmation)
         routes[lease.stamp, default: [:]][lease.id] = route

@@ -2,8 +2,13 @@ import Messaging
 
 /// Decides whether a group may lease, and unblocks it when a rate or `delay` stops holding it back.
 ///
-/// `maxLeasedPerGroup` and `ordered` need only the open messages in the replicated state. `rate` and `ratePerGroup`
-/// need the `RecentLeases`, which this type keeps. Its timers mark the end of a rate's period or of a `delay`.
+/// - `maxLeasedPerGroup` and `ordered` need only the group's leased and waiting messages, which the replicated state
+///   lists as its `GroupActivity`.
+/// - `rate` and `ratePerGroup` need the `RecentLeases`, which this type keeps.
+/// - `delay` needs only the message's timestamp.
+///
+/// `LeaseSelector` asks `mayLease` for each message that it plans, and calls `record` for a committed plan. In every
+/// turn, `advance` fires the timers that mark the end of a rate's period or of a `delay`, and wakes their queues.
 final class GroupLimits: DispatcherPart {
     /// The kind of message that a group wants to lease.
     enum Candidate {
@@ -36,6 +41,7 @@ final class GroupLimits: DispatcherPart {
     /// `DeliveryQueue`, because an idle queue is dropped long before a period may end.
     private var rates: [ExactText: Rates] = [:]
     private var timers = SortedMap<Deadline, Timer>()
+    /// Its index has the retries that are set aside while their group may not lease.
     private let tracker: OpenTracker
 
     init(_ tracker: OpenTracker) {
@@ -53,7 +59,7 @@ final class GroupLimits: DispatcherPart {
             let used = rates[consumer.name]?.byGroup.count(of: group) ?? 0
             guard planned < rate.count - used else { return false }
         }
-        // An ordered consumer always has a `groupLimit`.
+        // `groupLimit` is 1 for an ordered consumer, and `maxLeasedPerGroup` for any other.
         guard let limit = consumer.settings.groupLimit else { return true }
         let activity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
         guard consumer.settings.ordered else { return activity.leased + planned < limit }
@@ -70,7 +76,8 @@ final class GroupLimits: DispatcherPart {
             guard consumer.settings.retriesWithinBatch else { return false }
             guard let firstLeased = activity.leasedIDs.first, candidate.precedes(firstLeased) else { return false }
         }
-        // The plan has already taken the group's first `planned` retries.
+        // The plan has already taken the group's first `planned` retries. If the retries have the ids 3 and 7, and
+        // `planned` is 1, the candidate may be 7, but not an unread message.
         let nextRetry = activity.waiting.ids().dropFirst(planned).prefix(1)
         let overtakesRetry = nextRetry.contains { candidate.follows($0) }
         return planned < groupBatchSize(of: consumer) && !overtakesRetry
@@ -113,6 +120,7 @@ final class GroupLimits: DispatcherPart {
 
     override func advance() { fireTimers(through: now, limit: Self.stepsPerTurn) }
 
+    /// Fires up to `limit` timers that are due by this time. After the clock was set back, the dispatcher fires all.
     func fireTimers(through time: Timestamp, limit: Int) {
         for _ in 0..<limit {
             guard let timer = timers.first?.value, let deadline = timers.popFirst(through: time) else { return }

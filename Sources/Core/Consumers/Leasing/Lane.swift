@@ -5,7 +5,11 @@ import Messaging
 ///
 ///     leased or skipped │ cached in `unread` │ still on disk │ not of this lane ──▶ ids
 ///                  `position`            `scanned`      `lastMatch`
+///
+/// `Prefetcher` appends messages, and a committed `LeasePlan` removes them from the front. The superclass `Flow` holds
+/// the lane's state in the scheduler.
 final class Lane: Flow {
+    /// The group and the priority.
     let key: LaneKey
     /// Every unread message of the lane up to `scanned`.
     private(set) var unread: Deque<Message> = []
@@ -18,14 +22,16 @@ final class Lane: Flow {
     /// Whether the latest read ended early without what a lease needs, so that the rest may take long. It found too
     /// few valid matches or, with `collapse`, did not reach the group's latest message.
     var isSearching = false
-    /// Whether a retry was leased from the lane since its last unread message.
+    /// Whether a retry was leased from the lane since its last unread message. If so, the group's last free slot goes
+    /// to an unread message.
     var followsRetry = false
     /// With `collapse`: the id up to which to look for the group's latest message; 0 before the first visit. It lasts
     /// from plan to plan, so that new messages don't prolong the search.
     var collapsesThrough: UInt64 = 0
-    /// Counts the bytes of `unread`.
+    /// The queue's cache. It counts the bytes of `unread`, and lists the lane while that is not empty.
     private unowned let cache: MessageCache
 
+    /// - Parameter after: the initial `position`.
     init(_ key: LaneKey, after: UInt64, cache: MessageCache) {
         self.key = key
         self.cache = cache

@@ -1,7 +1,10 @@
 import Messaging
 
 /// The progress of a series of reads that *discover* a consumer's lanes: they find which groups and priorities its
-/// backlog has. `LaneSet` has a diagram.
+/// backlog has.
+///
+/// `LanePositions` starts each read, `LaneSet` records its result, and `LeaseSelector` makes requests wait until the
+/// discovery is complete or overdue.
 struct LaneDiscovery {
     /// When a lease request first depended on it. From then on, the discovery continues without requests.
     var firstNeededAt: Timestamp?
@@ -24,6 +27,8 @@ struct LaneDiscovery {
     /// Adjusts `readLimit` after a read that did not complete the discovery.
     ///
     /// Most of a large backlog repeats known lanes, so the reads grow until one finds too many new ones.
+    ///
+    /// - Parameter wasTruncated: whether the read found `newLanesMax` new lanes, so that the rest of it was ignored.
     mutating func recordPartialRead(wasTruncated: Bool) {
         takesSeveralReads = true
         readLimit = wasTruncated ? Self.newLanesMax : min(2 * readLimit, Self.readLimitMax)

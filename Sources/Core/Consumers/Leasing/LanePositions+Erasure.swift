@@ -8,7 +8,7 @@ import Messaging
 // 2. `QueueServer` calls `checkCursors` for a marked queue, once in each turn, until it has seen all cursors.
 // 3. That calls `retire` for each finished lane, and stores the positions without its cursor.
 extension LanePositions {
-    /// Whether `advance` has queues left to mark.
+    /// Whether `advance` has queues left to mark. `cursorCheck` visits the consumers, a part in each turn.
     var hasWork: Bool { context.erasure.cursorCheck.isRunning }
 
     /// Marks the next queues for a check of their cursors.
@@ -20,7 +20,9 @@ extension LanePositions {
         }
     }
 
-    /// Checks the next cursors, or starts the read that this requires.
+    /// Checks the cursors after `queue.cursorsCheckedThrough`, and advances that, or sets it to nil after the last one.
+    ///
+    /// A lane with a cached message keeps its cursor, and a finished one loses it. Any other lane is read first.
     func checkCursors(of consumer: inout Consumer, _ queue: DeliveryQueue) {
         let cursors = context.state.lanes[consumer.name]?.byLane ?? SortedMap()
         let unchecked = cursors.elements(after: queue.cursorsCheckedThrough)
@@ -29,6 +31,7 @@ extension LanePositions {
             queue.cursorsCheckedThrough = nil
             return
         }
+        // `refresh` drops the messages up to the floor and the lost ones, which may finish a lane.
         let floor = unreadFloor(of: consumer)
         // Only a read can tell whether these lanes have a message left.
         var lanesToRead: [Lane] = []

@@ -11,6 +11,11 @@ import Messaging
 ///
 /// A new primary *restores* the lane `a` from its cursor. It then *discovers* the lane `c`, by looking at the messages
 /// after the frontier. `LaneSet` holds the lanes, and `LanePositions+Erasure.swift` removes cursors for an erasure.
+///
+/// `QueueServer` calls `restoreLanes`, `saveSearch` and `continueDiscovery` before it serves a queue's requests, and
+/// `savePosition` after each plan. `LeaseSelector` calls `discoverLanes` before it plans.
+///
+/// In a `LaneSet`, `discovered` is the frontier to store. Only a read finds the lanes from there to `unobserved`.
 struct LanePositions {
     /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
     private static let unsavedIDsMax: UInt64 = 1000
@@ -29,6 +34,7 @@ struct LanePositions {
             context.queues.wake(queue)
             return false
         }
+        // Only a watched consumer has a total of expired messages, and only from the fifth format on.
         queue.lanes.countsExpired = consumer.isWatched && context.allows(.safeQueues)
         let floor = unreadFloor(of: consumer)
         queue.lanes.markDiscovered(through: floor)
@@ -94,6 +100,7 @@ struct LanePositions {
         // The message index can't evaluate these conditions, so a read must check each message.
         let mayNeedScan = !lanes.filter.match.isEmpty || lanes.filter.recipientPrefix != nil
         guard queue.hasWorkers, lanes.hasUnsavedSearch || mayNeedScan else { return }
+        // Compare how far the lanes are known in memory with how far the stored position has come.
         let knownThrough = min(lanes.frontier, context.log.lastMessage)
         let storedThrough = max(context.frontier(of: consumer), context.unreadAfter(consumer))
         let hasPassedMany = lanes.plain.isFinished && knownThrough >= storedThrough + Self.unsavedIDsMax
@@ -142,11 +149,13 @@ struct LanePositions {
         guard let ids = losses[.expired] else { return }
         // Closing tells the ledger of the expiry at once. It notices that of any further ids by its own clock, later.
         context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
+        // The history of jobs has space only for the latest ids, but the total counts all.
         context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)
         context.count(Departures(expired: UInt64(ids.count)), for: queue.name)
     }
 
-    /// Whether retention has removed messages after the consumer's position.
+    /// Whether retention has removed messages after the consumer's position. The consumer then gets a `gap`, which
+    /// tells its clients that it may have missed some.
     func isPassedByRetention(_ consumer: Consumer) -> Bool {
         context.unreadAfter(consumer) < context.log.lastRemoved(for: consumer)
     }

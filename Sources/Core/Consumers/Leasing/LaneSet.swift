@@ -13,6 +13,9 @@ import Messaging
 /// The set has seen the messages after `unobserved` being applied, and must read those before. Discovery moves
 /// `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier` may be leased,
 /// because an undiscovered message of its group may precede it.
+///
+/// The three sources enter through `restore`, `completeDiscovery` and `discoverArrivals`, which all call `discover`. A
+/// lane leaves in `takeChanges`, once it is finished: it has no known unread message, in memory or on disk.
 final class LaneSet {
     /// Selects the consumer's messages.
     let filter: MessageFilter
@@ -47,6 +50,8 @@ final class LaneSet {
 
     /// Whether the consumer has a total of expired messages. Reads then return those too.
     var countsExpired = false
+    /// The expired and dropped messages that lanes have skipped. `LanePositions` counts them when it stores the
+    /// position.
     private(set) var losses = UncountedLosses()
 
     init(_ filter: MessageFilter, _ stored: LaneCursors?, lastMessage: UInt64, cache: MessageCache) {
@@ -94,7 +99,7 @@ final class LaneSet {
 
     // MARK: Discovery
 
-    /// Creates the lanes of up to `limit` stored cursors.
+    /// Creates the lanes of up to `limit` stored cursors. Each may have messages from its cursor to the frontier.
     func restore(limit: Int) {
         for _ in 0..<limit {
             guard let cursor = restoring?.next()?.key else {
@@ -141,7 +146,8 @@ final class LaneSet {
     ///   - wanted: the last id that it was asked to check.
     func completeDiscovery(of found: [(lane: LaneKey, first: UInt64)], through last: UInt64, wanted: UInt64) {
         let newLanes = found.filter { self[$0.lane] == nil }
-        // `found` is in the order of each lane's first message. Stop at that of the last new lane that is allowed.
+        // `found` is in the order of each lane's first message. If `newLanesMax` lanes are new, the discovery ends at
+        // the first message of the last of them, and the next read continues there.
         let laneAtLimit = newLanes.dropFirst(LaneDiscovery.newLanesMax - 1).first
         let end = laneAtLimit?.first ?? last
         for (key, first) in found where first <= end { discover(key, first: first, through: end) }
@@ -188,6 +194,8 @@ final class LaneSet {
     }
 
     /// The cursors of the lanes that have changed, except the plain one. Removes the finished lanes.
+    ///
+    /// The cursor of such a lane is `LaneCursor.finished`, which deletes the stored one.
     func takeChanges() -> [LaneCursor] {
         let lanes = changed.values.sorted { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
         changed = [:]

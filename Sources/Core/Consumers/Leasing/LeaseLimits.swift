@@ -1,6 +1,9 @@
 package import Messaging
 
 /// Tells a dispatcher which jobs it must drop instead of leasing them.
+///
+/// A retention rule can limit the messages that are kept. A job beyond such a limit stays in the log until compaction
+/// removes it, but no worker may get it. `RuleLimits` implements this, in a module that depends on this one.
 package protocol LeaseLimits: AnyObject {
     /// Whether the message is beyond a limit of its retention rule.
     ///

@@ -3,7 +3,9 @@ import Messaging
 /// The messages chosen for one lease request. They stay unread until `commit`, so that the request can still wait for a
 /// read.
 ///
-/// The selector calls `begin`, adds and skips messages, and then calls `commit` or `rollBack`.
+/// `LeaseSelector` calls `begin`, adds and skips messages, and then calls `commit` or `rollBack`. It *skips* an unread
+/// message that is lost, or that `collapse` replaces. Until the commit, added and skipped messages stay in their lane,
+/// and `Lane.planned` counts them.
 struct LeasePlan {
     /// Why planning ends early.
     enum Interruption: Error {
@@ -41,9 +43,9 @@ struct LeasePlan {
     private var fromLanes: [PlannedMessage] = []
     /// The lane of each retry in `messages`.
     private(set) var retried: [LaneKey] = []
-    /// The value that `commit` gives to `LaneSet.unreadGoesFirst`.
+    /// By priority, whether unread messages go before retries in the next lease. `commit` copies it to the `LaneSet`.
     var unreadGoesFirst: [UInt8: Bool]
-    /// The lane to read afterwards: the plan waits for it, or has skipped it because its search may take long.
+    /// The lane to read afterwards: the plan waits for it, or has passed it over because it is searching.
     var laneToRead: Lane?
     /// How many more lanes and retries the plan may set aside as empty or blocked, so that it delays no heartbeat.
     var skipsLeft: Int = DispatcherPart.stepsPerTurn
@@ -73,7 +75,7 @@ struct LeasePlan {
     /// The skipped messages that a later one of their group replaces.
     var collapsed: [UInt64] { fromLanes.compactMap { $0.skipReason == .collapsed ? $0.id : nil } }
 
-    /// The greatest id among the messages that were never leased before, or 0.
+    /// The greatest id among the messages that were never leased before, or 0. The stored frontier must reach it.
     var lastNew: UInt64 {
         var last: UInt64 = 0
         for message in fromLanes where message.skipReason == nil { last = max(last, message.id) }
@@ -138,6 +140,7 @@ struct LeasePlan {
     func commit() {
         let lanes = queue.lanes
         lanes.unreadGoesFirst = unreadGoesFirst
+        // Lets an unread message have the group's last free slot next time.
         for key in retried { lanes[key]?.followsRetry = true }
         for message in fromLanes {
             let lane = message.lane
@@ -156,6 +159,7 @@ struct LeasePlan {
     /// Empties the cache of each lane that has gone to the back of the round with too many messages.
     private func freeOversizedCaches() {
         for message in fromLanes {
+            // A lane with a deficit stays in front, so the next lease needs its messages.
             let hasEndedVisit = message.lane.deficit == 0
             if hasEndedVisit, queue.exceedsShare(message.lane) { message.lane.clearCache() }
         }

@@ -2,6 +2,9 @@ import Messaging
 
 /// Implements `collapse`: a visit takes the group's latest unread message, and skips the others.
 ///
+/// If a group has the unread messages 3, 5 and 9, the worker gets 9, and 3 and 5 are closed as *collapsed*.
+/// `addUnread` calls `skipToLatest` for each visit, and the selector calls `recordCollapse` for a committed plan.
+///
 /// The latest message may still be on disk, so finding it can take several reads, with a new plan after each. Between
 /// those plans, `Lane.collapsesThrough` remembers the id up to which the group must be read.
 ///
@@ -20,6 +23,7 @@ extension LeaseSelector {
         let lanes = queue.lanes.lanes(of: lane.key.group)
         let isGroupInPlan = lanes.contains { $0.planned > 0 }
         guard !isGroupInPlan else { return .end }
+        // 1. Drop the leading messages that are lost, and decide how far the group must be read.
         for each in lanes { prefetcher.refresh(each, of: queue.lanes, floor: plan.floor) }
         if !lane.isCollapsing {
             // No earlier plan has begun to collapse this lane, so begin now.
@@ -34,8 +38,8 @@ extension LeaseSelector {
         // A message that may have expired must not replace a valid one.
         guard !hasExpiryInDoubt(in: lanes) else { return .end }
 
-        // Of the lanes that have more on disk, the one whose reads have covered the fewest ids; nil if there is none.
-        // All of the group's unread messages are cached up to `leastRead.scanned`.
+        // 2. Read that far. Of the lanes that have more on disk, `leastRead` is the one whose reads have covered the
+        //    fewest ids, or nil. All of the group's unread messages are cached up to `leastRead.scanned`.
         let leastRead = lanes.filter(\.isBehind).min { ($0.scanned, $0.key) < ($1.scanned, $1.key) }
         if let leastRead, leastRead.scanned < lane.collapsesThrough {
             let mayOutgrowCache = leastRead.isSearching || !queue.hasCacheSpace
@@ -45,7 +49,8 @@ extension LeaseSelector {
             let canReadMore = cachesOnlyLatest || queue.hasCacheSpace
             if canReadMore { return .notLoaded(leastRead) }
         }
-        // Take no message after `leastRead.scanned`, because an older one on disk could then be leased after it.
+        // 3. Take the latest message, but none after `leastRead.scanned`, because an older one on disk could then be
+        //    leased after it.
         guard let latest = latestAvailable(in: lanes, through: leastRead?.scanned) else {
             guard let leastRead else { return .end }
             return .notLoaded(leastRead)

@@ -1,7 +1,11 @@
 import Messaging
 
-/// Adds the retries that are due to a plan. `dueRetries` takes their ids from the `OpenIndex`. `addRetries` then needs
-/// their contents in the queue's cache, and otherwise starts a read and makes the plan wait.
+/// Adds the retries that are due to a plan, in three steps:
+///
+/// 1. `dueRetries` takes their ids from the `OpenIndex`, which lists the due retries of each priority, oldest first. It
+///    *blocks* those whose group may not lease: the index sets them aside until the group changes.
+/// 2. The index has no contents. If the queue's cache lacks one, `readRetries` starts a read, and the plan waits.
+/// 3. `addRetries` adds each message that is not lost, and that its group's limits allow beside those in the plan.
 extension LeaseSelector {
     /// Adds the due retries of one priority. Those that have been due longest are chosen, and then sorted by id.
     ///
@@ -15,6 +19,7 @@ extension LeaseSelector {
         let ids = dueRetries(priority, of: consumer, limit: wanted, skipsLeft: &plan.skipsLeft)
         let start = plan.messages.count
         defer { plan.sortByID(from: start) }
+        // `isInRange` is false only for a task that moves a backlog, which takes no message after its last id.
         for id in ids where plan.remaining > 0 && plan.waiter.isInRange(id) {
             guard let message = plan.queue.cache.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
@@ -56,8 +61,10 @@ extension LeaseSelector {
         let group = retry.lane.group
         let isLastSlot = !limits.mayLease(.unread, in: group, of: plan.consumer, planned: plan.count(of: group) + 1)
         guard isLastSlot, plan.takesUnread else { return false }
+        // It is the unread message's turn only if the lane's previous job was a retry.
         guard let lane = plan.queue.lanes[retry.lane], lane.followsRetry else { return false }
         prefetcher.refresh(lane, of: plan.queue.lanes, floor: plan.floor)
+        // A visit outside the round: the scheduler is not told, so the lane keeps its place.
         let visit = Visit(flow: lane, allowance: 1, isFirst: false)
         return try serve(visit, for: &plan) > 0
     }
@@ -84,6 +91,7 @@ extension LeaseSelector {
         for id in prefetcher.tracker.index.ready(priority, of: consumer.name) {
             if let barrier, id >= barrier { continue }
             guard ids.count < limit, blocked.count < skipsLeft else { break }
+            // Without limits for groups, every due retry may be leased.
             guard consumer.settings.limitsGroups else {
                 ids.append(id)
                 continue
@@ -133,6 +141,7 @@ extension LeaseSelector {
         let space = max(context.state.spaceForLeases(open), isOrdered ? 1 : 0)
         let all = ids + open.packed.ids(.waiting, limit: min(limit, space))
         guard !isOrdered else { return Array(all.sorted().prefix(limit)) }
+        // Without an order, those that have been due longest go first.
         let timed = all.map { (due: open[$0]?.until ?? context.now, id: $0) }
         let byDueTime = timed.sorted { $0 < $1 }
         return byDueTime.prefix(limit).map { $0.id }

@@ -5,6 +5,10 @@ import Messaging
 ///
 /// A visit ends in one of three ways. The lane supplies messages and is *charged* for them. Or it is empty, delayed or
 /// at a limit, and is *suspended*: it leaves the round. Or it must be read first, and its visit is *postponed*.
+///
+///     addUnread ─┬─► prepareSuspension       Must the lane leave the round?
+///                └─► serve ─┬─► next         Which message follows?
+///                           └─► awaitRead    It is on disk: wait, stop, or try other lanes?
 extension LeaseSelector {
     typealias Visit = DeficitRoundRobin<Lane>.Visit
 
@@ -18,6 +22,7 @@ extension LeaseSelector {
         while plan.takesUnread {
             try plan.requireSkipsLeft()
             guard let visit = scheduler.next(at: Int(priority), drainsFlows: takesGroupBatches) else { return }
+            // `isFirst` means the first visit in this plan, and `flow` is the lane.
             if visit.isFirst, let state = prepareSuspension(of: visit.flow, in: plan) {
                 scheduler.suspend(visit, as: state)
                 plan.skipsLeft -= 1
@@ -58,7 +63,8 @@ extension LeaseSelector {
     private func next(for lane: Lane, in plan: inout LeasePlan) -> Prefetcher.Next {
         let lanes = plan.queue.lanes
         let group = lane.key.group
-        // A group has a lane for each priority. `earliest` does not see the plan, so it can't continue a group batch.
+        // A group has a lane for each priority, and `earliest` below finds the one with its oldest message. That
+        // ignores what the plan has taken, so a group with several lanes can't continue a group batch.
         let continuesGroupBatch = plan.consumer.settings.ordered && plan.count(of: group) > 0
         if continuesGroupBatch, lanes.lanes(of: group).count > 1 { return .end }
         if plan.consumer.settings.collapse, lane.hasGroup { return skipToLatest(for: lane, in: &plan) }

@@ -2,6 +2,9 @@ import Messaging
 
 /// Plans a lease by priority, and then commits the plan or rolls it back. See `docs/develop/leasing.md`.
 ///
+/// `QueueServer` calls `select` for each waiter, and then grants the leases of the plan that it returns. To *commit* a
+/// plan only takes its messages out of their lanes. It is not a commit of the log.
+///
 /// For each priority, `addRetries` and `addUnread` add messages to a `LeasePlan`. Each has a file of its own. They end
 /// the planning early by throwing: `.stop` leases what the plan has, and `.wait` rolls it back, usually for a read.
 struct LeaseSelector {
@@ -11,7 +14,10 @@ struct LeaseSelector {
 
     var prefetcher: Prefetcher { positions.prefetcher }
 
-    /// Takes the messages for a request from the queue. Returns nil if the request must wait.
+    /// Takes the messages for a request from the queue.
+    ///
+    /// - Returns: a committed plan, which is empty if nothing is available; nil if that is not known yet, usually until
+    ///   a read completes.
     func select(for waiter: DeliveryQueue.Waiter, _ consumer: Consumer, _ queue: DeliveryQueue) -> LeasePlan? {
         var plan = LeasePlan(
             for: waiter,
@@ -21,7 +27,6 @@ struct LeaseSelector {
             unreadMax: unreadAllowed(for: consumer),
             floor: positions.unreadFloor(of: consumer)
         )
-        // An empty plan means that nothing is available.
         guard !consumer.settings.paused, plan.size > 0 else { return plan }
         let isDiscovering = positions.discoverLanes(of: queue)
         // Whether messages from before the request may be in lanes that are not known yet.
@@ -94,7 +99,8 @@ struct LeaseSelector {
 
     private func rollBack(_ plan: LeasePlan) {
         plan.rollBack()
-        // A plan that has used up `skipsLeft` may wait for no read, so nothing else would wake its queue.
+        // A plan may set aside only `skipsLeft` empty or blocked lanes and retries. One that has reached this bound may
+        // wait for no read, so nothing else would wake its queue.
         if !plan.hasSkipsLeft { context.queues.wake(plan.queue) }
     }
 
@@ -130,5 +136,8 @@ struct LeaseSelector {
 
 extension DispatchContext {
     /// Whether the disks are full, including the space that is reserved for workers.
-    fileprivate var isReserveExhausted: Bool { !environment.hasSpace(0, true) }
+    fileprivate var isReserveExhausted: Bool {
+        let usingReserve = true
+        return !environment.hasSpace(0, usingReserve)
+    }
 }

@@ -2,6 +2,8 @@ package import Messaging
 
 /// The latest leases whose timeout counted as a failed attempt. No request reports them, so monitoring reads them here.
 /// They are not replicated, and the list can start again at any time.
+///
+/// `Attempts` adds to the list. A reader remembers the last timeout that it has seen, and passes it to `after`.
 package struct LeaseTimeouts: Hashable, Sendable {
     package struct Timeout: Hashable, Sendable {
         package let consumer: ExactText

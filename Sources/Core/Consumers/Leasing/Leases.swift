@@ -5,8 +5,14 @@ import TandemCoding
 ///
 /// A lease is a message's id and a *stamp*, which is new for each grant. A worker whose message was leased again
 /// therefore has an outdated stamp, and its requests fail.
+///
+/// `QueueServer` calls `lease` with the messages of a plan, and the dispatcher calls the other methods for requests.
+/// Most of them work out the messages' next state, and have `tracker` write it. `holders`, in `Leases+Holders.swift`,
+/// turns a request's leases into open messages, and throws if one is invalid.
 struct Leases {
+    /// Writes the changes of open messages.
     let tracker: OpenTracker
+    /// Decides whether a message whose lease ends is retried, and when.
     let attempts: Attempts
     let limits: GroupLimits
 
@@ -21,7 +27,9 @@ struct Leases {
         let frontier = context.frontier(of: consumer)
         let stamp = context.environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
+        // An older format can't store the worker's name.
         let worker = context.allows(.runningJobs) ? worker : nil
+        // `timeout` limits the whole attempt, however often the worker extends its lease.
         let timeLimit = consumer.settings.timeout.map(now.adding)
         let storesStart = worker != nil || timeLimit != nil
         // The consumer's `timeout` can end the lease before the time in the response. `extend` says why.
@@ -29,11 +37,13 @@ struct Leases {
         var deliveries: [LeasedMessage] = []
         let opened = messages.map { message in
             let mayBeRetry = message.id <= frontier
+            // A retry continues the attempts of its open message. An unread message has none.
             let previous = mayBeRetry ? context.state.open[name]?[message.id] : nil
             let lease = Lease(id: message.id, stamp: stamp)
             let attempt = (previous?.attempt ?? 0) + 1
             var delivery = LeasedMessage(lease: lease, attempt: attempt, until: until, message: message)
-            // A revoked lease has the stamp zero. Its handler must start again, instead of adopting the new lease.
+            // A `timeout` or a cancellation *revokes* a lease, which sets its stamp to zero. A handler that still runs
+            // must then start again, instead of adopting the new lease.
             delivery.restarts = previous?.stamp == .zero
             deliveries.append(delivery)
             return OpenMessage(
@@ -61,7 +71,8 @@ struct Leases {
     ///
     /// - Parameter closedThrough: the lease of a message up to this id is accepted if that is already closed.
     func acknowledge(_ leases: [Lease], of consumer: Consumer, closedThrough: UInt64) throws(ConsumerError) {
-        // A batch that has timed out is delivered again as a whole, so its leases are over.
+        // A late ack is accepted until the message is leased again. But a group batch that has timed out is delivered
+        // again as a whole, so its leases are over.
         let messages = try holders(of: leases, consumer, closedThrough: closedThrough) {
             $0.state == .leased || consumer.settings.maxBatchPerGroup == nil
         }
@@ -113,6 +124,7 @@ struct Leases {
         }
         let extended = messages.map { message in
             let end = min(message.timeLimit(under: timeout), until)
+            // If an outage had ended the lease without counting an attempt, the attempt counts again.
             return attempts.counted(message).entering(.leased, at: now, until: end)
         }
         tracker.update(extended, of: consumer.name)
@@ -131,6 +143,8 @@ struct Leases {
     }
 
     /// Starts leases again that their worker has not received yet. Returns those that have not ended meanwhile.
+    ///
+    /// - Parameter start: when the reply is expected to be sent, which may be in the future.
     func restart(_ deliveries: [LeasedMessage], of consumer: Consumer, from start: Timestamp, for duration: Duration?)
         -> [LeasedMessage]
     {
@@ -140,6 +154,7 @@ struct Leases {
         for var delivery in deliveries {
             guard let granted = running(delivery.lease, of: consumer.name) else { continue }
             var message = granted.entering(.leased, at: now, until: until)
+            // The consumer's `timeout` runs from `storedStart`, so it starts again too.
             if message.storedStart != nil { message.storedStart = start }
             message.until = min(until, message.timeLimit(under: consumer.settings.timeout))
             messages.append(message)

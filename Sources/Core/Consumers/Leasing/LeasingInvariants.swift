@@ -11,7 +11,7 @@ struct LeasingInvariants {
     let context: DispatchContext
     let limits: GroupLimits
 
-    /// What must hold between two turns.
+    /// What must hold between two turns: the timers agree with the open messages, and each queue's lanes are sound.
     func check(_ tracker: OpenTracker) -> String? {
         // A deadline that outlived a change of its message would end a lease early.
         for (deadline, _) in tracker.index.deadlines {
@@ -24,6 +24,8 @@ struct LeasingInvariants {
         return nil
     }
 
+    /// The queue's counts are right, its cache lists each lane that holds messages, and each lane passes the checks
+    /// below.
     private func checkLanes(of queue: DeliveryQueue) -> String? {
         guard let consumer = context[queue.name] else { return "the queue has outlived its consumer" }
         let lanes = queue.lanes.all.sorted { $0.key < $1.key }

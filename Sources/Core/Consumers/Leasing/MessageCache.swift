@@ -3,7 +3,7 @@ import Messaging
 /// Tracks the messages that a queue holds in memory, to bound their size and to drop those that compaction removes.
 /// Most are in the queue's lanes, which report them here. One more instance only sums the sizes of all queues.
 final class MessageCache {
-    /// Counts the bytes of all queues.
+    /// The instance that counts the bytes of all queues; nil in that instance itself.
     private let total: MessageCache?
     /// The size of the messages in `lanes` and `loaded`.
     var bytes: Int = 0 {
@@ -17,6 +17,7 @@ final class MessageCache {
 
     init(partOf total: MessageCache? = nil) { self.total = total }
 
+    /// Adds a message to `loaded`. It does not read the disk.
     func load(_ message: Message) {
         let replaced = loaded.updateValue(message, forKey: message.id)
         bytes += message.approximateBytes - (replaced?.approximateBytes ?? 0)
@@ -33,6 +34,7 @@ final class MessageCache {
         for lane in lanes.values { lane.evict(removal) }
     }
 
+    /// Frees all messages. A read loads them again when they are needed.
     func clear() {
         for lane in exchange(&lanes, with: [:]).values { lane.clearCache() }
         loaded = [:]

@@ -4,6 +4,13 @@ import Messaging
 ///
 /// A lease or a delayed retry is in `deadlines`. A due retry is in `retries`: in the *ready* list of its priority, or,
 /// while its group may not lease, in the *blocked* list of that group. All lists of a consumer share one sorted map.
+///
+///     deadlines ── delay ends ──▶ ready(priority) ── `block` ──▶ blocked(group)
+///                                        ▲                            │
+///                                        └─────── `unblockOne` ───────┘
+///
+/// `OpenTracker` removes a message before each change, and inserts it again if it stays open. `OpenTimers` takes what
+/// is due from `deadlines` and `expiries`, and `LeaseSelector` reads the ready lists.
 struct OpenIndex {
     /// The ends of leases and of retry delays.
     var deadlines = SortedMap<Deadline, Void>()
@@ -56,6 +63,7 @@ struct OpenIndex {
         return following.lazy.prefix { $0.key.list == start.list }.map { $0.key.id }
     }
 
+    /// Adds each message where its state belongs. A retry is ready if its delay has ended by `now`.
     mutating func insert(_ messages: [OpenMessage], of name: ExactText, now: Timestamp) {
         for message in messages {
             switch message.state {
@@ -101,6 +109,7 @@ struct OpenIndex {
         }
     }
 
+    /// Makes all of the consumer's blocked messages ready again, after a change of its limits.
     mutating func unblockAll(of name: ExactText) {
         guard let places = retries[name] else { return }
         for (current, ready) in places where current != ready { unblock(current, of: name) }

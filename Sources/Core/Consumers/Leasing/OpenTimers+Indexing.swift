@@ -15,7 +15,7 @@ extension OpenTimers {
 
     mutating func restartIndexing() { indexing = IndexingCursor() }
 
-    /// Indexes the next part of the state, and returns whether all of it is indexed.
+    /// Indexes the next part of the state in each turn, and returns whether all of it is indexed.
     mutating func continueIndexing() -> Bool {
         guard var cursor = indexing else { return true }
         var budget = DispatcherPart.stepsPerTurn
@@ -43,6 +43,7 @@ extension OpenTimers {
         }
     }
 
+    /// A *schedule* is a message to send later. Each one that the state holds uses one step of the budget.
     private func indexSchedules(from cursor: inout IndexingCursor, budget: inout Int) {
         for (number, schedule) in context.state.schedules.inline.elements(after: cursor.schedule).prefix(budget) {
             scheduler.indexSchedule(schedule, number: number)
@@ -53,6 +54,7 @@ extension OpenTimers {
 
     /// Repairs open messages that were left by an earlier primary, or written before a clock change.
     private func adopt(_ messages: [OpenMessage], of name: ExactText) {
+        // With `push`, the primary itself leases the messages, and sends them to a URL.
         let isPushed = context.state.pushing[name] != nil
         let changed = messages.compactMap { message -> OpenMessage? in
             let isLeased = message.state == .leased

@@ -12,6 +12,7 @@ struct OpenTimers {
     var indexing: IndexingCursor? = IndexingCursor()
     let context: DispatchContext
     let tracker: OpenTracker
+    /// Decides what becomes of a message whose lease has run out.
     let attempts: Attempts
     /// Sends scheduled messages. It is not the scheduler of lanes.
     let scheduler: Scheduler
@@ -29,7 +30,7 @@ struct OpenTimers {
         return lesser(untilExpiry, tracker.index.deadlines.timeUntilFirst(from: now))
     }
 
-    /// Handles the expiries that are due, and then the ends of leases and retry delays.
+    /// Handles the expiries that are due in this turn, and then the ends of leases and retry delays.
     func advance() {
         lazy var unsentReplies = findUnsentReplies()
         for _ in 0..<DispatcherPart.stepsPerTurn {
@@ -57,6 +58,7 @@ struct OpenTimers {
         if let unsent, let prolonged = prolong(message, of: consumer, awaiting: unsent) {
             return tracker.update([prolonged], of: consumer.name)
         }
+        // The timeout costs no attempt if the member that forwards the worker's requests has failed.
         let wasCutOff = tracker.forwarded.wasCutOff(message)
         guard let next = attempts.timedOut(message, of: consumer, wasCutOff: wasCutOff) else {
             return tracker.expire([message.id], of: consumer.name)
@@ -69,6 +71,7 @@ struct OpenTimers {
         // A handler whose lease is still being granted has not started, so its timeout does not apply yet.
         let limit = reply == .grant ? .latest : message.timeLimit(under: consumer.settings.timeout)
         guard now < limit else { return nil }
+        // Run the lease for its previous length again.
         let time = max(message.until.duration(since: message.since), Self.prolongationMin)
         return message.entering(.leased, at: now, until: min(now.adding(time), limit))
     }

@@ -1,11 +1,14 @@
 import Messaging
 
-/// Writes every change to open messages, and keeps the index and the queues in step with it. Unread messages are not
-/// indexed, so the code that skips those writes its `.close` changes directly.
+/// Writes every change to open messages, and keeps the `OpenIndex` and the queues in step with it. Unread messages are
+/// not indexed, so the code that skips those writes its `.close` changes directly.
+///
+/// Each change has the same steps, which `update` shows: `unindex` forgets the messages' old state, `addToIndex`
+/// records the new one unless they close, and `context.write` changes the replicated state.
 ///
 /// It also packs older dead letters, so that they need little memory and do not hold back their queue. The index does
-/// not list packed messages individually. It has one entry per consumer, for their earliest expiry. The state
-/// calls the unpacked messages `detailed`.
+/// not list packed messages individually. It has one entry per consumer, for their earliest expiry. The state calls the
+/// unpacked messages `detailed`.
 final class OpenTracker: DispatcherPart {
     /// Stands for all packed messages of a consumer in `OpenIndex.expiries`. No message has this id.
     private static let packedID = Deadline.wholeConsumer
@@ -15,6 +18,8 @@ final class OpenTracker: DispatcherPart {
     /// The leases whose workers are connected to another member.
     var forwarded = ForwardedLeases()
 
+    // MARK: Opening and closing
+
     /// Opens the messages, or replaces those that are open.
     func update(_ messages: [OpenMessage], of name: ExactText) {
         guard !messages.isEmpty else { return }
@@ -23,6 +28,7 @@ final class OpenTracker: DispatcherPart {
         context.write(.open(name, messages))
     }
 
+    /// Removes open messages from the state, so that the consumer never leases them again.
     func close(_ ids: [UInt64], of name: ExactText, isAck: Bool = false) {
         guard !ids.isEmpty else { return }
         unindex(ids, of: name)
@@ -33,6 +39,7 @@ final class OpenTracker: DispatcherPart {
     func expire(_ ids: [UInt64], of name: ExactText) {
         let states = ids.compactMap { context.state.open[name]?[$0]?.state }
         let dead = states.count { $0 == .dead }
+        // Add to the consumer's totals, and to the history that says how each job has ended.
         context.count(Departures(expired: UInt64(states.count), expiredDead: UInt64(dead)), for: name)
         context.recordExit(of: ids, from: name, as: .expired)
         close(ids, of: name)
@@ -67,6 +74,8 @@ final class OpenTracker: DispatcherPart {
         expire(ids ?? [], of: name)
         indexPacked(of: name)
     }
+
+    // MARK: Indexing
 
     /// Indexes messages without writing a change, and wakes their queue.
     func addToIndex(_ messages: [OpenMessage], of name: ExactText) {
@@ -113,7 +122,7 @@ final class OpenTracker: DispatcherPart {
         return !packed.dead.isEmpty
     }
 
-    /// Wakes the consumer's queue if it has dead letters to move or pack.
+    /// Wakes the consumer's queue if it has dead letters to pack, or to move to the recipient `deadTo`.
     func noticeDeadLetters(of consumer: Consumer) {
         let movesDeadLetters = consumer.settings.deadTo != nil
         let hasWork = movesDeadLetters ? hasDeadLetters(consumer.name) : hasTooManyUnpacked(consumer.name)
@@ -133,6 +142,7 @@ final class OpenTracker: DispatcherPart {
         // Don't pack if the consumer has `deadTo`, because the moved copies need the failure reasons.
         guard consumer.settings.deadTo == nil else { return }
         let kept = context.environment.detailedDeadLetters
+        // Pack at most `stepsPerTurn` in one turn. A dead letter's `until` is when it became dead.
         let ids = Array(dead.ids().prefix(kept + Self.stepsPerTurn))
         let candidates = ids.compactMap { context.state.open[name]?[$0] }
         let oldest = candidates.sorted { ($0.until, $0.id) < ($1.until, $1.id) }.dropLast(kept)
@@ -140,6 +150,7 @@ final class OpenTracker: DispatcherPart {
         indexPacked(of: name)
     }
 
+    /// Drops the groups and reasons of these open messages from the state, and their own entries from the index.
     func pack(_ ids: [UInt64], of name: ExactText) {
         unindex(ids, of: name)
         context.write(.pack(name, ids))

@@ -1,6 +1,9 @@
 import Messaging
 
 /// The recent periods in which workers could not reach a working primary. Leases are extended by this time.
+///
+/// If the cluster is down from second 10 to 25, a lease from second 0 to 30 ends at 45. The dispatcher calls `record`,
+/// and `Attempts` asks for `timeLost` when a lease runs out.
 struct Outages {
     /// Oldest first, without overlaps.
     private var periods: [(start: Timestamp, end: Timestamp)] = []
@@ -11,6 +14,7 @@ struct Outages {
     /// A longer gap between two turns means that the process was stalled, or that its clock jumped forwards.
     private let gapMax: Duration
 
+    /// Bounds the memory. An older outage no longer extends a lease.
     private static let periodsMax = 32
 
     /// Starts in an outage, because a dispatcher is created after a failover or a rejected proposal.

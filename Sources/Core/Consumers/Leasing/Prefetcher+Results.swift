@@ -3,6 +3,10 @@ import Messaging
 
 // Takes the result of a read from the disk thread: unread messages go into their lanes, new lanes into the `LaneSet`,
 // and the contents of retries and dead letters into the queue's cache.
+//
+// A `CandidateRead` says what was asked for, and `Candidates` what was found. A read can end early at a size limit, so
+// a result's `through` is the last id that it has checked. The queue may have changed while the read ran, so each case
+// first checks that the result still fits. `removals.survivors` omits what compaction has removed meanwhile.
 extension Prefetcher {
     /// Caches what a read has found, and wakes its queue.
     func complete(_ read: CandidateRead, with found: Candidates) {
@@ -12,14 +16,15 @@ extension Prefetcher {
         case .unread(let spans, let limit):
             let isCollapsing = context.collapses(queue)
             for (span, result) in zip(spans, found.spans) {
-                cache(result, of: span, limit: limit, in: queue.lanes, isCollapsing: isCollapsing)
+                cacheUnread(result, of: span, limit: limit, in: queue.lanes, isCollapsing: isCollapsing)
             }
         case .lanes(let after, let through, _):
             let isCurrent = after == queue.lanes.discovered && queue.lanes.isRestored
             if isCurrent { queue.lanes.completeDiscovery(of: found.lanes, through: found.through, wanted: through) }
         case .ids(let ids):
-            cache(found, ofOpen: ids, in: queue)
+            cacheOpen(found, ids: ids, in: queue)
         case .schedules:
+            // The dispatcher gives these to the sender of scheduled messages instead.
             break
         }
     }
@@ -40,7 +45,7 @@ extension Prefetcher {
 
     /// Adds the unread messages of one *span*, the ids that were read for one lane, to that lane. Also decides whether
     /// the lane is *searching*: it needs more reads, which other lanes should not wait for.
-    private func cache(
+    private func cacheUnread(
         _ result: Candidates,
         of span: CandidateRead.Span,
         limit: Int,
@@ -56,6 +61,7 @@ extension Prefetcher {
         let lastLoss = result.messages.last.flatMap(loss)
         let mayEndInManyLosses = lastLoss != nil && lastLoss != .deleted
         let hasFoundEnough = result.isFull(limit: limit) && !mayEndInManyLosses
+        // With `collapse`, a lease needs the group's latest message, so only a read to the end is enough.
         let needsLatest = isCollapsing && lane.hasGroup
         let hasMoreToRead = result.through < span.through
         let wasSearching = lane.isSearching
@@ -67,7 +73,7 @@ extension Prefetcher {
     }
 
     /// Caches the contents of retries and dead letters, and closes those that are no longer in the log.
-    private func cache(_ found: Candidates, ofOpen ids: [UInt64], in queue: DeliveryQueue) {
+    private func cacheOpen(_ found: Candidates, ids: [UInt64], in queue: DeliveryQueue) {
         func isWaitingOrDead(_ id: UInt64) -> Bool {
             guard let message = context.state.open[queue.name]?[id] else { return false }
             return message.state != .leased

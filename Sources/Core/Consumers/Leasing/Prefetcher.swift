@@ -35,7 +35,8 @@ struct Prefetcher {
         return lane.isBehind ? .notLoaded(lane) : .end
     }
 
-    /// Drops the lane's messages up to the floor, and then its leading lost ones, unless a plan refers to the lane.
+    /// Drops the lane's messages up to the floor, and then its leading lost ones, so that its first message can be
+    /// leased. Does nothing while a plan has messages of the lane, because the plan refers to them by their place.
     func refresh(_ lane: Lane, of lanes: LaneSet, floor: UInt64) {
         guard lane.planned == 0 else { return }
         lane.skip(through: floor)
@@ -66,7 +67,8 @@ struct Prefetcher {
 
     /// Offers a newly applied message to the queues that receive it. It is decoded only if one of them caches it.
     func observe(_ payload: [UInt8], id: UInt64) {
-        // Skip a payload that can't be decoded. A later `CandidateRead` reports the error.
+        // The *envelope* is the part of a message that filters and lanes need. If it can't be decoded, make the queues
+        // read the message, because that read reports the error.
         guard let envelope = try? Command.envelope(of: payload) else { return context.queues.missed(through: id) }
         lazy var message: Message? = {
             guard case .message(let draft, let hlc)? = try? Command(payload: payload) else { return nil }
@@ -90,6 +92,7 @@ struct Prefetcher {
         if isNext, lane.unread.count < queue.prefetch, queue.mayPrefetch, let message = decode() {
             lane.append(CollectionOfOne(message), through: id)
         }
+        // Cached or not, the lane now has a message up to this id, and joins the round.
         queue.lanes.extend(lane, through: id)
     }
 
@@ -99,11 +102,13 @@ struct Prefetcher {
     func read(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
         let isBusy = queue.reads.contains { $0.selection.isDiscovery == selection.isDiscovery }
         guard !isBusy else { return }
-        // A read omits the messages that have expired by this time. A queue that counts them must see them all.
+        // A read omits the messages that have expired by this time, so 0 omits none. A queue that counts them must see
+        // them all.
         var time = Timestamp(millisecondsSinceEpoch: 0)
         if !queue.lanes.countsExpired, let now = context.trustedNow { time = now }
         let read = CandidateRead(consumer: queue.name, filter: queue.lanes.filter, selection: selection, time: time)
         queue.reads.append(read)
+        // The dispatcher's owner takes the read from here, and runs it in the background.
         context.reads.append(read)
     }
 

@@ -5,12 +5,20 @@ import Messaging
 ///
 /// It serves only the queues that were *woken*: marked by an event, such as a request, a message or a finished read.
 /// A *call* is the number that identifies a request until its reply.
+///
+/// `enqueue` adds a request to its queue. In every turn, the dispatcher calls `advance`, which runs `serve` for each
+/// woken queue: `maintain`, then `serveWaiters`, then a read ahead. Separately, `sweep` drops the idle queues.
 struct QueueServer {
     let context: DispatchContext
+    /// Chooses the messages for a request.
     let selector: LeaseSelector
+    /// Grants the leases of those messages.
     let leases: Leases
+    /// Moves dead letters to the recipient `deadTo`.
     let deadLetters: DeadLetters
+    /// Advances the position of a consumer with `keep`, because retention spares the messages after it.
     let holds: RetentionHolds
+    /// Runs the tasks that move a queue's backlog elsewhere.
     let mover: MoveTaskRunner
     /// The calls of the lease requests that ended without a message, until the dispatcher takes them.
     var emptyLeases: [UInt64] = []
@@ -100,6 +108,7 @@ struct QueueServer {
                 queues.wake(queue)
                 return false
             }
+            // No plan means that the request must wait, usually for a read. An empty plan means that there is no job.
             guard let plan = selector.select(for: waiter, context.withCounts(consumer), queue) else {
                 saveProgress(of: &consumer, queue)
                 return false
@@ -136,6 +145,7 @@ struct QueueServer {
                 continue
             }
             if queue.isUnused, queue.cache.bytes > 0 { queue.cache.clear() }
+            // The queue counts as unused at the next sweep, unless something activates it before then.
             queue.wasUsed = false
             // A failed read or a full disk may have blocked maintenance, and a full state may have blocked leasing.
             let hasMaintenance = deadLetters.exist(in: queue) || queue.isCheckingCursors

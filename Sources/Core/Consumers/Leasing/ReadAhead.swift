@@ -5,6 +5,9 @@ import Messaging
 ///
 /// A lane *runs low* if it caches less than half of its `readSize`. One read fills many such lanes, so that a queue
 /// with thousands of groups does not need a read for each.
+///
+/// `laneToRefill` says whether to read before a request needs it. `lanes(toReadWith:)` then gathers the lanes of the
+/// read, and `selection` describes it. The *next* lanes are those that the scheduler will visit first.
 struct ReadAhead {
     /// The maximum number of lanes that share a read.
     static let lanesPerReadMax = 1000
@@ -36,10 +39,12 @@ struct ReadAhead {
         return [lane] + others
     }
 
-    /// Selects the next messages of these lanes.
+    /// Describes a read of these lanes: the ids that each has not read yet, and the most messages that each may get.
     func selection(of lanes: [Lane]) -> CandidateRead.Selection {
         let spans = lanes.map { CandidateRead.Span(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
         var limit = lanes.first.map(readSize) ?? 1
+        // If a search loads expired messages to count them, or a backlog to collapse it, the lane skips most of what it
+        // gets. It then reads more at once.
         let skipsMany = lanes.contains(where: \.isSearching) && (queue.lanes.countsExpired || context.collapses(queue))
         if skipsMany {
             let skipped = context.limits == nil ? Self.skippedPerRead : Self.skippedPerReadWithLimits
@@ -50,7 +55,7 @@ struct ReadAhead {
 
     /// How many messages to read for a lane. They cover at least its next visit.
     private func readSize(of lane: Lane) -> Int {
-        // A lane has a deficit of 1 before its first visit, for example.
+        // The deficit is what the lane's next visit may take. It is 1 before its first visit, for example.
         let nextVisit = lane.deficit == 1 ? 1 : queue.lanes.scheduler.quantum
         return max(queue.lanePrefetch, nextVisit)
     }

@@ -4,6 +4,9 @@ import Messaging
 /// The leases that count towards one rate of a consumer. `GroupLimits` removes each one when its period has ended.
 ///
 /// Unlike a `RateWindow`, it stores when each lease started, so that a changed period also applies to earlier leases.
+///
+/// With a rate of 3 a minute, another lease is allowed while `count` is below 3, or `count(of:)` for a rate of each
+/// group.
 struct RecentLeases {
     /// Oldest first. A lease names its group only if the rate applies to each group.
     private var leases: Deque<(start: Timestamp, group: ExactText?)> = []

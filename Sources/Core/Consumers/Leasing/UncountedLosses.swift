@@ -3,7 +3,11 @@ import Messaging
 /// The lost messages that a queue's lanes have skipped, but that are still after the stored position.
 ///
 /// They are counted in the batch that stores the position, so that a failover neither repeats nor loses the count.
+///
+/// For example, a lane skips the expired message 7, and `LaneSet` adds it here. When `LanePositions` stores a position
+/// of 7 or more, it takes the loss, and adds it to the consumer's total of expired messages.
 struct UncountedLosses {
+    /// By message id: `.expired` or `.beyondLimit`.
     private var outcomes = SortedMap<UInt64, JobOutcome>()
 
     var isEmpty: Bool { outcomes.isEmpty }
