@@ -57,7 +57,7 @@ groups:
           description: >-
             See the problem in `tandem status`, and its remedy at http://{{ $labels.instance }}/problems/{{ $labels.name }}.
           runbook_url: docs/operate/alerts.md#tandemcriticalproblem
-        #| Messages are rejected or at risk. [Monitoring](monitoring.md#status) lists the action for each problem.
+        #| Messages are rejected or at risk. [Monitoring](monitoring.md#problems) lists the action for each problem.
 
       - alert: TandemProblem
         expr: |
