@@ -7,8 +7,9 @@ import TandemStorage
 ///
 ///     maxMessages: 3      1   2 │ 3   4   5      counts 5, 4 and 3, so the cutoff is 2
 ///
-/// The ledger only chooses the limits to check. Unlike a `LimitWindow`, the scan reads only the log: its removals are
-/// permanent, and it must free a full disk even if the message index has failed.
+/// The ledger chooses the limits to check, and supplies `removable`, which affects only `hasExcess`. Unlike those of a
+/// `LimitWindow`, the cutoffs come from the log alone: their removals are permanent, and they must free a full disk
+/// even if the message index has failed.
 ///
 /// A scan continues when rules change. It then counts only the messages whose rule is the same as when it began, which
 /// can only lower a cutoff.

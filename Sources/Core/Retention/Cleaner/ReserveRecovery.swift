@@ -6,6 +6,8 @@ import TandemStateMachine
 /// When messages no longer fit, consumer records such as acks may still use a *reserve*, so that workers can go on.
 /// Those records become garbage, but they are at the end of the log and too few for a sample to find.
 /// So once the reserve is low, a pass compacts the log regardless of the estimate, and pauses when space is back.
+///
+/// It also decides `lendsReserve`: whether records may use the space for carries too, because no pass can help.
 struct ReserveRecovery {
     /// The index through which the latest pass compacts; 0 before the first.
     private var target: UInt64 = 0
@@ -17,9 +19,11 @@ struct ReserveRecovery {
     /// pass can reclaim it. Only acks can then free the disk.
     private(set) var lendsReserve = false
 
-    /// Returns the index through which to compact now, or 0. `Cleaner.start` calls it before it chooses a task.
+    /// Sets a new target if a pass is due, and updates `lendsReserve`. `Cleaner.start` calls it before choosing a task.
     ///
     /// - Parameter appended: the bytes that clients have appended in this term.
+    /// - Returns: 0 unless the reserve is low, and otherwise the latest target. If that is not beyond `cutThrough`, its
+    ///   pass has finished, and there is nothing to compact.
     mutating func nextTarget(for state: ReplicatedState, appended: Int, on disk: any RetentionDisk) -> UInt64 {
         lendsReserve = false
         guard disk.isReserveLow else { return 0 }

@@ -79,7 +79,7 @@ final class ScanSchedule: RetentionComponent {
         return true
     }
 
-    /// Forgets the cutoffs once no limit is exceeded, unless a scan is in progress.
+    /// Forgets the cutoffs, unless a scan is in progress. `Measurements` calls it if a survey finds no exceeded limit.
     func forgetCutoffs() {
         guard scan == nil else { return }
         cutoffs = Cutoffs()

@@ -16,12 +16,12 @@ final class ChargeRules {
     private let hasShares: Bool
     /// Whether any queue has `maxMessages` or `maxBytes`.
     private let hasLimitedQueue: Bool
-    /// A deadline is rounded by at most `2^-precision` of the message's lifetime.
+    /// A step is at most `2^-precision` of the message's lifetime, or `stepMin` if that is more.
     private let precision: Int
     /// The largest rounding step, in milliseconds. It leaves an erasure most of `eraseWithin`; nil without that option.
     private let stepMax: UInt64?
 
-    /// The smallest rounding step, in milliseconds.
+    /// The smallest rounding step, in milliseconds, unless `stepMax` is smaller.
     private static let stepMin: UInt64 = 128
     /// A step is at most `eraseWithin` divided by this number.
     private static let stepsPerErasure: UInt64 = 8

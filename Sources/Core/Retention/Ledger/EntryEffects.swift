@@ -4,14 +4,31 @@ import TandemStateMachine
 
 /// Collects which earlier messages the new entries of a `LedgerAdvance` concern. It reads no message itself.
 ///
-/// An entry can remove messages (`removals`), name single ones as an ack does (`touchedRanges`), or concern whole
-/// recipients by changing a rule (`ruleNames`) or a consumer (`changedClaims`).
+/// `LedgerAdvance` calls `collect` for each entry, then `collectClaimChanges` once, and then reads the results:
 ///
-/// A consumer's *claim* (`KeepClaim`) is its effect on categories: its filter, its `keep` and cleanup, and how far it
-/// has got. A consumer that can neither protect nor hold a message has none.
+///     removals         the messages that were removed
+///     touchedRanges    single messages to charge again, as after an ack
+///     ruleNames        the rules whose messages must be reclassified
+///     changedFilters   the consumers' filters whose messages must be reclassified
+///     changedQueues    the queues whose own tallies must be recounted, if the reclassification finds too many messages
 ///
-/// `LedgerAdvance` calls `collect` for the entries, then `changedClaims`, and reads `touchedRanges` last.
+/// A `KeepClaim` is all that a consumer contributes to categories: its *terms* (filter, `keep`, cleanup, and whether it
+/// has a size limit) and its position. A consumer has one if it *claims* messages with `keep`, and also if it may only
+/// make them `held`. Its position is two ids:
+///
+///     all handled │ handled, open or unread │ all unread
+///          `handledThrough`           `unreadAfter`
 struct EntryEffects {
+    /// Which messages a change of one consumer's `KeepClaim` affects.
+    private enum Affected {
+        /// None, apart from those that are touched already.
+        case nothing
+        /// Those that the consumer has moved over.
+        case ids(ClosedRange<UInt64>)
+        /// Any that its filters match.
+        case wholeFilters
+    }
+
     /// The state before the entries.
     private let old: ReplicatedState
 
@@ -23,12 +40,14 @@ struct EntryEffects {
     private var changedConsumers: Set<ExactText> = []
     /// Those of them that have passed messages without naming each, as a seek does.
     private var jumpedConsumers: Set<ExactText> = []
-    /// A cache of whether each consumer claims messages. Only then can its acks change their category.
-    private var isClaiming: [ExactText: Bool] = [:]
-    /// The *former filters* that came or went, each identified by the time when it ended. After a consumer's filter
-    /// has changed, the former one still covers the earlier messages.
-    private var formerFilters: [HybridTimestamp] = []
-    /// The queues with a size limit whose claims have changed, each with the id from which to recount it.
+    /// A cache of whether each consumer has a `KeepClaim`. Only then can its acks change a category.
+    private var hasClaimByName: [ExactText: Bool] = [:]
+    /// The times that identify the affected *former filters*: when each of them ended. After a consumer's filter has
+    /// changed, the former one still covers the earlier messages.
+    private var formerFilterEnds: [HybridTimestamp] = []
+    /// The current and former filters whose messages may have another category now.
+    private(set) var changedFilters: [MessageFilter] = []
+    /// The queues with a size limit whose filters are in `changedFilters`, each with the id from which to recount it.
     private(set) var changedQueues: [ExactText: UInt64] = [:]
     /// The rules that were set or removed.
     private(set) var ruleNames: Set<ExactText> = []
@@ -41,6 +60,7 @@ struct EntryEffects {
     // MARK: Collecting
 
     mutating func collect(_ carry: Carry) {
+        // `lastEntryToErase` is the last entry whose content the carry omits, and 0 if everything survives.
         let removesItems = carry.lastEntryToErase > 0
         if removesItems { removals.append(Removal(carry)) }
     }
@@ -58,13 +78,13 @@ struct EntryEffects {
     mutating func collect(_ change: ConsumerChange) {
         switch change {
         case .close(let name, let ids, _):
-            if claims(name) { touch(ids) }
-        case .addFormerFilter(let former): formerFilters.append(former.ended)
-        case .removeFormerFilter(let ended): formerFilters.append(ended)
+            if hasClaim(name) { touch(ids) }
+        case .addFormerFilter(let former): formerFilterEnds.append(former.ended)
+        case .removeFormerFilter(let ended): formerFilterEnds.append(ended)
         case .deleteMessage(let id): touch([id])
         // The number of a schedule is the id of its record.
         case .unschedule(let numbers): touch(numbers)
-        // Periods are part of the filter.
+        // A *period* is a range of ids for which the consumer has another filter, so this changes its terms.
         case .setPeriods(let name, _, _): changedConsumers.insert(name)
         case .define(let consumer): changedConsumers.insert(consumer.name)
         case .remove(let name), .seek(let name, _), .ackThrough(let name, _):
@@ -74,10 +94,10 @@ struct EntryEffects {
         }
     }
 
-    private mutating func claims(_ name: ExactText) -> Bool {
-        if let known = isClaiming[name] { return known }
+    private mutating func hasClaim(_ name: ExactText) -> Bool {
+        if let known = hasClaimByName[name] { return known }
         let result = old.claim(of: name) != nil
-        isClaiming[name] = result
+        hasClaimByName[name] = result
         return result
     }
 
@@ -88,55 +108,58 @@ struct EntryEffects {
 
     // MARK: Changes that concern whole recipients
 
-    /// The filters whose messages must be reclassified, because a consumer has begun or stopped to claim them.
-    /// If a consumer has only moved, over at most `bytesMax` of the log, this touches those messages instead.
-    mutating func changedClaims(in new: ReplicatedState, _ reader: ItemReader, bytesMax: Int) -> [MessageFilter] {
-        var filters: [MessageFilter] = []
+    /// Compares each changed consumer with its `new` state, and adds what that affects to the results.
+    ///
+    /// - Parameter bytesMax: the longest move, in bytes of the log, whose messages are touched instead of reclassified.
+    mutating func collectClaimChanges(in new: ReplicatedState, _ reader: ItemReader, bytesMax: Int) {
         for name in changedConsumers.sorted() {
             let before = old.claim(of: name)
             let after = new.claim(of: name)
-            if let before, let after, followMove(of: name, from: before, to: after, reader, bytesMax: bytesMax) {
-                continue
+            switch affected(by: name, from: before, to: after, reader, bytesMax: bytesMax) {
+            case .nothing: break
+            case .ids(let ids): touched.append(ids)
+            case .wholeFilters: collectFilters(of: name, from: before, to: after)
             }
-            filters += recordChange(of: name, from: before, to: after)
         }
         // A former filter may exist only before the entries, or only after them.
         let states = [old.consumers, new.consumers]
-        let former = formerFilters.flatMap { ended in states.compactMap { $0.formerFilter(ended: ended)?.recipients } }
-        return filters + former
+        for ended in formerFilterEnds {
+            changedFilters += states.compactMap { $0.formerFilter(ended: ended)?.recipients }
+        }
     }
 
-    /// Records that a consumer claims other messages than before, and returns its filters. Nil stands for no claim.
-    private mutating func recordChange(of name: ExactText, from before: KeepClaim?, to after: KeepClaim?)
-        -> [MessageFilter]
-    {
-        let claims = [before, after].compactMap { $0 }
-        let hasQueueTally = claims.contains(where: \.terms.isLimited)
-        if hasQueueTally { changedQueues[name] = (after?.handledThrough ?? 0) + 1 }
-        // The consumer may have open messages of other recipients, from before a change of its filter.
-        if !claims.isEmpty { formerFilters += old.consumers.formerFilters(of: name).map(\.ended) }
-        var seen: Set<MessageFilter> = []
-        return claims.flatMap(\.terms.filter.variants).filter { seen.insert($0).inserted }
-    }
-
-    /// Touches the messages that a consumer has moved over. Returns false if they are too many, or if more than its
-    /// position has changed.
-    private mutating func followMove(
-        of name: ExactText,
-        from before: KeepClaim,
-        to after: KeepClaim,
+    /// Which messages one consumer's change affects. Nil stands for no `KeepClaim`.
+    private func affected(
+        by name: ExactText,
+        from before: KeepClaim?,
+        to after: KeepClaim?,
         _ reader: ItemReader,
         bytesMax: Int
-    ) -> Bool {
-        guard before.terms == after.terms else { return false }
+    ) -> Affected {
+        guard let before, let after, before.terms == after.terms else { return .wholeFilters }
+        // A consumer that has not jumped has closed each message by its id, which has touched it already.
+        guard jumpedConsumers.contains(name) else { return .nothing }
         // Only `first...last` can differ. In both states, earlier ids are handled, and later ones are unread or new.
         let first = min(before.handledThrough, after.handledThrough) + 1
         let last = min(max(before.unreadAfter, after.unreadAfter), old.broker.appliedIndex)
-        // A consumer that has not jumped has closed each message by its id, which has touched it already.
-        guard jumpedConsumers.contains(name), first <= last else { return true }
-        guard reader.bytes(of: first...last, limit: bytesMax) <= bytesMax else { return false }
-        touched.append(first...last)
-        return true
+        guard first <= last else { return .nothing }
+        let isShortMove = reader.bytes(of: first...last, limit: bytesMax) <= bytesMax
+        return isShortMove ? .ids(first...last) : .wholeFilters
+    }
+
+    /// Adds a consumer's filters from both states to `changedFilters`, and a limited queue to `changedQueues`.
+    private mutating func collectFilters(of name: ExactText, from before: KeepClaim?, to after: KeepClaim?) {
+        let claims = [before, after].compactMap { $0 }
+        guard !claims.isEmpty else { return }
+        let hasQueueTally = claims.contains(where: \.terms.isLimited)
+        // A queue's tally counts only its unhandled jobs, so a recount can skip those that it has handled by now.
+        if hasQueueTally { changedQueues[name] = (after?.handledThrough ?? 0) + 1 }
+        // The consumer may have open messages of other recipients, from before a change of its filter.
+        formerFilterEnds += old.consumers.formerFilters(of: name).map(\.ended)
+        // The `variants` of a filter are the filter itself and those of its periods.
+        let filters = claims.flatMap(\.terms.filter.variants)
+        var seen: Set<MessageFilter> = []
+        changedFilters += filters.filter { seen.insert($0).inserted }
     }
 
     // MARK: The result

@@ -70,8 +70,8 @@ struct LedgerAdvance {
         // 2. Find the earlier messages that changed consumers and rules affect.
         let listedBytesMax = bytesMax / Self.reclassificationDivisor
         var reclassification = Reclassification(of: previous, to: new, reader, search, bytesMax: listedBytesMax)
-        let changedClaims = effects.changedClaims(in: new, reader, bytesMax: tuning.readBytes)
-        for filter in changedClaims { reclassification.addClaim(on: filter) }
+        effects.collectClaimChanges(in: new, reader, bytesMax: tuning.readBytes)
+        for filter in effects.changedFilters { reclassification.addClaim(on: filter) }
         for name in effects.ruleNames.sorted() { reclassification.addRule(name) }
         effects.touch(Array(reclassification.ids))
 

@@ -84,7 +84,8 @@ final class Quotas: RetentionComponent {
             let total = tally.kept(under: rule) + proposed + amount
             guard isOver(total, in: key, under: rule) else {
                 // The write fits, unless the sum is too low: a recount has emptied the tally, or entries are missing.
-                isUnknown = usage.expediteRecount(of: key) || lacksEntries() || isUnknown
+                let awaitsRecount = usage.expediteRecount(of: key)
+                isUnknown = awaitsRecount || lacksEntries() || isUnknown
                 continue
             }
             // The write does not fit, but the entries that the ledger lacks may have made space.
@@ -99,6 +100,7 @@ final class Quotas: RetentionComponent {
         return .unknown
     }
 
+    /// Whether this total exceeds the quota, even without the messages that the ledger has yet to finish.
     private func isOver(_ total: Amount, in key: TallyKey, under rule: RetentionRule) -> Bool {
         guard total.exceeds(rule.limits) else { return false }
         // Messages that are too old by an untrusted clock take no space. Finding them is costly, so it comes last.
@@ -111,6 +113,8 @@ final class Quotas: RetentionComponent {
 
     /// Whether some entries are neither in the ledger nor in `recent`. `recent` lacks what an earlier primary has
     /// proposed, and what this one has proposed before a new quota or limited queue was applied.
+    ///
+    /// The first call after such a change sets `lastChange` and `unrecordedThrough`.
     private func lacksEntries() -> Bool {
         let change = max(fence.lastRuleChange, consumers.hasLimitedQueue ? fence.lastProtectionChange : 0)
         let isNewlyApplied = change != lastChange && change <= appliedIndex
@@ -119,7 +123,8 @@ final class Quotas: RetentionComponent {
             lastChange = change
             unrecordedThrough = node.lastIndex.rawValue
         }
-        return !usage.hasFailed && usage.basis < max(unrecordedThrough, node.leadingSince?.rawValue ?? 0)
+        let lastUnrecorded = max(unrecordedThrough, node.leadingSince?.rawValue ?? 0)
+        return !usage.hasFailed && usage.basis < lastUnrecorded
     }
 
     private func refuse(_ recipient: ExactText, _ cause: QuotaRefusal) -> QuotaVerdict {
@@ -152,7 +157,7 @@ final class Quotas: RetentionComponent {
         }
     }
 
-    /// Forgets the proposals that the ledger includes, and those of an earlier term.
+    /// Forgets the proposals that the ledger includes. In a new term, it first resets all fields of the earlier one.
     private func dropCounted() {
         if term != node.term {
             term = node.term

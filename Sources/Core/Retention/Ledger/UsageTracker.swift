@@ -74,7 +74,7 @@ final class UsageTracker: RetentionComponent {
     var hasDirtyRecipients: Bool { !(ledger?.dirtyRecipients.isEmpty ?? true) }
 
     /// Whether this node keeps a ledger, and can read the messages of the applied state. After a Raft snapshot, it
-    /// can do that only once it has applied the awaited carry.
+    /// can do that only once it has applied `awaitedCarry`, the last carry that the snapshot names.
     private var isTracking: Bool { isEnabled && !host.isWitness && broker.awaitedCarry == nil }
 
     /// The index through which the log may be trimmed, because no update will read those entries.
@@ -86,8 +86,9 @@ final class UsageTracker: RetentionComponent {
     /// Whether the ledger has everything that was applied, or did when a waiting request asked for it.
     var isFresh: Bool { refreshedAt == now || hasFailed || !isBehind }
 
-    /// Ends the pause before a recount of this tally, because its quota needs the result. Returns whether the
-    /// recount has just begun, so that it is worth waiting for.
+    /// Ends the pause before a recount of this tally, because its quota needs the result.
+    ///
+    /// - Returns: whether the write should wait for that recount, which it does for at most `recountWait`.
     func expediteRecount(of key: TallyKey) -> Bool {
         guard let recount = snapshot?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
         guard recount.covers(key) else { return false }
@@ -178,10 +179,10 @@ final class UsageTracker: RetentionComponent {
         return isBehind || canRecount || canSave || canMove || canAge
     }
 
-    /// Takes the result of the update in flight, and plans the next. Returns false if a quota had requested the
-    /// update, or if it has failed.
+    /// Takes the result of the update in flight, and plans the next.
     ///
     /// - Parameter result: nil if the log could not be read. The next tick retries.
+    /// - Returns: whether the update has succeeded and no quota had requested it. Only then is the cleaner woken.
     func finish(_ result: UsageUpdate.Result?) -> Bool {
         assert(isUpdating, "a result needs an update")
         isUpdating = false
@@ -203,6 +204,7 @@ final class UsageTracker: RetentionComponent {
         if let bytes = result.savedBytes { nextSave = now + tuning.pause(afterScanOf: bytes, under: options) }
 
         // Continue at once while a recount or a round over the windows is unfinished.
+        // `windowCursor` is the recipient after which the round continues, and nil once the round is complete.
         if result.hasMovingWindow { hasMovingWindow = true }
         let hasMoreWork = !ledger.recount.isIdle || hasMovingWindow || ledger.windowCursor != nil
         if hasMoreWork, !result.isAhead { isDue = true }

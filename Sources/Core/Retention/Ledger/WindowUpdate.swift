@@ -7,6 +7,9 @@ import TandemStateMachine
 /// A window *grows* towards older messages until it is full, and *shrinks* while it is more than full. It is then *in
 /// place*. If the rule drops unhandled jobs, the update also takes the hidden ones out of the tallies of their queues.
 ///
+/// A message is *hidden* from readers once a window's cutoff has passed it. An `Edge` is the working copy of a window:
+/// its tally, and the id `after` which it begins.
+///
 /// The initializer does all the work, and `UsageUpdate` takes `ledger` from it. For each dirty recipient:
 ///
 ///     settle(recipient) ─┬─▶ settle(window), for both kinds ─▶ move ─▶ grow or shrink ─▶ read
@@ -58,7 +61,7 @@ struct WindowUpdate {
         ledger.removeTallies(closing)
     }
 
-    /// Returns whether the recipient needs no further update.
+    /// Updates both windows and the queues of a recipient. Returns whether it needs no further update.
     private mutating func settle(_ recipient: ExactText) throws -> Bool {
         let isRegularSettled = try settle(WindowKey(kind: .regular, recipient: recipient))
         let isExpendableSettled = try settle(WindowKey(kind: .expendable, recipient: recipient))
@@ -68,7 +71,7 @@ struct WindowUpdate {
 
     // MARK: Windows
 
-    /// Returns whether the window is in place, or is not needed.
+    /// Opens, moves or ends a window, and sets its cutoff. Returns whether it is in place, or is not needed.
     private mutating func settle(_ key: WindowKey) throws -> Bool {
         guard let rule = ledger.rule(for: key.recipient), ledger.needsWindow(key, under: rule) else {
             if ledger.windows.remove(key) != nil { closing.insert(.window(key)) }
