@@ -44,7 +44,8 @@ final class Attempts: DispatcherPart {
             return message.entering(.leased, at: end, until: message.until.adding(timeLost))
         }
         guard !context.hasExpired(message.expires) else { return nil }
-        // 2. A handler that has run for the consumer's `timeout` loses its lease for good.
+        // 2. A handler that has run for the consumer's `timeout` loses its lease for good. No lease matches a revoked
+        // stamp, so its worker can't resume it, even if step 3 stores an expiry.
         let timeout = reachedTimeout(of: message, consumer)
         if timeout != nil { message.revokeLease() }
         // 3. Count the attempt, unless an outage may have lost the lease's response, so that no handler ran.
@@ -56,7 +57,7 @@ final class Attempts: DispatcherPart {
             let reason = timeout.map { "timed out after \($0.shortForm)" } ?? expiry.reason
             timeouts.add(leased, of: consumer.name, reason: reason)
             message = failed(message, of: consumer, Failure(reason: reason))
-            // A revoked lease gets no expiry, so its worker can't resume it.
+            // The `timeout` has failed this attempt, so it is not reported as an expired lease.
             guard timeout == nil else { return message }
         }
         // An older format has no field for the expiry, and recognizes it by the reason's text.

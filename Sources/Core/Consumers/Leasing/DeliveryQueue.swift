@@ -79,6 +79,7 @@ final class DeliveryQueue {
         self.queues = queues
     }
 
+    /// Whether `QueueServer.sweep` may remove the queue.
     var isUnused: Bool { !wasUsed && waiters.isEmpty && reads.isEmpty && !isPending }
     /// Whether a read of messages is running.
     var isReading: Bool { reads.contains { !$0.selection.isDiscovery } }

@@ -34,11 +34,11 @@ struct LanePositions {
             context.queues.wake(queue)
             return false
         }
-        // Only a watched consumer has a total of expired messages, and only from the fifth format on.
+        // Only a watched consumer has a total of expired messages, and only from format 5 on.
         queue.lanes.countsExpired = consumer.isWatched && context.allows(.safeQueues)
         let floor = unreadFloor(of: consumer)
         queue.lanes.markDiscovered(through: floor)
-        // Before the fourth format, every message is plain, so no read needs to look for other lanes.
+        // Before format 4, every message is plain, so no read needs to look for other lanes.
         if !context.allows(.extendedConsumers) { queue.lanes.markDiscovered(through: queue.lanes.unobserved) }
         prefetcher.refresh(queue.lanes.plain, of: queue.lanes, floor: floor)
         return true
@@ -47,7 +47,9 @@ struct LanePositions {
     /// The floor: the consumer has no unread message up to this id.
     func unreadFloor(of consumer: Consumer) -> UInt64 { max(context.unreadAfter(consumer), context.log.emptyThrough) }
 
-    /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
+    /// Discovers the lanes of new messages, and starts a read if more may be on disk. Returns whether it awaits one.
+    ///
+    /// It does nothing, and returns false, while the memory or the replicated state has no space for more lanes.
     func discoverLanes(of queue: DeliveryQueue) -> Bool {
         let lanes = queue.lanes
         guard !lanes.isFullyDiscovered, lanes.count < context.environment.tuning.lanesMax else { return false }
@@ -110,7 +112,7 @@ struct LanePositions {
             lanes.markDiscovered(through: knownThrough)
             saveCursors(of: &consumer, queue, savesFrontier: knownThrough > storedThrough)
         } else if lanes.plain.position > storedThrough {
-            // Before the fourth format, only a lease moves the position, so the skipped messages are stored as leased.
+            // Before format 4, only a lease moves the position, so the skipped messages are stored as leased.
             savePosition(of: &consumer, queue, leased: lanes.plain.position)
         }
     }

@@ -14,6 +14,8 @@ import Messaging
 /// `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier` may be leased,
 /// because an undiscovered message of its group may precede it.
 ///
+/// `frontier` equals `discovered` while a read is needed. The frontier that is stored is always `discovered`.
+///
 /// The three sources enter through `restore`, `completeDiscovery` and `discoverArrivals`, which all call `discover`. A
 /// lane leaves in `takeChanges`, once it is finished: it has no known unread message, in memory or on disk.
 final class LaneSet {
@@ -90,6 +92,8 @@ final class LaneSet {
         return lanes(of: key.group).first { $0.key == key }
     }
 
+    /// Returns the group's blocked lanes to the round.
+    ///
     /// Call this when an open message of the group changes, its rate allows a lease, or its delay ends.
     func unblock(_ group: ExactText) {
         let mayHaveBlockedLane = count > 0 || plain.state == .blocked

@@ -5,11 +5,23 @@ import Messaging
 /// 1. `dueRetries` takes their ids from the `OpenIndex`, which lists the due retries of each priority, oldest first. It
 ///    *blocks* those whose group may not lease: the index sets them aside until the group changes.
 /// 2. The index has no contents. If the queue's cache lacks one, `readRetries` starts a read, and the plan waits.
-/// 3. `addRetries` adds each message that is not lost, and that its group's limits allow beside those in the plan.
+/// 3. `addLoaded` adds each message that is not lost, and that its group's limits allow beside those in the plan. It
+///    may give a group's last free slot to an unread message instead.
+///
+/// *Packed* retries are redriven dead letters whose group the state does not have. `mergingPackedRetries` adds them in
+/// step 1, and their limits are checked only in step 3. In an ordered consumer, the first of them is the order barrier.
+///
+/// These events interrupt the plan. `.stop` leases what it has so far, and `.wait` rolls it back to plan again later.
+///
+///     the plan is full already                                   .stop
+///     a retry is not in the cache                                .wait, or .stop with messages and a full cache
+///     a retry's expiry is in doubt                               .stop
+///     a retry is lost                                            .wait
+///     the unread message for a last slot is not ready            as in `serve`: usually .wait for its read
+///     groups are at their limits, and more retries may be due    .stop
+///     the plan has blocked as many retries as it may             .wait, or .stop with messages
 extension LeaseSelector {
-    /// Adds the due retries of one priority. Those that have been due longest are chosen, and then sorted by id.
-    ///
-    /// - Throws: `.stop` to lease what the plan has so far, or `.wait` to roll it back and plan again later.
+    /// Adds the due retries of one priority, sorted by id. `dueRetries` says which are chosen.
     func addRetries(_ priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
         let hasRetries = plan.consumer.counts.waiting > 0
         guard hasRetries else { return }
@@ -17,9 +29,22 @@ extension LeaseSelector {
         let consumer = plan.consumer
         let wanted = plan.remaining
         let ids = dueRetries(priority, of: consumer, limit: wanted, skipsLeft: &plan.skipsLeft)
+        try addLoaded(ids, priority: priority, to: &plan)
+        // If groups reached their limits within this plan, it still has space, although more retries than `ids` may be
+        // due. Stop, so that lower priorities don't overtake those.
+        let mayHaveMoreDue = ids.count >= wanted
+        let isPartlyFilled = plan.remaining > 0 && !plan.messages.isEmpty
+        if consumer.settings.limitsGroups, mayHaveMoreDue, isPartlyFilled { throw .stop }
+        // If `dueRetries` gave up after blocking too many, it may have missed some, which nothing may overtake either.
+        try plan.requireSkipsLeft()
+    }
+
+    /// Adds these retries from the cache, and sorts them by id. Interrupts the plan at the first that is missing.
+    private func addLoaded(_ ids: [UInt64], priority: UInt8, to plan: inout LeasePlan) throws(LeasePlan.Interruption) {
+        let consumer = plan.consumer
         let start = plan.messages.count
         defer { plan.sortByID(from: start) }
-        // `isInRange` is false only for a task that moves a backlog, which takes no message after its last id.
+        // `isInRange` is false only for a move task, which takes no message after its last id.
         for id in ids where plan.remaining > 0 && plan.waiter.isInRange(id) {
             guard let message = plan.queue.cache.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
@@ -34,15 +59,9 @@ extension LeaseSelector {
                 if limits.orderBarrier(of: consumer) != nil { break }
                 continue
             }
-            if try addUnread(insteadOf: message, to: &plan) { continue }
-            plan.add(retry: message)
+            let isSlotTaken = try addUnread(insteadOf: message, to: &plan)
+            if !isSlotTaken { plan.add(retry: message) }
         }
-        // If groups reached their limits within this plan, it still has space, although more retries than `ids` may be
-        // due. Stop, so that lower priorities don't overtake those.
-        let mayHaveMoreDue = ids.count >= wanted
-        let isPartlyFilled = plan.remaining > 0 && !plan.messages.isEmpty
-        if consumer.settings.limitsGroups, mayHaveMoreDue, isPartlyFilled { throw .stop }
-        try plan.requireSkipsLeft()
     }
 
     /// Interrupts the plan if a retry is lost, or may be.
@@ -79,7 +98,9 @@ extension LeaseSelector {
         prefetcher.read(.ids(missing.sorted()), for: queue)
     }
 
-    /// The first retries of one priority whose delay is over. Those whose group may not lease are blocked in the index.
+    /// Up to `limit` retries of one priority whose delay is over. Blocks in the index those whose group may not lease.
+    ///
+    /// Those that have been due longest are chosen. An ordered consumer with packed retries chooses by id instead.
     ///
     /// - Parameter skipsLeft: how many retries this may still block, which bounds the work of one plan.
     private func dueRetries(_ priority: UInt8, of consumer: Consumer, limit: Int, skipsLeft: inout Int) -> [UInt64] {
@@ -97,7 +118,7 @@ extension LeaseSelector {
                 continue
             }
             guard let message = open.detailed[id] else {
-                // It is packed, without its group. `addRetries` checks the limits once the message is loaded.
+                // The index should list only detailed messages. For any other, `addLoaded` checks the limits.
                 ids.append(id)
                 continue
             }
@@ -107,6 +128,8 @@ extension LeaseSelector {
             }
             let batchSize = limits.groupBatchSize(of: consumer)
             if batchSize > 1 {
+                // This adds no id twice. Only an ordered consumer has group batches, so when the loop reaches a later
+                // member, `mayLease` above refuses it: it would overtake the group's first retry.
                 ids += groupBatch(startingWith: message, in: open, limit: min(batchSize, limit - ids.count))
             } else {
                 ids.append(id)
@@ -120,8 +143,6 @@ extension LeaseSelector {
     }
 
     /// With `maxBatchPerGroup`: a retry, and the due retries of its group that directly follow it.
-    ///
-    /// `dueRetries` does not add the others again, because `mayLease` refuses a retry that would overtake the first.
     private func groupBatch(startingWith first: OpenMessage, in open: OpenMessages, limit: Int) -> [UInt64] {
         func isDue(_ id: UInt64) -> Bool {
             guard let message = open.detailed[id] else { return false }
@@ -140,6 +161,7 @@ extension LeaseSelector {
         // message, because it can lease no other whose ack would free space.
         let space = max(context.state.spaceForLeases(open), isOrdered ? 1 : 0)
         let all = ids + open.packed.ids(.waiting, limit: min(limit, space))
+        // An ordered consumer takes the lowest ids, because any of them may be in one group.
         guard !isOrdered else { return Array(all.sorted().prefix(limit)) }
         // Without an order, those that have been due longest go first.
         let timed = all.map { (due: open[$0]?.until ?? context.now, id: $0) }

@@ -104,13 +104,15 @@ struct Leases {
         return cancelled.count
     }
 
-    /// Returns those of the messages that are leased to their queue, without counting an attempt.
+    /// Makes the leased messages wait for a retry, without counting an attempt. Ignores those that are not leased.
     func release(_ messages: [OpenMessage], of name: ExactText, reason: String? = nil, delay: Duration? = nil) {
         let leased = messages.filter { $0.state == .leased }
         tracker.update(leased.map { attempts.released($0, of: name, reason: reason, delay: delay) }, of: name)
     }
 
-    /// Extends running leases, and resumes those that have timed out but were not leased again. Returns their new end.
+    /// Extends running leases, and resumes those that have timed out but were not leased again.
+    ///
+    /// - Returns: the end for the response. The stored end is earlier if the consumer's `timeout` comes first.
     func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError) -> Timestamp {
         let until = now.adding(duration ?? consumer.settings.lease)
         let timeout = consumer.settings.timeout
@@ -165,7 +167,10 @@ struct Leases {
         return restarted
     }
 
-    /// Starts an extension again whose worker has not received the reply yet. Returns its new end.
+    /// Starts an extension again whose worker has not received the reply yet.
+    ///
+    /// - Returns: the end for the response. The stored end is earlier if the consumer's `timeout` comes first, and
+    ///   later if another request has extended the lease further.
     func restartExtension(of leases: [Lease], _ consumer: Consumer, from start: Timestamp, by duration: Duration?)
         -> Timestamp
     {
