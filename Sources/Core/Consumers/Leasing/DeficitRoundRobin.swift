@@ -181,7 +181,7 @@ final class DeficitRoundRobin<Member: Flow> {
         endLease()
     }
 
-    /// Returns the visited flows to their places, as if the lease had not begun.
+    /// Returns the visited flows to the places that they had before the lease.
     func rollBack() {
         for flow in visited.reversed() { lists[flow.priority].prepend(flow) }
         for priority in lists.indices { lists[priority].restoreCredit() }

@@ -29,7 +29,7 @@ extension Prefetcher {
         }
     }
 
-    /// Ends a read that has failed. Removes its queue's lease requests, and returns their calls.
+    /// Ends a read that has failed. Removes its queue's lease requests, and returns their ids.
     func fail(_ read: CandidateRead) -> [UInt64] {
         guard let queue = end(read) else { return [] }
         queue.wasUsed = true
@@ -53,7 +53,7 @@ extension Prefetcher {
         isCollapsing: Bool
     ) {
         guard let lane = lanes[span.lane] else { return }
-        // Discard the result if a seek or an ack moved the lane's position during the read.
+        // Discard the result if a seek or an ack has changed what the lane must read next.
         guard lane.scanned == span.after, span.through <= lane.lastMatch else { return }
         lane.append(removals.survivors(of: result.messages), through: min(result.through, span.through))
 

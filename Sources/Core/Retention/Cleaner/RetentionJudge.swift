@@ -7,11 +7,13 @@ import TandemStateMachine
 /// `verdict` is the main method. A record stays while the consumers' state needs it. A message is checked for deletion,
 /// then for expiry, and then `RemovalTerms.fate` decides, with the time and the cutoffs that the judge gives it.
 /// `Cleaner.start` makes a judge for each run, and the run sets `policyThrough` and `isOverBudget`.
+///
+/// A sweep also asks which consumers must learn of a removal, and which idempotency keys to keep.
 struct RetentionJudge: Sendable {
     /// The decision about one item.
     struct Verdict {
         var fate: Fate = .kept
-        /// Nil for a record, and for a message that readers no longer see.
+        /// Nil for a record, and for a deleted or expired message.
         var message: Facts?
         /// Whether the message's own expiry time has passed. It may still be kept for a grace period.
         var hasExpired = false
@@ -39,7 +41,7 @@ struct RetentionJudge: Sendable {
     var isShortOfSpace = false
     /// Whether the cluster has format 5, whose carries count casualties and keep the keys of webhooks.
     var allowsSafeQueues = false
-    /// The time by which the totals of consumers tell expired messages from dropped ones. It need not be trusted.
+    /// The time, trusted or not, at which a sweep counts a removed job as expired instead of as dropped.
     var reportTime = Timestamp(millisecondsSinceEpoch: 0)
     /// The id through which idempotency keys were evicted to make room for newer ones.
     var keysEvictedThrough: UInt64 = 0
@@ -72,7 +74,7 @@ struct RetentionJudge: Sendable {
         guard !state.consumers.deleted.contains(id) else { return Verdict(fate: .finished) }
         let expires = try Command.expiry(of: payload)
         if let expires, hasPassed(0, since: expires) {
-            // An expired message stays for a grace period, unless the policy removes it anyway.
+            // An expired message stays for a grace period, unless it is beyond the policy and has no rule.
             let isBeyondPolicy = id <= policyThrough && classifier.rules.rule(for: envelope.recipient) == nil
             let isRemoved = isBeyondPolicy || hasPassed(expiredGracePeriod, since: expires)
             return Verdict(fate: isRemoved ? .finished : .kept, hasExpired: true)

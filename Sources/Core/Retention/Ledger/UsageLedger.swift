@@ -11,7 +11,7 @@ import TandemStateMachine
 /// always has its own if a limit needs that. Others get one only while there are few tallies, for the usage report.
 ///
 /// To change the tallies, collect charges in a `LedgerChanges` (`UsageLedger+Charging.swift`), and then `apply` them.
-/// Only passing deadlines and resets change them directly.
+/// Only passing deadlines and resets change them directly. The ledger also stores the windows of size limits.
 struct UsageLedger: Sendable {
     /// Names the messages of one tally and category that become `finished` at the same time.
     struct Deadline: Comparable, Hashable, Sendable {
@@ -46,6 +46,9 @@ struct UsageLedger: Sendable {
 
     // MARK: Deadlines, in milliseconds since 1970
 
+    // A message becomes `finished` in one of two ways. Its deadline is rounded up, so that many messages share one
+    // element of `deadlines`. Where that would be too late, `Aging` reads the message and uses its exact deadline.
+
     /// The amounts that become `finished` in the future, earliest first.
     private(set) var deadlines = SortedMap<Deadline, Amount>()
     /// The deadlines up to this time have passed.
@@ -57,7 +60,7 @@ struct UsageLedger: Sendable {
     /// No exact deadline passes before this time; nil if there is none. It is not saved.
     var nextAging: UInt64?
 
-    // MARK: Windows
+    // MARK: Windows, which `WindowUpdate` maintains
 
     /// The windows of the recipients that fill a size limit.
     var windows = SortedMap<WindowKey, LimitWindow>()
@@ -184,14 +187,17 @@ struct UsageLedger: Sendable {
         removeTallies(keys)
     }
 
-    /// Empties the pools, and all other tallies except those that are complete and exempt. A recount fills them again.
+    /// Empties all tallies except the exempt ones, so that a recount fills them again. A pool is never exempt, and
+    /// neither is a tally that already awaits a recount.
     mutating func resetAll(except isExempt: (TallyKey, Tally) -> Bool) {
         var exempt: Set<TallyKey> = []
         var others: Set<TallyKey> = []
         for (key, tally) in tallies {
-            let stays = !key.isPool && !recount.covers(key) && isExempt(key, tally)
+            let awaitsRecount = recount.covers(key)
+            let stays = !key.isPool && !awaitsRecount && isExempt(key, tally)
             if stays { exempt.insert(key) } else { others.insert(key) }
         }
+        // A rebuild of the whole ledger stays one, which nil stands for.
         recount = Recount(through: basis, except: recount.isRebuilding ? nil : exempt)
         removeTallies(others)
     }
@@ -216,6 +222,7 @@ struct UsageLedger: Sendable {
         tallies.update(key, default: Tally()) { [version] tally in
             newlyFinished -= tally[.finished].messages
             body(&tally)
+            // A finished message no longer counts towards the limit of a queue or a window.
             if key.isSecondary { tally[.finished] = .zero }
             assert(key.isSecondary || !isComplete || tally.stored.messages >= 0, "a charge was subtracted twice")
             newlyFinished += tally[.finished].messages
@@ -227,7 +234,7 @@ struct UsageLedger: Sendable {
         if let recipient = key.ownRecipient { markDirty(recipient) }
     }
 
-    /// The key of such a pool would sort first.
+    /// The key of an ordinary pool sorts before all others.
     private mutating func updateHasOrdinaryPool() {
         hasOrdinaryPool = if case .pool? = tallies.first?.key { true } else { false }
     }
