@@ -8,7 +8,7 @@ package enum UnsentReply: Sendable {
 
 // The time of a lease runs from its reply, which a slow commit delays.
 extension ConsumerDispatcher {
-    /// - Parameter find: returns the leases whose reply is not sent yet. They don't run out.
+    /// - Parameter find: returns the leases whose reply is not sent yet. Only a handler's timeout ends them.
     package func watchUnsentReplies(_ find: @escaping () -> [Lease: UnsentReply]) { timers.findUnsentReplies = find }
 
     /// How long a lease of this consumer lasts at least, if it was just granted or extended until this time.

@@ -1,10 +1,12 @@
 import DequeModule
 import Messaging
 
-/// Stores how far a queue has leased, and builds its lanes in memory from that.
+/// Stores how far a queue has leased, and builds its lanes in memory from that. When it stores a position, it also
+/// counts the lost messages that the position has passed.
 ///
 /// A consumer that has only the plain lane stores one id, `Consumer.after`. Any other stores a *frontier*, and a
-/// *cursor* for each lane that still has unread messages up to the frontier:
+/// *cursor* for each lane that still has unread messages up to the frontier. A cursor is an id before the lane's first
+/// unread message, and need not belong to that lane:
 ///
 ///     messages    a1  b2  a3  b4 │ c5  a6        a1, b2 and b4 were leased
 ///     stored      a: after 2     │ frontier 4    b needs no cursor, and everything after 4 is unread
@@ -15,7 +17,12 @@ import Messaging
 /// `QueueServer` calls `restoreLanes`, `saveSearch` and `continueDiscovery` before it serves a queue's requests, and
 /// `savePosition` after each plan. `LeaseSelector` calls `discoverLanes` before it plans.
 ///
-/// In a `LaneSet`, `discovered` is the frontier to store. Only a read finds the lanes from there to `unobserved`.
+/// Discovery runs ahead of the stored frontier, so the code uses these ids:
+///
+///     context.frontier(of:)    the stored frontier
+///     lanes.discovered         the frontier to store next: all lanes up to it are in memory
+///     lanes.unobserved         the end of the backlog whose lanes only a read can find; later ones are seen on arrival
+///     lanes.frontier           how far `discovered` could move now without missing a lane
 struct LanePositions {
     /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
     private static let unsavedIDsMax: UInt64 = 1000
@@ -149,7 +156,7 @@ struct LanePositions {
         if !dropped.isEmpty { context.write(.close(queue.name, dropped, isAck: false)) }
         context.recordDrop(of: dropped, from: queue.name)
         guard let ids = losses[.expired] else { return }
-        // Closing tells the ledger of the expiry at once. It notices that of any further ids by its own clock, later.
+        // Closing tells the ledger of the expiry at once. The ledger expires any ids beyond the limit later, by itself.
         context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
         // The history of jobs has space only for the latest ids, but the total counts all.
         context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)

@@ -16,7 +16,7 @@ struct OpenTimers {
     let attempts: Attempts
     /// Sends scheduled messages. It is not the scheduler of lanes.
     let scheduler: Scheduler
-    /// Returns the leases whose worker still waits for a reply. They don't run out.
+    /// Returns the leases whose worker still waits for a reply. They run out only at the handler's timeout.
     var findUnsentReplies: () -> [Lease: UnsentReply] = { [:] }
 
     /// Keeps a short lease from writing many records while its reply waits.
@@ -52,8 +52,8 @@ struct OpenTimers {
         }
     }
 
-    /// Prolongs the lease if its reply is unsent. Otherwise the message becomes a retry or a dead letter, or is closed
-    /// if it has expired meanwhile.
+    /// Prolongs the lease if its reply is unsent and its handler has time left. Otherwise the message becomes a retry
+    /// or a dead letter, or is closed if it has expired meanwhile.
     private func handleEndOfLease(_ message: OpenMessage, of consumer: Consumer, awaiting unsent: UnsentReply?) {
         if let unsent, let prolonged = prolong(message, of: consumer, awaiting: unsent) {
             return tracker.update([prolonged], of: consumer.name)

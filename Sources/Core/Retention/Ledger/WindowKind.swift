@@ -12,17 +12,22 @@ enum WindowKind: CaseIterable, Comparable, Sendable {
 
     /// Whether the rule's size limit removes the messages that a window of this kind hides.
     func applies(under rule: RetentionRule) -> Bool {
-        // Ask for one category that such a window hides. `unhandled` jobs are a special case, see `removable`.
+        // `limits(removing:)` returns the rule's limits that may remove a category. One category stands for all that
+        // this window hides, except `unhandled`, which `removable` checks separately.
         let typicalCategory: RetentionCategory = self == .expendable ? .held : .unclaimed
         return rule.limits(removing: typicalCategory).limitsSize
     }
 
-    /// The part of a tally that takes space in a window of this kind.
+    /// The part of a tally that takes space in a window of this kind. `kept` is the part that counts towards the rule's
+    /// size limit: all that is unhandled or unclaimed, and what is handled unless the rule removes that.
     func amount(of tally: Tally, under rule: RetentionRule) -> Amount {
         tally.kept(under: rule) + (self == .expendable ? tally.expendable : .zero)
     }
 
-    /// How many messages of a tally the size limit could remove from outside a window of this kind.
+    /// An upper bound on the messages that the size limit removes, given a recipient's whole tally.
+    ///
+    /// It is 0 while the tally is within the limit. Beyond that, it counts every message of a category that a window of
+    /// this kind may hide, including the newest ones, which fit and stay.
     func removable(in tally: Tally, under rule: RetentionRule) -> Int {
         guard applies(under: rule), amount(of: tally, under: rule).exceeds(rule.limits) else { return 0 }
         guard self == .regular else { return tally.expendable.messages }
