@@ -248,20 +248,25 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C10: the candidate's own vote takes longer than an election timeout to persist. It still counts, and the
     /// candidate allows the other voters as much time.
-    func testC10CandidateWinsEvenIfPersistingVotesOutlastsTheElectionTimeout() {
-        let node = Fixture.node()
-        node.step(.campaign, now: .zero)
-        node.persistAll(now: .zero)
-        node.receive(reply(2, isPreVote: true, true), from: "b")
-        guard let ready = node.takeReady(), let token = ready.persist?.token else { return XCTFail("no vote to write") }
-        XCTAssertLessThan(ready.deadline, .milliseconds(400))
-        node.step(.deadline, now: .milliseconds(400))
-        XCTAssertEqual(node.role, .candidate)
-        XCTAssertNil(node.takeReady()?.persist, "another term would need another write")
-        node.step(.persisted(token), now: .milliseconds(1000))
-        node.step(.deadline, now: .milliseconds(2000))
-        node.receive(reply(2, isPreVote: false, true), from: "b", now: .milliseconds(2000))
-        XCTAssertEqual(node.role, .leader)
+    func testC10CandidateWinsEvenIfPersistingVotesOutlastsTheElectionTimeout() throws {
+        for isOpposed in [false, true] {
+            let node = Fixture.node()
+            node.step(.campaign, now: .zero)
+            node.persistAll(now: .zero)
+            node.receive(reply(2, isPreVote: true, true), from: "b")
+            let ready = try XCTUnwrap(node.takeReady())
+            let token = try XCTUnwrap(ready.persist?.token, "no vote to write")
+            XCTAssertLessThan(ready.deadline, .milliseconds(400))
+            // Without a rejection, the candidate would stay in its term in any case.
+            if isOpposed { node.receive(reply(2, isPreVote: false, false), from: "c") }
+            node.step(.deadline, now: .milliseconds(400))
+            XCTAssertEqual(node.role, .candidate)
+            XCTAssertNil(node.takeReady()?.persist, "another term would need another write")
+            node.step(.persisted(token), now: .milliseconds(1000))
+            node.step(.deadline, now: .milliseconds(2000))
+            node.receive(reply(2, isPreVote: false, true), from: "b", now: .milliseconds(2000))
+            XCTAssertEqual(node.role, .leader)
+        }
     }
 
     /// C5: a candidate that can't reach a quorum repeats its request for ever.
