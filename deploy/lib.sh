@@ -72,9 +72,35 @@ show_progress() {
 }
 
 # How the programs that people install are built: faster than by `swift build` alone, and slower to build.
+# Without the last flag, the compiler would keep an instrumented object file when it should use the profile.
 program_scratch=$root/.build-package
 program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "$program_scratch"
-    --configuration release --static-swift-stdlib -Xswiftc -cross-module-optimization)
+    --configuration release --static-swift-stdlib -Xswiftc -cross-module-optimization
+    -Xswiftc -Xfrontend -Xswiftc -disable-incremental-llvm-codegen)
+
+# Adds profile-guided optimization to program_settings. Unless these sources have a profile, it first builds an
+# instrumented program and runs the training loads. Swift 6.3's driver drops these flags, so they go to the frontend.
+use_profile() {
+    local sources profile counts=$program_scratch/profiles/counts
+    sources=$(cd "$root" && find Package.swift Sources Tests/Benchmarks/training.py -type f -not -name '*.pyc' -print0 |
+        sort -z | xargs -0 sha256sum | cat - <(swift --version 2>&1) | sha256sum)
+    profile=$program_scratch/profiles/${sources:0:16}.profdata
+    if [[ ! -f $profile ]]; then
+        say 'Building an instrumented program, to find the hot paths ...'
+        swift build "${program_settings[@]}" --product tandem \
+            -Xswiftc -Xfrontend -Xswiftc -ir-profile-generate -Xswiftc -Xclang-linker -Xswiftc -fprofile-generate
+        rm -rf "$program_scratch/profiles"
+        say 'Running the training loads on the loopback address ...'
+        (unset_cluster_variables && LLVM_PROFILE_FILE=$counts/%p.profraw \
+            python3 -B "$root/Tests/Benchmarks/training.py" "$program_scratch/release/tandem") ||
+            fail 'the training failed (see above). deploy/package --no-training builds a slower program without it.'
+        # The system's llvm-profdata may be too old for this compiler's format.
+        "$(swift_toolchain)/bin/llvm-profdata" merge "$counts"/*.profraw --output "$counts/merged"
+        mv "$counts/merged" "$profile"
+        rm -r "$counts"
+    fi
+    program_settings+=(-Xswiftc -Xfrontend -Xswiftc "-ir-profile-use=$profile")
+}
 
 # What a build needs, as FILE=DEBIAN_PACKAGE. Nodes and tests read the zone data.
 build_requirements=(
@@ -84,7 +110,7 @@ build_requirements=(
 )
 build_packages=("${build_requirements[@]#*=}")
 # What deploy/package needs in addition.
-packaging_packages=(build-essential debhelper jq libnats-dev patchelf pkg-config)
+packaging_packages=(build-essential debhelper jq libnats-dev patchelf pkg-config python3 wrk)
 
 has_apt() { hash dpkg-query apt-get 2>/dev/null; }
 

@@ -62,7 +62,9 @@ def main():
     parser = argparse.ArgumentParser(
         prog="deploy/benchmark", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--binary", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument(
+        "--binary", type=pathlib.Path, help="measure this program, instead of building one as deploy/package does"
+    )
     kinds = parser.add_subparsers(dest="kind", required=True)
     peers = kinds.add_parser("peers", help="the same work for Tandem, RabbitMQ, PostgreSQL, NATS and others, in turn")
     peers.add_argument("row", nargs="*", help='rows that match one of these patterns, such as "queue.*NATS" (all)')

@@ -10,8 +10,10 @@ RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" "${pac
 COPY . .
 # The version of the packages. By default, deploy/package chooses one.
 ARG VERSION
+# Profile-guided optimization would double the time of a first build. deploy/release clears this option.
+ARG OPTIONS=--no-training
 RUN --mount=type=cache,id=tandem,target=/src/.build-package,sharing=locked \
-    deploy/package --only server --output /dist --version "${VERSION:-}"
+    deploy/package --only server --output /dist --version "${VERSION:-}" $OPTIONS
 
 # Only deploy/release uses this stage. With micromamba, deploy/package also makes the archive.
 FROM build AS release
