@@ -1,3 +1,4 @@
+import Messaging
 import TandemRaft
 import TandemSimulatedDisk
 import TandemStorage
@@ -37,5 +38,30 @@ final class LogWriterTests: XCTestCase {
         XCTAssertTrue(replica.directory.diskSpace.acceptsProposals, "a small write would fit")
         XCTAssertEqual(shell.acceptsProposals, [false])
         XCTAssertEqual(shell.persisted, [])
+    }
+
+    /// Segments are deleted whole, so a later entry in the same segment would keep the erased ones on the disk.
+    func testErasureBeginsANewSegment() throws {
+        let replica = try TestReplica(["a"])
+        var entries = [try replica.directory.log.entry(at: 1)]
+        func append(_ kind: Entry.Kind, _ payload: [UInt8]) {
+            let last = entries[entries.count - 1]
+            let id = EntryID(term: 1, index: last.index.next)
+            entries.append(Entry(id: id, kind: kind, payload: payload, after: last.chain))
+        }
+        append(.command, Array("to be erased".utf8))
+        append(.directive, Directive.beginErasure(deadline: .latest).payload)
+        append(.command, Array("to be kept".utf8))
+        var writer = LogWriter(directory: replica.directory)
+        writer.batch = [Persist(token: PersistToken(1), entries: Array(entries.dropFirst()))]
+
+        _ = try writer.step(Shell())
+
+        let segments = try replica.disk.list("log").map { name in
+            String(decoding: replica.disk.bytes(of: "log/" + name) ?? [], as: UTF8.self)
+        }
+        let erased = try XCTUnwrap(segments.first { $0.contains("to be erased") })
+        XCTAssertFalse(erased.contains("to be kept"))
+        XCTAssertTrue(segments.contains { $0.contains("to be kept") })
     }
 }
