@@ -3617,8 +3617,8 @@ components:
       in: query
       description: |
         Return only messages for this recipient. Repeat the parameter for any of up to 100. With `participant`, only the
-        filter's 7,000 bytes of the URL limit their number.
-      schema: { type: array, maxItems: 200, items: { $ref: '#/components/schemas/Party' } }
+        size of the URL limits their number, to about 150 short names.
+      schema: { type: array, maxItems: 150, items: { $ref: '#/components/schemas/Party' } }
     recipientPrefix:
       name: recipientPrefix
       in: query
