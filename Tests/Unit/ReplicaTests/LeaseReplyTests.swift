@@ -152,4 +152,17 @@ final class LeaseReplyTests: XCTestCase {
         XCTAssertEqual(hasEnded.all, [false, false, true])
         XCTAssertEqual(try job(in: queue).attempt, 1)
     }
+
+    /// The second withdrawal waits for the next report, and its lease would run out before that.
+    func testWithdrawnLeaseCostsNoAttemptWhileItWaitsForItsRelease() throws {
+        let queue = try makeQueue()
+        try queue.send(1)
+        for _ in 1...2 { _ = queue.start(.lease(max: 1)) }
+        let calls = [queue.lastCall - 1, queue.lastCall]
+        for _ in 0..<99 { queue.replica.turn(after: .milliseconds(50)) }
+        for call in calls { queue.replica.turn(.consumers(.cancelLease(call))) }
+        for _ in 0..<20 { queue.replica.turn(after: .milliseconds(10)) }
+        try queue.settle()
+        XCTAssertEqual(try queue.lease().count, 2)
+    }
 }

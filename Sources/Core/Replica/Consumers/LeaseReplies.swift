@@ -126,6 +126,8 @@ final class LeaseReplies: ReplicaComponent {
 
     private var unsentLeases: [Lease: UnsentReply] {
         var found: [Lease: UnsentReply] = [:]
+        // A withdrawn lease waits for the next report. If it ran out meanwhile, it would cost an attempt.
+        for lease in outbox.leases { found[lease] = .grant }
         for reply in unsent.values {
             if case .leased(let deliveries) = reply.result {
                 for delivery in deliveries { found[delivery.lease] = .grant }

@@ -15,6 +15,7 @@ final class WithdrawalOutbox {
     private static let replyWeight = 40
 
     var isEmpty: Bool { waiting.isEmpty }
+    var leases: [Lease] { waiting.flatMap { withdrawn in withdrawn.ids.map { Lease(id: $0, stamp: withdrawn.stamp) } } }
     var nextDeadline: Instant { waiting.isEmpty ? .never : nextReport }
 
     func add(_ withdrawn: WithdrawnLeases) { waiting.append(withdrawn) }
