@@ -237,6 +237,28 @@ final class ReplicaCoreTests: XCTestCase {
         XCTAssertNil(replica.core.peers.channels["b"]?.route.failure)
     }
 
+    /// Without a rejection, a candidate repeats its vote request and sends nothing else.
+    func testCandidateFindsAVoterThatHasMoved() throws {
+        var replica = try TestReplica(["a", "b"])
+        replica.turn(after: .seconds(1))
+        try replica.writeAll()
+        let preVote = try XCTUnwrap(replica.shell.sent.last)
+        replica.turn(TestReplica.answered(preVote, .requestVote(.init(term: 2, isPreVote: true, granted: true))))
+        try replica.writeAll()
+        let vote = try XCTUnwrap(replica.shell.sent.last)
+        XCTAssertTrue(vote.request.asksForVote)
+
+        let greeting = RPCRequest.requestVote(.asMember(lastEntry: .zero))
+        replica.turn(TestReplica.asked(greeting, url: "http://moved", Told()))
+        replica.turn(.rpcCompletion(RPCCompletion(of: vote, .undelivered(reason: "another node is there"))))
+        replica.shell.sent = []
+        for _ in 0..<8 { replica.turn(after: .milliseconds(100)) }
+
+        let repeated = try XCTUnwrap(replica.shell.sent.first)
+        XCTAssertTrue(repeated.request.asksForVote)
+        XCTAssertEqual(repeated.url, "http://moved")
+    }
+
     func testVoteIsGrantedOnlyOnceDurable() throws {
         var replica = try TestReplica(["a", "b", "c"])
         let told = Told<RPCDisposition>()

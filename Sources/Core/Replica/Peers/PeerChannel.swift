@@ -7,6 +7,8 @@ package final class PeerChannel {
     package internal(set) var route: PeerRoute
     /// Whether the peer has recorded this node's latest boot.
     var knowsBoot = false
+    /// The numbers of the vote requests in flight, which are in no lane.
+    var votes: Set<UInt64> = []
     private var append = PeerLane()
     private var control = PeerLane()
 

@@ -43,7 +43,10 @@ package final class RPCSender: ReplicaComponent {
             hlc: clock.state.latest
         )
         // A vote bypasses the lanes, because its reply waits for the voter's disk and must not block other RPCs.
-        if request.asksForVote { return transmit(message, on: channel) }
+        if request.asksForVote {
+            channel.votes.insert(message.number)
+            return transmit(message, on: channel)
+        }
         // So does the primary's probe of a peer's disk.
         if case .requestVote = request, node.role == .leader { return transmit(message, on: channel) }
         let lane = request.lane
@@ -75,18 +78,20 @@ package final class RPCSender: ReplicaComponent {
 
     func receive(_ report: RPCCompletion) {
         let channel = channels[report.peer]
-        // `time` is nil if the request is not tracked, or went to an earlier member with this name or address. The
-        // route then ignores the result.
         let time = channel?[report.lane].age(of: report.number, now: now)
+        // A candidate may send nothing but votes, so their results must reveal that a voter has moved.
+        let isVote = channel?.votes.remove(report.number) != nil
+        // The route ignores other requests, such as one to an earlier member with this name or address.
+        let isTracked = time != nil || isVote
         let limit = inFlightMax(report.lane)
         if let channel {
             let released = channel[report.lane].finish(report.number, now: now, inFlightMax: limit)
             for message in released { transmit(message, on: channel) }
         }
-        if let channel, let time, report.isAnswered {
+        if let channel, isTracked, report.isAnswered {
             channel.route.answered(at: report.url)
             channel.knowsBoot = report.knowsBoot
-            if report.lane == .append { replicationTimes.add(time) }
+            if let time, report.lane == .append { replicationTimes.add(time) }
         }
         let (peer, lane) = (report.peer, report.lane)
         switch report.outcome {
@@ -98,14 +103,14 @@ package final class RPCSender: ReplicaComponent {
         case .duplicateProcess(let sender):
             if node.membership.recognizes(sender) { recordDuplicateProcess(sender.id) }
         case .undelivered(let reason):
-            if time != nil { _ = recordFailure(report, reason) }
+            if isTracked { _ = recordFailure(report, reason) }
             reachability.recordUnanswered(peer, now: now)
         case .notReady(let reason):
-            if time != nil { _ = recordFailure(report, reason) }
+            if isTracked { _ = recordFailure(report, reason) }
             reachability.recordNotReady(peer)
             return context.step(.undelivered(to: peer, lane: lane, wasDeclined: true))
         case .refused(let reason):
-            let wasThere = time != nil && recordFailure(report, reason)
+            let wasThere = isTracked && recordFailure(report, reason)
             context.step(.undelivered(to: peer, lane: lane))
             return wasThere ? recordRefused(peer) : reachability.recordUnanswered(peer, now: now)
         }
