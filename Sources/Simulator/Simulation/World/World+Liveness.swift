@@ -274,13 +274,14 @@ extension World {
         return Set(compared.map { $0.replica?.broker.firstID }).count <= 1
     }
 
-    /// Whether former voters may regain their votes. False if logs are trimmed and a member has diverged, because that
-    /// member's old log could confuse a voter's name with another node's.
+    /// Whether former voters may regain their votes. False if logs are trimmed and a member has diverged, or a voter
+    /// stays off, because that node's old log could confuse a voter's name with another node's.
     private var mayReturn: Bool {
-        !knobs.trims
-            || !prevailing.committed.membership.members.contains {
-                machine(of: $0.identity).replica?.node.divergence != nil
-            }
+        guard knobs.trims else { return true }
+        let membership = prevailing.committed.membership
+        let hasDiverged = membership.members.contains { machine(of: $0.identity).replica?.node.divergence != nil }
+        let isVoterOff = membership.voters.contains { machine(of: $0.identity).replica == nil }
+        return !hasDiverged && !isVoterOff
     }
 
     /// Checks that removed nodes cause no elections, and eventually learn of their removal.
