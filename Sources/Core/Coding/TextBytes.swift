@@ -84,7 +84,7 @@ extension UnsafeBufferPointer<UInt8> {
         return position
     }
 
-    /// Like `endOfPlainJSON(from:)`, but also passes over valid UTF-8 that is not ASCII.
+    /// Like `endOfPlainJSON(from:)`, but also skips valid UTF-8 that is not ASCII.
     @inline(__always) func endOfUnescapedJSON(from start: Int) -> Int {
         var position = start
         while true {

@@ -85,7 +85,7 @@ extension UsageLedger {
         return WindowKind.allCases.contains { needsWindow(WindowKey(kind: $0, recipient: recipient), under: rule) }
     }
 
-    /// Empties a window, so that it grows anew. Readers keep the last cutoff until it is in place again.
+    /// Empties a window, so that it grows again. Readers keep the last cutoff until it is in place again.
     mutating func closeWindow(_ key: WindowKey) {
         guard var window = windows[key] else { return }
         window.after = nil
