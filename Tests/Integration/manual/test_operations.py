@@ -14,6 +14,13 @@ GATEWAY = f"{TANDEM}-gateway"
 LAST_BACKUP = "tandem_last_backup_timestamp_seconds"
 
 
+class LoggedNode(Node):
+    def launch(self) -> None:
+        self.log = self.sandbox.directory / f"{self.endpoint[1]}.log"
+        with self.log.open("a") as file:
+            self.process = self.sandbox.start(self.program, "serve", *self.flags, stderr=file)
+
+
 def free_address(sandbox: Sandbox) -> str:
     return f"127.0.0.1:{sandbox.port()}"
 
@@ -110,6 +117,23 @@ def test_check_and_notice_follow_the_loss_and_removal_of_a_node(sandbox: Sandbox
     sandbox.run(TANDEM, "member", "remove", name, *urls)
     wait_until("health", lambda: check("--check", *urls) == 0)
     assert "writes stop if either fails" in notice(primary, "no-fault-tolerance")
+
+
+def test_former_primary_does_not_log_a_dead_member_as_resolved(sandbox: Sandbox) -> None:
+    dead, *living = sandbox.cluster(3, node_type=LoggedNode)
+    wait_until("health", lambda: find_primary([dead, *living]).status()["health"] == "ok")
+    starts = {node: len(node.log.read_text()) for node in living}
+
+    def log(node: LoggedNode) -> str:
+        return node.log.read_text()[starts[node] :]
+
+    kill(dead.process)
+    wait_until("the warning", lambda: "member=a problem=member-unreachable" in log(find_primary(living)))
+    primary = find_primary(living)
+    starts[primary] = len(primary.log.read_text())
+    kill(next(node for node in living if node is not primary).process)
+    wait_until("the loss of the quorum", lambda: "problem=no-primary" in log(primary))
+    assert "problem resolved member=a" not in log(primary)
 
 
 def test_backup_time_survives_a_restart_and_ignores_an_aborted_download(sandbox: Sandbox, node: Node) -> None:

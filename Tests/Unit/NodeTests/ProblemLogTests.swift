@@ -40,4 +40,13 @@ final class ProblemLogTests: XCTestCase {
         XCTAssertEqual(lines.map(\.member), ["b", "c"])
         XCTAssertEqual(lines.map(\.isOver), [true, false])
     }
+
+    func testFormerPrimaryResolvesOnlyItsOwnProblems() {
+        let disk = ReplicaStatus.Problem(name: .diskFilling, detail: "Free disk space.")
+        var log = ProblemLog()
+        _ = log.note([unreachable("b"), disk], now: time(0))
+        XCTAssertEqual(log.note([unreachable("b"), disk], now: time(1)).count, 2)
+        log.forgetPrimaryProblems()
+        XCTAssertEqual(log.note([], now: time(2)), [ProblemLog.Line(isOver: true, name: .diskFilling)])
+    }
 }

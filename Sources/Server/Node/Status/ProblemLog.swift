@@ -14,12 +14,25 @@ struct ProblemLog: Sendable {
         func speaks(of problem: ReplicaStatus.Problem) -> Bool {
             (name, member) == (problem.name, problem.member)
         }
+
+        var isKnownOnlyToPrimary: Bool {
+            switch name {
+            case .cleaningPaused, .degraded, .memberStalled, .memberUnreachable, .mixedVersions: true
+            case .historyDiffers: member != nil
+            default: false
+            }
+        }
     }
 
     /// Shorter problems, such as an election, are not logged.
     static let durationMin = Duration.seconds(1)
 
     private var entries: [Entry] = []
+
+    /// Drops the problems that only a primary can see. A former primary no longer reports them, even if they persist.
+    mutating func forgetPrimaryProblems() {
+        entries.removeAll(where: \.isKnownOnlyToPrimary)
+    }
 
     /// - Returns: the lines to log now.
     mutating func note(_ problems: [ReplicaStatus.Problem], now: Instant) -> [Line] {

@@ -84,6 +84,7 @@ final class PublishedStatus: Sendable {
             for index in state.status.problems.indices {
                 state.status.problems[index].detail = credentials.showingScheme(in: state.status.problems[index].detail)
             }
+            if state.status.role != .leader { state.problems.forgetPrimaryProblems() }
             return state.problems.note(state.status.problems, now: Clocks.monotonic())
         }
         for line in lines { line.write(to: logger) }
