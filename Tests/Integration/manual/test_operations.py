@@ -136,6 +136,17 @@ def test_former_primary_does_not_log_a_dead_member_as_resolved(sandbox: Sandbox)
     assert "problem resolved member=a" not in log(primary)
 
 
+def test_status_lists_a_dead_node_once_if_it_is_given_as_localhost(sandbox: Sandbox) -> None:
+    dead, *living = sandbox.cluster(3)
+    kill(dead.process)
+    urls = [dead.url.replace("127.0.0.1", "localhost"), *(node.url for node in living)]
+    # The exit status does not matter: the others may still be electing a primary.
+    command = sandbox.start(TANDEM, "status", *(f"--url={url}" for url in urls), stdout=subprocess.PIPE)
+    table = command.communicate(timeout=TIMEOUT)[0].split("\n\n")[0]
+    rows = [line.split() for line in table.splitlines()[1:]]
+    assert [(row[0], row[-1]) for row in rows] == list(zip("abc", urls, strict=True))
+
+
 def test_backup_time_survives_a_restart_and_ignores_an_aborted_download(sandbox: Sandbox, node: Node) -> None:
     # More than the sockets can buffer.
     for _ in range(16):

@@ -29,12 +29,18 @@ struct ClusterSurvey {
         let named = Self.unique(known.flatMap { answers[$0]?.membersURLs ?? [] })
         // Remove duplicates: a node may be queried under both a given URL and its advertised one.
         var seen: Set<String> = []
+        var silent: Set<String> = []
         return (known + named.filter { !known.contains($0) }).compactMap { answers[$0] }.filter { report in
-            guard let node = report.status?.node else {
-                return !(areGuesses && !named.isEmpty && !named.contains(report.url))
-            }
-            return seen.insert(node.url).inserted
+            if let node = report.status?.node { return seen.insert(node.url).inserted }
+            let isWrongGuess = areGuesses && !named.isEmpty && !named.contains(report.url)
+            guard !isWrongGuess else { return false }
+            return report.error == nil || silent.insert(Self.normalized(report.url)).inserted
         }
+    }
+
+    /// The form in which to compare URLs. A node that does not respond can be identified only by its URL.
+    static func normalized(_ url: String) -> String {
+        url.replacing("://localhost:", with: "://127.0.0.1:")
     }
 
     /// The reports of all URLs, and of the members that their responses list.

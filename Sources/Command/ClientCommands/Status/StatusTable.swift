@@ -26,7 +26,8 @@ package struct StatusTable {
 
     /// Looks up an unresponsive node's name in the other nodes' member lists.
     func name(of url: String) -> String? {
-        reports.lazy.compactMap(\.status).flatMap(\.members).first { $0.url == url }?.id
+        let members = reports.compactMap(\.status).flatMap(\.members)
+        return members.first { ClusterSurvey.normalized($0.url) == ClusterSurvey.normalized(url) }?.id
     }
 
     /// The status of the best-informed node.
