@@ -246,6 +246,19 @@ def test_a_link_does_not_depend_on_the_position_of_its_queue(node: Node) -> None
     assert [each["id"] for each in [*page["messages"], *node.pages(page["next"], "messages")]] == jobs[1:]
 
 
+def test_a_link_works_directly_after_the_removal_of_its_queue(node: Node) -> None:
+    for name in "vwxyz":
+        apply(node, {name: {}})
+        jobs = send(node, name, 3)
+        link = node.get(f"/messages?consumer={name}&limit=1").json()["next"]
+        work(node, name)
+        apply(node, {name: {"recipients": [name, "other"]}})
+        # A node routes the link with a copy of the queues. A write refreshes it, and then nothing does for 50 ms.
+        send(node, "unrelated")
+        node.call("DELETE", f"/consumers/{name}")
+        assert [each["id"] for each in node.pages(link, "messages")] == jobs[1:]
+
+
 def test_dead_letters_keep_their_state_through_renames(node: Node) -> None:
     settings = {"recipient": "x", "deadTo": "failed"}
     apply(node, {"a": settings, "failed": {}})

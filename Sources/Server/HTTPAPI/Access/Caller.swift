@@ -110,7 +110,7 @@ package enum Caller: Sendable {
         return names.lazy.map(Scope.receive).first(where: lacks)
     }
 
-    func requireRead(_ filter: MessageFilter) throws(Problem) {
+    package func requireRead(_ filter: MessageFilter) throws(Problem) {
         guard filter.participants.isEmpty else {
             try requireConversation(of: filter.participants)
             if filter.isUnion { try requireRead(filter.recipientsOnly) }

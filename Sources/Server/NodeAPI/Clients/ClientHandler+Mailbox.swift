@@ -18,13 +18,17 @@ extension ClientHandler {
         }
         guard let name = try MessageFilter.party("via", call.query) else { return nil }
         read.selection.via = name
-        guard let found = try? call.caller.viewedConsumer(ExactText(name), in: replica.recentConsumers) else {
-            return nil
-        }
-        guard found.periods.isEmpty else { return name }
+        let found = try? call.caller.viewedConsumer(ExactText(name), in: replica.recentConsumers)
+        return keepFilter(ofLink: &read, via: found) ? nil : name
+    }
+
+    /// Prepares a link to read with its own filter. Returns false if its consumer has had a cutover.
+    private func keepFilter(ofLink read: inout MessageRead, via consumer: Consumer?) -> Bool {
+        guard let consumer else { return true }
+        guard consumer.periods.isEmpty else { return false }
         let after: UInt64 = if case .after(let id) = read.selection.start { id } else { 0 }
-        read.filterEnd = filterEnd(of: found, notBefore: read.resumed?.message ?? after)
-        return nil
+        read.filterEnd = filterEnd(of: consumer, notBefore: read.resumed?.message ?? after)
+        return true
     }
 
     private func filterEnd(of consumer: Consumer, notBefore start: UInt64) -> SubscriptionCursor.FilterEnd {
@@ -38,7 +42,6 @@ extension ClientHandler {
 
     func receive(_ read: MessageRead, of name: String, for call: RoutedRequest) throws(Problem) {
         let stream = read.format
-        let resumed = read.resumed
         let wait = read.wait
         let exchange = try authorizer?.guardRead(call, staysOpen: read.staysOpen) ?? call.exchange
         let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { pending in
@@ -55,7 +58,7 @@ extension ClientHandler {
                 switch outcome {
                 case .readable: step.readStale(start)
                 case .notAccepted(.notPrimary(let primary)):
-                    relayStream(of: name, after: resumed, as: stream, from: primary, to: exchange)
+                    relayStream(read, of: name, as: stream, from: primary, to: exchange)
                 case .notAccepted(let reason): exchange.refuse(stream, because: reason)
                 }
             }
@@ -78,6 +81,10 @@ extension ClientHandler {
     ) throws {
         let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
         let isLink = read.selection.via != nil
+        // The snapshot that routed the link here may have had a consumer that has since been removed.
+        if isLink, keepFilter(ofLink: &read, via: try? found.get()) {
+            return try call.caller.requireRead(read.selection.filter)
+        }
         // The links of a draining consumer have `after` too.
         if !isLink, (try? found.get())?.periods.isEmpty != false { try Self.refuse(["after"], in: call) }
         let consumer = try found.get()
@@ -96,8 +103,8 @@ extension ClientHandler {
 
     /// Asks the primary for the consumer first, because a stream that has started can't report a 404.
     private func relayStream(
+        _ read: MessageRead,
         of name: String,
-        after resumed: EventID?,
         as stream: StreamFormat,
         from primary: Primary,
         to exchange: any Responder
@@ -115,8 +122,9 @@ extension ClientHandler {
             guard case .success(let response) = result, response.status.code <= 404 else {
                 return exchange.refuse(stream, because: .noPrimary)
             }
-            guard response.status == .ok else { return exchange.respond(response) }
-            forwardChunks(after: resumed, as: stream, to: exchange)
+            let isLinkOfRemoved = read.selection.via != nil && response.status == .notFound
+            guard response.status == .ok || isLinkOfRemoved else { return exchange.respond(response) }
+            forwardChunks(after: read.resumed, as: stream, to: exchange)
         }
     }
 }
