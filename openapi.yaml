@@ -5700,7 +5700,7 @@ components:
         Location: { $ref: '#/components/headers/Location' }
         Primary: { $ref: '#/components/headers/Primary' }
     BadRequest:
-      description: The request is malformed or has an invalid parameter.
+      description: The request is malformed or has an invalid parameter. A URL must not contain `%00`.
       x-problems:
         [bad-request, empty-body, malformed-json, unknown-parameter, invalid-parameter, invalid-key, not-supported-yet]
       content: &problem

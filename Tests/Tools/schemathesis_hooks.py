@@ -6,6 +6,7 @@ import socket
 import threading
 
 import schemathesis
+from schemathesis.openapi.checks import RejectedPositiveData
 
 # Python before 3.11.9 counts the depth of all syntax trees together: two threads that parse at once fail now and then.
 one_at_a_time = threading.Lock()
@@ -59,3 +60,12 @@ def before_call(_context: schemathesis.HookContext, case: schemathesis.Case, _kw
     if case.operation.label == "POST /members" and isinstance(case.body, dict):
         if isinstance(url := case.body.get("url"), str) and url.strip().lower().startswith(("http://", "https://")):
             case.body["url"] = f"http://127.0.0.1:{unreachable.getsockname()[1]}"
+
+
+@schemathesis.hook
+def filter_failure(
+    _context: schemathesis.HookContext, failure: Exception, _case: schemathesis.Case, response: schemathesis.Response
+) -> bool:
+    """Every route rejects a URL with %00, which openapi.yaml states once instead of in the schema of each parameter."""
+    is_rejected_nul = response.status_code == 400 and "%00" in response.request.url
+    return not (isinstance(failure, RejectedPositiveData) and is_rejected_nul)
