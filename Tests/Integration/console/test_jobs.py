@@ -156,14 +156,19 @@ def test_queue_shows_who_holds_its_messages_and_edits_its_rule(page, node):
     cleanup = region(page, "Cleanup")
     expect(cleanup.get_by_role("link")).to_have_text(["slow"])
 
+    def accept_the_risk_to_slow():
+        question = page.get_by_role("dialog", name="Make this change?")
+        expect(question).to_contain_text("can remove unhandled jobs of slow")
+        press(question, "Continue")
+
     press(page, "New rule")
     page.get_by_label("At the message or size limit").select_option("refuse")
     submit(page, "Create", {"Size limit": "1GiB"})
+    accept_the_risk_to_slow()
     expect(cleanup.get_by_role("listitem")).to_have_text([re.compile("Rule jobsUntil handledRefuses.*at most 1 GiB")])
     press(page, "Edit rule")
     submit(page, "Save", {"Age limit": "30d"})
-    expect(page.get_by_text("can remove unhandled jobs of slow")).to_be_visible()
-    press(page, "Continue")
+    accept_the_risk_to_slow()
     expect(cleanup).to_contain_text("at most 30d, 1 GiB")
     expected = {"recipient": "jobs", "untilHandled": True, "maxAge": "30d", "maxBytes": 2**30, "whenFull": "refuse"}
     assert expected.items() <= node.get("/retention/rules/jobs").json().items()
