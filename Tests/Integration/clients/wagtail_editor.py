@@ -8,6 +8,12 @@ from django.test import Client
 from home.models import HomePage
 
 
+def has_unfinished_tasks():
+    status = default_task_backend.queue("default").status()
+    # The backlog does not include running tasks.
+    return status["backlog"] > 0 or status["leased"] > 0
+
+
 def edit(count):
     browser = Client()
     browser.force_login(User.objects.get_or_create(username="editor", is_superuser=True)[0])
@@ -17,7 +23,7 @@ def edit(count):
         form = {"title": title, "slug": page.slug, "action-publish": "1"}
         assert browser.post(f"/admin/pages/{page.pk}/edit/", form).status_code == 302
         deadline = time.monotonic() + 120
-        while default_task_backend.queue("default").status()["backlog"]:
+        while has_unfinished_tasks():
             assert time.monotonic() < deadline
             time.sleep(0.02)
         assert list(HomePage.objects.search(title)) == [page], f"the search misses {title}"
