@@ -39,6 +39,12 @@ need_daemons() {
     say "$@" >"$directory/unpacked"
 }
 
+# Adds prometheus and promtool to PATH.
+need_prometheus() {
+    need_daemons prometheus prometheus
+    PATH=$tools/prometheus/usr/bin:$PATH
+}
+
 # Runs Tests/Tools/phases/pytest with its own network, /run and process tree. The suite can then use fixed addresses
 # and ports, cannot reach the host's services, and leaves no process behind.
 isolated_pytest() {

@@ -1,54 +1,16 @@
 """Checks deploy/monitoring with a Prometheus that scrapes a secured cluster as docs/operate/monitoring.md describes."""
 
 import json
-import math
 import re
 import subprocess
 from pathlib import Path
 
-import requests
 import yaml
-from harness import ROOT, TANDEM, TIMEOUT, Sandbox, kill, wait_for_http, wait_until
+from harness import ROOT, TANDEM, TIMEOUT, Sandbox, kill, wait_until
+from prometheus import ALERTS, DASHBOARD, LEGEND_LABEL, Prometheus
 from secured import Secret
 
-ALERTS = ROOT / "deploy/monitoring/alerts.yaml"
 RULES = [rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]]
-DASHBOARD = json.loads((ROOT / "deploy/monitoring/dashboard.json").read_text())
-
-
-class Prometheus:
-    def __init__(self, sandbox, secret, nodes, rules=ALERTS):
-        config = yaml.safe_load(
-            re.findall(r"(?s)```yaml\n(.*?)```", (ROOT / "docs/operate/monitoring.md").read_text())[0]
-        )
-        [job] = config["scrape_configs"]
-        job["static_configs"] = [{"targets": [node.address for node in nodes]}]
-        config |= {"global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": [str(rules)]}
-        path = sandbox.write("prometheus.yaml", yaml.safe_dump(config))
-        sandbox.write("prometheus.token", secret.token("new", "prometheus", "--scope=status"))
-        self.address = f"127.0.0.1:{sandbox.port()}"
-        options = [f"--config.file={path}", f"--web.listen-address={self.address}", "--storage.tsdb.path=metrics"]
-        sandbox.start("prometheus", *options)
-        wait_for_http(f"http://{self.address}/-/ready")
-
-    def get(self, path, parameters=None):
-        response = requests.get(f"http://{self.address}/api/v1/{path}", parameters, timeout=TIMEOUT)
-        assert response.ok, response.text
-        return response.json()["data"]
-
-    def series(self, query):
-        """The labels of each result that has a finite value."""
-        query = query.replace("$job", "tandem").replace("$__rate_interval", "1m")
-        results = self.get("query", {"query": query})["result"]
-        return [result["metric"] for result in results if math.isfinite(float(result["value"][1]))]
-
-    def alerts(self):
-        """Includes alerts whose delay has not passed yet."""
-        return {alert["labels"]["alertname"] for alert in self.get("alerts")["alerts"]}
-
-    def firing(self, name: str) -> set[str]:
-        """The consumers for which the alert is firing."""
-        return {labels["consumer"] for labels in self.series(f'ALERTS{{alertname="{name}",alertstate="firing"}}')}
 
 
 def create_dead_letter(node):
@@ -84,7 +46,7 @@ def test_queries_return_data_and_an_outage_raises_alerts(sandbox, report):
     targets = [target for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
     for target in targets:
         for labels in wait_for_data(target["expr"]):
-            assert set(re.findall(r"{{(\w+)}}", target.get("legendFormat", ""))) <= set(labels), target
+            assert set(LEGEND_LABEL.findall(target.get("legendFormat", ""))) <= set(labels), target
     [(metric, label)] = re.findall(r"label_values\((\w+), (\w+)\)", json.dumps(DASHBOARD["templating"]))
     assert prometheus.get(f"label/{label}/values", {"match[]": metric}) == ["tandem"]
 

@@ -1,4 +1,4 @@
-"""Takes the screenshots in docs/ from real nodes. Run it with `deploy/site screenshots`."""
+"""Takes the screenshots in docs/ from real nodes, and plots the dashboard. Run it with `deploy/site screenshots`."""
 
 import contextlib
 import math
@@ -11,14 +11,18 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import dashboard
 from harness import EXAMPLES, ROOT, TIMEOUT, Node, Sandbox, find_primary, kill, launch_chromium, wait_for_http
 from playwright.sync_api import Browser, Page, expect, sync_playwright
+from prometheus import Prometheus
 from secured import Secret
 
 DOCS = ROOT / "docs"
 # The console's charts show five minutes.
 SECONDS_BEFORE_FAILOVER = 300
 SECONDS_AFTER_FAILOVER = 35
+# The dashboard's rates are averages over a minute, so they take longer to settle.
+SECONDS_UNTIL_RATES_SETTLE = 55
 CONVERSATION = [
     ("bob", "The release is tagged. Can someone check the upgrade on staging?"),
     ("alice", "On it. Two of the three nodes are done."),
@@ -99,8 +103,9 @@ def save(page: Page, name: str, full_page: bool = False) -> None:
     print(f"Wrote docs/{name}", flush=True)
 
 
-def capture_console(sandbox: Sandbox, browser: Browser) -> None:
+def capture_console_and_dashboard(sandbox: Sandbox, browser: Browser) -> None:
     nodes = sandbox.cluster(3)
+    prometheus = Prometheus(sandbox, None, nodes)
     primary = find_primary(nodes)
     backup = next(node for node in nodes if node is not primary)
     shop = Shop(backup)
@@ -122,7 +127,10 @@ def capture_console(sandbox: Sandbox, browser: Browser) -> None:
         cluster.wait_for_timeout(SECONDS_AFTER_FAILOVER * 1000)
         expect(cluster.get_by_text("Unreachable", exact=True)).to_be_visible()
         save(cluster, "operate/console.png", full_page=True)
-    cluster.close()
+        cluster.close()
+        time.sleep(SECONDS_UNTIL_RATES_SETTLE)
+        dashboard.draw(prometheus, int(time.time()), DOCS / "operate/dashboard.png")
+    print("Wrote docs/operate/dashboard.png", flush=True)
 
 
 def say(page: Page, text: str) -> None:
@@ -158,7 +166,7 @@ def capture_chat(sandbox: Sandbox, browser: Browser) -> None:
 def main() -> None:
     expect.set_options(timeout=TIMEOUT * 1000)
     with sync_playwright() as playwright, launch_chromium(playwright) as browser:
-        for capture in [capture_chat, capture_console]:
+        for capture in [capture_chat, capture_console_and_dashboard]:
             with tempfile.TemporaryDirectory() as directory, Sandbox(Path(directory)) as sandbox:
                 capture(sandbox, browser)
 
