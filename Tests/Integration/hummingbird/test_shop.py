@@ -26,7 +26,7 @@ def run_tests(sandbox, arguments, **environment):
     return run(sandbox, BUILD / "shopPackageTests.xctest", *arguments, TANDEM_BINARY=TANDEM, **environment)
 
 
-@pytest.mark.parametrize("arguments, summary", [([], "Executed 2 tests"), (SWIFT_TESTING, "with 3 tests")])
+@pytest.mark.parametrize("arguments, summary", [([], "Executed 2 tests"), (SWIFT_TESTING, "with 4 tests")])
 def test_swift_tests_pass_without_printing_logs(sandbox, arguments, summary):
     status, output = run_tests(sandbox, arguments)
     assert status == 0 and summary in output, output
