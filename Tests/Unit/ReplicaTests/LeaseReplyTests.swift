@@ -56,6 +56,16 @@ final class LeaseReplyTests: XCTestCase {
         try queue.replica.write(queue.replica.shell.written.count)
     }
 
+    func testLeaseOfNoDurationIsNeitherRestartedNorProlonged() throws {
+        let queue = try makeQueue()
+        let worker = queue.start(.lease(max: 1, duration: .zero))
+        try writeSlowly(in: queue, seconds: 1)
+        queue.replica.turn()
+        XCTAssertEqual(worker.leased?.count, 1)
+        try queue.settle()
+        XCTAssertEqual(try job(in: queue).state, .dead)
+    }
+
     func testLateReplyPromisesOnlyWhatIsCommitted() throws {
         let queue = try makeQueue()
         let worker = queue.start(.lease(max: 1))

@@ -18,6 +18,12 @@ final class LeaseReplies: ReplicaComponent {
         fileprivate let delayMax: Duration
         /// The time that the last restart added to the leases for its own commit; nil if they were never restarted.
         fileprivate var margin: Duration?
+
+        /// False for a lease of no duration, which must leave its job available to other workers.
+        fileprivate var holdsJobs: Bool {
+            guard case .consumer(_, .lease(_, let duration, _, _), _) = call.request else { return true }
+            return duration != .zero
+        }
     }
 
     /// A reply that is committed, but whose leases have lost too much of their time.
@@ -68,7 +74,7 @@ final class LeaseReplies: ReplicaComponent {
         guard let reply = unsent[id] else { return }
         let delay = now.since(reply.proposedAt)
         let isLate = delay > reply.delayMax + (reply.margin ?? .zero)
-        guard isLate else { return send(outcome, for: id) }
+        guard isLate, reply.holdsJobs else { return send(outcome, for: id) }
         // One slow commit may be a pause. After two in a row, expect the next one to take as long.
         let hasRestarted = reply.margin != nil
         late.append(Late(id: id, copies: copies, margin: hasRestarted ? delay : .zero))
@@ -128,7 +134,7 @@ final class LeaseReplies: ReplicaComponent {
         var found: [Lease: UnsentReply] = [:]
         // A withdrawn lease waits for the next report. If it ran out meanwhile, it would cost an attempt.
         for lease in outbox.leases { found[lease] = .grant }
-        for reply in unsent.values {
+        for reply in unsent.values where reply.holdsJobs {
             if case .leased(let deliveries) = reply.result {
                 for delivery in deliveries { found[delivery.lease] = .grant }
             } else if case .consumer(_, .extend(let leases, _), _) = reply.call.request {
