@@ -57,13 +57,15 @@ final class LeaseReplyTests: XCTestCase {
     }
 
     func testLeaseOfNoDurationIsNeitherRestartedNorProlonged() throws {
-        let queue = try makeQueue()
-        let worker = queue.start(.lease(max: 1, duration: .zero))
-        try writeSlowly(in: queue, seconds: 1)
-        queue.replica.turn()
-        XCTAssertEqual(worker.leased?.count, 1)
-        try queue.settle()
-        XCTAssertEqual(try job(in: queue).state, .dead)
+        for duration: Duration? in [.zero, nil] {
+            let queue = try makeQueue { if duration == nil { $0.lease = .zero } }
+            let worker = queue.start(.lease(max: 1, duration: duration))
+            try writeSlowly(in: queue, seconds: 1)
+            queue.replica.turn()
+            XCTAssertEqual(worker.leased?.count, 1)
+            try queue.settle()
+            XCTAssertEqual(try job(in: queue).state, .dead)
+        }
     }
 
     func testLateReplyPromisesOnlyWhatIsCommitted() throws {

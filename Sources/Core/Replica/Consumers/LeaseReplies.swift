@@ -21,8 +21,8 @@ final class LeaseReplies: ReplicaComponent {
 
         /// False for a lease of no duration, which must leave its job available to other workers.
         fileprivate var holdsJobs: Bool {
-            guard case .consumer(_, .lease(_, let duration, _, _), _) = call.request else { return true }
-            return duration != .zero
+            guard case .leased = result else { return true }
+            return delayMax > .zero
         }
     }
 
