@@ -15,6 +15,7 @@ import time
 import conversations
 import data
 import gateway
+import history
 import routing
 import sqs
 import workers
@@ -39,6 +40,8 @@ GROWTH_HELP = """rows:
   usage            the time until /retention/usage counts a write
   poll, delete     an empty poll among other consumers' groups, and a deletion among many consumers with leases
   queues           the send rate and the longest turn with one queue and with --queues queues under quotas
+  history          three nodes with --messages and ten times as many: pages, sends, a restart and a replacement.
+                   It runs only if it is the one row named, and needs about 8 GB of disk by default
 
 A minute is extrapolated from --seconds. The log stays in the page cache if it fits, also across reboot.
 """
@@ -81,9 +84,12 @@ def main():
         epilog=GROWTH_HELP,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    growth.add_argument("row", nargs="*", help=f"{', '.join(ROWS)} (all)")
+    growth.add_argument("row", nargs="*", help=f"{', '.join(ROWS)} (all), or history")
     growth.add_argument("--megabytes", type=int, default=20, help="N, in MB of log (20)")
     growth.add_argument("--queues", type=int, default=20_000, help="most consumers, for delete and queues (20000)")
+    growth.add_argument("--messages", type=int, default=1_000_000, help="N for history, in messages (1000000)")
+    growth.add_argument("--rounds", type=int, default=3, help="history's figures are medians of so many rounds (3)")
+    growth.add_argument("--baseline", type=pathlib.Path, help="also measure history with this tandem program")
     security = kinds.add_parser("security", help="throughput and failover with and without TLS and tokens")
     security.add_argument("--rounds", type=int, default=5, help="rounds, each with three failovers per mode (5)")
     reads = kinds.add_parser("reads", help="throughput of reads by id, by recipient and by page")
@@ -113,6 +119,11 @@ def main():
         parser.error(f"--stored must be at least {data.READER_MESSAGES}")
     if (getattr(options, "conversations", None) or 1000) < 1000:
         parser.error("--conversations must be at least 1000")
+    is_history = options.kind == "growth" and "history" in options.row
+    if is_history and len(options.row) > 1:
+        parser.error("history can't be combined with other rows")
+    if is_history and options.baseline and not os.access(options.baseline, os.X_OK):
+        parser.error("--baseline requires the path of a tandem executable")
 
     Tandem.binary = options.binary
     version = subprocess.check_output([options.binary, "--version"], text=True).strip()
@@ -138,6 +149,8 @@ def main():
             lines = read_throughput(options.seconds, options.rounds)
         elif options.kind == "cost":
             lines = counts(Programs(folder), options.row, options.top)
+        elif is_history:
+            lines = history.table(options.messages, options.rounds, options.seconds, options.baseline)
         elif options.kind == "growth":
             lines = Growth(options.row, options.megabytes, options.queues, options.seconds).table()
         else:

@@ -46,9 +46,7 @@ Nodes = Sequence[MeteredNode]
 
 
 def line(name: str, values: Sequence[float]) -> str:
-    small, large = values
-    figures = " | ".join(f"{value:,.0f}" if value >= 100 else f"{value:.3g}" for value in values)
-    return f"| {name} | {figures} | {f'{large / small:.2f}' if small else '-'} |"
+    return f"| {name} | {loads.growth_cells(values)} |"
 
 
 def lines(name: str, costs: Sequence[Cost], timed: bool = False) -> Iterator[str]:

@@ -7,7 +7,7 @@ import re
 import statistics
 import subprocess
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from servers import Failure
 
@@ -73,6 +73,13 @@ def spread(figures: Iterable[float], style: str = ".2f") -> str:
 
 def rates(speeds: Iterable[Speed]) -> str:
     return spread((speed.rate for speed in speeds), ",.0f")
+
+
+def growth_cells(values: Sequence[float]) -> str:
+    """The table cells for a figure with N and with 10 N of data, and for their ratio."""
+    small, large = values
+    figures = " | ".join(f"{value:,.0f}" if value >= 100 else f"{value:.3g}" for value in values)
+    return f"{figures} | {f'{large / small:.2f}' if small else '-'}"
 
 
 def http(url, script, clients, seconds, batch=1):
