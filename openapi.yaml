@@ -3322,6 +3322,7 @@ paths:
                 lastTerm: 3
                 commitIndex: 1050
                 appliedIndex: 1050
+                catchUp: null
                 firstId: 3
                 lastId: 1050
                 messages: 1046
@@ -5564,6 +5565,11 @@ components:
         lastTerm: { type: integer, format: int64, minimum: 0, description: The term of the last entry. }
         commitIndex: { type: integer, format: int64, minimum: 0, description: The last entry known to be committed. }
         appliedIndex: { type: integer, format: int64, minimum: 0, description: The last entry visible to local reads. }
+        catchUp:
+          description: The progress of a node that has joined, restarted or been away. Null if it is up to date.
+          anyOf:
+            - $ref: '#/components/schemas/StatusCatchUp'
+            - type: 'null'
         firstId: { type: [integer, 'null'], format: int64, description: The ID of the oldest retained message. }
         lastId: { type: [integer, 'null'], format: int64, description: The ID of the newest message. }
         messages:
@@ -5623,6 +5629,24 @@ components:
         kind: { type: string, x-extensible-enum: [voter, learner, witness] }
         version: { type: string }
         uptimeSeconds: { type: integer, format: int64, minimum: 0 }
+    StatusCatchUp:
+      type: object
+      required: [stage, doneEntries, totalEntries, secondsLeft]
+      properties:
+        stage:
+          type: string
+          x-extensible-enum: [copying, applying, indexing]
+          description: |
+            The first unfinished stage: copying the log from the primary, applying it, or building the message index.
+            The stages overlap.
+        doneEntries: { type: integer, format: int64, minimum: 0, description: The entries that this stage has done. }
+        totalEntries: { type: integer, format: int64, minimum: 0, description: Grows with new writes. }
+        secondsLeft:
+          type: [integer, 'null']
+          format: int64
+          description: |
+            An estimate of the time until all stages are finished, from the recent rate. Null in the first second, and
+            while the node is not gaining on the primary.
     StatusCluster:
       type: object
       required: [id, epoch, format]

@@ -26,6 +26,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public package(set) var commitIndex: UInt64 = 0
     /// The last entry that is visible to reads on this node.
     public package(set) var appliedIndex: UInt64 = 0
+    /// The progress of a node that has joined, restarted or been away. Nil if it is up to date, and from older nodes.
+    public package(set) var catchUp: CatchUp?
     /// The id of the oldest retained message, if any.
     public package(set) var firstId: UInt64?
     /// The id of the newest message, if any.
@@ -85,6 +87,25 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         package init(id: String, url: String) {
             self.id = id
             self.url = url
+        }
+    }
+
+    /// The progress of a node that is catching up.
+    public struct CatchUp: Hashable, Codable, Sendable {
+        /// The first unfinished stage: `copying` the log, `applying` it, or `indexing` its messages.
+        public let stage: String
+        /// The log entries that this stage has done.
+        public let doneEntries: UInt64
+        /// The log entries that each stage must do. It grows with new writes.
+        public let totalEntries: UInt64
+        /// An estimate of the time until all stages are finished. Nil at first, and while the node is not gaining.
+        public let secondsLeft: UInt64?
+
+        package init(stage: String, doneEntries: UInt64, totalEntries: UInt64, secondsLeft: UInt64?) {
+            self.stage = stage
+            self.doneEntries = doneEntries
+            self.totalEntries = totalEntries
+            self.secondsLeft = secondsLeft
         }
     }
 

@@ -1,7 +1,7 @@
 // The diagram of the members and their replication links.
 import { request } from "./api.js"
 import { h } from "./dom.js"
-import { compact, count, duration, offset } from "./format.js"
+import { age, compact, count, duration, offset } from "./format.js"
 import { may } from "./session.js"
 import { badge, button, confirmAndPerform, fact } from "./widgets.js"
 
@@ -42,11 +42,20 @@ function node({ id, url, kind, reachable, stalled, matchIndex, roundTripMs, cloc
       (isDown || !!stalled) && badge("bad", stalled ? "Stalled" : "Unreachable"),
       canLead && may("admin") && button("Make primary", () => transfer(id), "small end")),
     h("small", { class: "clip", title: url }, url.replace(/^\w+:\/\//, ""), own && ` · v${own.node.version}`),
+    own?.catchUp && catchUp(own.catchUp),
     h("dl", "",
       fact("Log index", count(matchIndex || own?.lastIndex)),
       fact("Round trip", duration(isDown ? null : roundTripMs)),
       fact("Clock offset", offset(isDown ? null : clockOffsetMs)),
       fact("Uptime", duration(own && Math.max(1, own.node.uptimeSeconds) * 1000))))
+}
+
+/** @param {import("./monitor.js").CatchUp} progress */
+function catchUp({ stage, doneEntries, totalEntries, secondsLeft }) {
+  const percent = Math.floor(100 * doneEntries / totalEntries)
+  const time = secondsLeft === null ? "" : `, about ${age(secondsLeft)} left`
+  return h("small", { class: "toned warn", title: `${count(doneEntries)} of ${count(totalEntries)} entries` },
+    `Catching up: ${stage}, ${percent}%${time}`)
 }
 
 /** @param {string} id */

@@ -27,6 +27,7 @@ import { may } from "./session.js"
  * @property {{id: string} | null} leader
  * @property {number} lastIndex
  * @property {number} commitIndex
+ * @property {CatchUp | null} [catchUp]
  * @property {number} messages
  * @property {number | null} lastId
  * @property {Member[]} members
@@ -35,6 +36,7 @@ import { may } from "./session.js"
  * @property {{name: string, detail: string}[]} [notices]
  */
 
+/** @typedef {{stage: string, doneEntries: number, totalEntries: number, secondsLeft: number | null}} CatchUp */
 /** @typedef {{url: string, status: Status, time: number}} Report */
 /** @typedef {{time: number, tone: import("./widgets.js").Tone, text: string}} ClusterEvent */
 

@@ -42,7 +42,7 @@ class OperationTests: APITestCase {
         XCTAssertEqual(
             text,
             #"{"health":"unavailable","summary":"a is the primary, but refuses messages because a member's disk "#
-                + #"is full; a reports disk-full","appliedIndex":1,"#
+                + #"is full; a reports disk-full","appliedIndex":1,"catchUp":null,"#
                 + #""clock":{"hlc":"018bcfe568010000","maxErrorMs":7,"offsetMs":0.25,"synchronized":true},"#
                 + #""cluster":{"epoch":0,"format":null,"id":"00000000000000010000000000000002"},"#
                 + #""commitIndex":8,"consumers":{"count":0,"holdingRetention":null,"scheduled":0,"stateBytes":61},"#

@@ -22,6 +22,27 @@ final class IndexTests: XCTestCase {
         if !directory.isEmpty { try FileManager.default.removeItem(atPath: directory) }
     }
 
+    func testLagFromACatchUpCountsAsBuildingAndLagFromLoadDoesNot() throws {
+        try skipUnlessExhaustive()
+        var early: BackgroundIndexer?
+        let log = try makeLog { empty in
+            early = feeder(empty, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        }
+        let indexer = try XCTUnwrap(early)
+        let last = log.summary.last.index
+        indexer.advance(to: last)
+        indexer.recordDistance()
+        XCTAssertFalse(indexer.isBuilding)
+        XCTAssertTrue(indexer.isOverloaded)
+        indexer.catchUp(through: last)
+        indexer.recordDistance()
+        XCTAssertTrue(indexer.isBuilding)
+        XCTAssertFalse(indexer.isOverloaded)
+        indexer.start()
+        defer { indexer.stop() }
+        try cluster?.eventually("the index is built") { indexer.isBuilding ? nil : true }
+    }
+
     func testFilteredReadFailsFastWhileIndexIsBeingBuilt() throws {
         try skipUnlessExhaustive()
         let log = try makeLog()
@@ -145,13 +166,15 @@ final class IndexTests: XCTestCase {
     }
 
     /// Creates a log that exceeds one page's scan budget. Only the last message is for bob.
-    private func makeLog() throws -> SegmentedLog {
+    private func makeLog(beforeWrites: (SegmentedLog) -> Void = { _ in }) throws -> SegmentedLog {
         directory = FileManager.default.temporaryDirectory.path + "/tandem-index-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         let cluster = try LocalCluster(1)
         self.cluster = cluster
         try cluster.startAll()
         let node = try cluster.primary()
+        let log = try XCTUnwrap(node.running?.directory.log)
+        beforeWrites(log)
         let content = String(repeating: "x", count: 4 << 20)
         for _ in 0...ScanBudget.bytesMax / content.utf8.count {
             guard case .committed = try cluster.send(content, to: node, recipient: "carol") else {
@@ -161,7 +184,7 @@ final class IndexTests: XCTestCase {
         guard case .committed = try cluster.send("at last", to: node) else {
             throw LocalCluster.TimedOut(description: "the last message")
         }
-        return try XCTUnwrap(node.running?.directory.log)
+        return log
     }
 
     private func feeder(_ log: SegmentedLog, _ view: MessageIndexStore) -> BackgroundIndexer {

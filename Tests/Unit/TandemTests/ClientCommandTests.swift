@@ -111,6 +111,14 @@ final class ClientCommandTests: XCTestCase {
         )
     }
 
+    func testStatusTableShowsTheProgressOfACatchUp() throws {
+        let progress = #""catchUp":{"stage":"copying","doneEntries":250,"totalEntries":1000,"secondsLeft":95},"#
+        let json = Self.status.replacing(#""firstId""#, with: progress + #""firstId""#)
+        let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))
+        let text = StatusTable([NodeReport(url: "u", status: status)]).text
+        XCTAssertTrue(text.contains("\na: catching up: copying, 250 of 1000 entries (25%), about 1m35s left\n"), text)
+    }
+
     func testSummaryShowsTheLatestEpoch() throws {
         let promoted = Self.status.replacing("\"epoch\":0", with: "\"epoch\":2")
             .replacing("\"term\":4", with: "\"term\":3")

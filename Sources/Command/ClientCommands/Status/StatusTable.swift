@@ -8,7 +8,8 @@ package struct StatusTable {
 
     var text: String {
         let header = ["NODE", "ROLE", "STATE", "TERM", "LAST", "COMMITTED", "APPLIED", "MESSAGES", "DISK", "UP", "URL"]
-        return ([Self.aligned([header] + reports.map(row))] + summary + strangers + problems).joined(separator: "\n")
+        let notes = summary + strangers + catchUps + problems
+        return ([Self.aligned([header] + reports.map(row))] + notes).joined(separator: "\n")
     }
 
     private func row(_ report: NodeReport) -> [String] {
@@ -71,6 +72,16 @@ package struct StatusTable {
             "\(nodes.map { "\($0.node.id) at \($0.node.url)" }.joined(separator: ", ")) in \(id)"
         }
         return ["These nodes belong to different clusters: \(clusters.joined(separator: "; "))."]
+    }
+
+    private var catchUps: [String] {
+        reports.compactMap(\.status).compactMap { status -> String? in
+            guard let progress = status.catchUp else { return nil }
+            let percent = progress.doneEntries * 100 / max(progress.totalEntries, 1)
+            let entries = "\(progress.doneEntries) of \(progress.totalEntries) entries (\(percent)%)"
+            let time = progress.secondsLeft.map { ", about \(Self.duration($0)) left" } ?? ""
+            return "\(status.node.id): catching up: \(progress.stage), \(entries)\(time)"
+        }
     }
 
     private var problems: [String] {

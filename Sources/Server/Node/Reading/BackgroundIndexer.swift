@@ -25,8 +25,12 @@ final class BackgroundIndexer: Sendable {
     /// The position of the index when `recordDistance` last ran.
     private let indexed: Atomic<UInt64>
     /// The end of the log when the index was last opened, reset or failed. Lag up to this entry is due to a rebuild,
-    /// and lag beyond it is due to load.
+    /// and lag beyond it is due to a catch-up or to load.
     private let rebuildEnd: Atomic<UInt64>
+    /// The last entry of the node's latest catch-up. Lag up to this entry counts as a rebuild.
+    private let catchUpEnd = Atomic<UInt64>(0)
+    /// Whether the index has been far from `catchUpEnd`, and has not reached it since.
+    private let isCatchingUp = Atomic(false)
     /// The end of the log when the index was opened.
     private let initialEnd: LogIndex
     private let isRebuilding = Atomic(false)
@@ -85,6 +89,12 @@ final class BackgroundIndexer: Sendable {
 
     /// The last entry that the index covers.
     var position: LogIndex { view.position.index }
+
+    /// Like `position`, but it takes no lock and can be one batch old.
+    var recordedPosition: LogIndex { LogIndex(indexed.load(ordering: .relaxed)) }
+
+    /// Reports that the entries up to `index` arrive in a catch-up, so their lag must not slow writes. Never blocks.
+    func catchUp(through index: LogIndex) { catchUpEnd.store(index.rawValue, ordering: .relaxed) }
 
     func start() {
         thread.start { [self] in run() }
@@ -251,7 +261,11 @@ final class BackgroundIndexer: Sendable {
         let applied = appliedIndex
         if indexed.exchange(position.rawValue, ordering: .relaxed) > position.rawValue { beginRebuild() }
         let end = min(applied, LogIndex(rebuildEnd.load(ordering: .relaxed)))
-        isRebuilding.store(log.isFar(from: position, to: end), ordering: .relaxed)
+        let goal = LogIndex(catchUpEnd.load(ordering: .relaxed))
+        let wasCatchingUp = isCatchingUp.load(ordering: .relaxed)
+        let lacksCatchUp = position < goal && (wasCatchingUp || log.isFar(from: position, to: goal))
+        isCatchingUp.store(lacksCatchUp, ordering: .relaxed)
+        isRebuilding.store(lacksCatchUp || log.isFar(from: position, to: end), ordering: .relaxed)
         isFarBehind.store(log.isFar(from: position, to: applied), ordering: .relaxed)
     }
 

@@ -20,6 +20,7 @@ final class ReplicaLoop {
     private var turns = LatencyHistogram()
     private var monitor: TurnMonitor
     private var stalls = StallDetector()
+    private var catchUps = CatchUpDetector()
     private let wakes = WakeBatch()
     /// When the full status was last published, and its `StatusOutline` at that time.
     private var publication: (at: Instant, outline: StatusOutline)?
@@ -206,6 +207,13 @@ final class ReplicaLoop {
         core.receiver.isDiskHung = status.problems.contains { $0.name == .diskStalled }
     }
 
+    private func reportCatchUp(in status: inout ReplicaStatus) {
+        // A joining node follows the primary before it knows the members, so `status.leader` can still be nil.
+        let primaryCommit = core.context.node.leader.map { core.receiver.primaryProgress.commit(of: $0) } ?? .zero
+        let contact: Instant? = status.role == .leader ? core.context.now : leaderContact?.turn
+        catchUps.update(&status, primaryCommit: primaryCommit.rawValue, contact: contact)
+    }
+
     private func publish() {
         let contact = leaderContact?.sinceBoot
         var status = core.report(leaderContact: contact)
@@ -213,6 +221,7 @@ final class ReplicaLoop {
         status.longestTurn = monitor.longest
         status.slowTurnCount = monitor.slowCount
         reportProgress(in: &status)
+        reportCatchUp(in: &status)
         published.publish(status, leaderContact: contact)
         publication = (core.context.now, core.outline(core.context.node.status))
         if status.epoch != epoch { shell.restartStreams() }

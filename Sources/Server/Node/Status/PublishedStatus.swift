@@ -22,6 +22,7 @@ final class PublishedStatus: Sendable {
     /// When the running turn of the replica began, in nanoseconds; zero between turns.
     private let turnStart = Atomic<UInt64>(0)
     private let state: Mutex<State>
+    private let estimator = Mutex(CatchUpEstimator())
     private let view: BackgroundIndexer?
     private let credentials: Credentials
     private let copiesMin: Int
@@ -76,6 +77,17 @@ final class PublishedStatus: Sendable {
             state.status = status
             state.leaderContact = leaderContact
         }
+        if let goal = status.catchUpGoal { view?.catchUp(through: LogIndex(goal)) }
+        // Measure the rate here too, so that the first request for the status already gets an estimate.
+        var measured = status
+        if case .building = view?.condition { measured.isIndexing = true }
+        _ = measureCatchUp(of: measured)
+    }
+
+    private func measureCatchUp(of status: ReplicaStatus) -> ClusterStatus.CatchUp? {
+        let indexed = view?.recordedPosition.rawValue
+        let now = Clocks.monotonic()
+        return estimator.withLock { $0.update(status, indexed: indexed, now: now) }
     }
 
     private func alter(_ body: (inout State) -> Void) {
@@ -127,6 +139,7 @@ final class PublishedStatus: Sendable {
     /// The status plus the values that are slower to collect.
     func measuredStatus(directory: DataDirectory) -> ReplicaStatus {
         var status = status()
+        status.catchUp = measureCatchUp(of: status)
         status.indexCorruptions = view?.view.corruptionCount ?? 0
         status.kernelClock = KernelClock.read()
         if directory.lacksReserve { status.problems.append(.noReserve) }

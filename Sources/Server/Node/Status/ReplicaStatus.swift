@@ -107,6 +107,10 @@ package struct ReplicaStatus: Sendable {
     /// Whether this node is ready to serve. A primary must have committed an entry in its term. A backup must follow a
     /// primary and have applied the entries that it knows to be committed.
     package var isReady = false
+    /// The entry that this node must apply to finish a catch-up; nil outside one. See `CatchUpDetector`.
+    var catchUpGoal: UInt64?
+    /// Set only by `measuredStatus`.
+    package var catchUp: ClusterStatus.CatchUp?
     package var stall: Stall?
     package var members: [Member] = []
     /// Whether the membership is known to be committed. If not, a change is in progress and may still fail.

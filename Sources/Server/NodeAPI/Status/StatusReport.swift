@@ -67,6 +67,7 @@ extension ClusterStatus {
         lastTerm = status.lastTerm
         commitIndex = status.commitIndex
         appliedIndex = status.appliedIndex
+        catchUp = status.catchUp
         firstId = status.firstID
         lastId = status.lastID
         messages = status.messageCount

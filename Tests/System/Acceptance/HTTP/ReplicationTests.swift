@@ -50,7 +50,7 @@ final class ReplicationTests: AcceptanceTestCase {
                 "node", "cluster", "role", "state", "term", "leader", "lastIndex", "lastTerm", "commitIndex",
                 "health", "summary",
                 "appliedIndex", "firstId", "lastId", "messages", "idempotencyKeys", "degraded", "members", "clock",
-                "storage", "problems", "notices", "security", "consumers",
+                "storage", "problems", "notices", "security", "consumers", "catchUp",
             ]
             XCTAssertEqual(Set(status.keys), members)
             XCTAssertTrue(["primary", "backup", "witness"].contains(status["role"] as? String ?? ""))

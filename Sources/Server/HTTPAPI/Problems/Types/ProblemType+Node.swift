@@ -53,8 +53,9 @@ extension ProblemType {
         .serviceUnavailable,
         "Index rebuild in progress",
         means: "The node rebuilds its message index (`view.db`) from the log if the file is missing or corrupt. "
-            + "After a crash, it rebuilds at most the newest part. A few million messages take about ten "
-            + "seconds. Only reads that filter by `recipient` or `sender` are affected.",
+            + "After a crash, it rebuilds at most the newest part. A node that joins or catches up indexes the "
+            + "messages that it receives. `catchUp` in `GET /status` shows the progress. A few million messages take "
+            + "about ten seconds. Only reads that filter by `recipient` or `sender` are affected.",
         remedy: "Retry, or use another node. Operators: if this persists, check `problems` in `GET /status`."
     )
 

@@ -1,0 +1,27 @@
+import TandemRaft
+
+/// Distinguishes a catch-up from lag under write load.
+///
+/// A catch-up begins when the node starts, or hears from a primary after an absence. It ends when the node is ready.
+struct CatchUpDetector {
+    private var isCatchingUp = true
+    private var lastContact: Instant?
+
+    /// A failover is usually shorter than this.
+    private static let absenceMin = Duration.seconds(3)
+
+    /// Sets `catchUpGoal` if the node has yet to apply entries of a catch-up.
+    ///
+    /// - Parameters:
+    ///   - primaryCommit: the commit index that the primary reported; zero unless this node follows one.
+    ///   - contact: when this node last heard from a primary, or was the primary.
+    mutating func update(_ status: inout ReplicaStatus, primaryCommit: UInt64, contact: Instant?) {
+        if let contact {
+            if let lastContact, contact.since(lastContact) >= Self.absenceMin { isCatchingUp = true }
+            lastContact = max(contact, lastContact ?? contact)
+        }
+        if status.isReady { isCatchingUp = false }
+        let goal = max(primaryCommit, status.commitIndex)
+        status.catchUpGoal = isCatchingUp && status.appliedIndex < goal ? goal : nil
+    }
+}
