@@ -54,7 +54,7 @@ struct ConsumerChecker {
 
     static func check(_ history: ConsumerHistory, in oracle: Oracle, times: TimeBounds, scenario: Scenario) {
         var checker = ConsumerChecker(history: history, oracle: oracle, times: times, scenario: scenario)
-        let replies = Dictionary(grouping: history.replies.filter { $0.line == oracle.number }, by: \.applied)
+        let replies = Dictionary(grouping: history.replies.filter { $0.line == oracle.number }, by: \.basis)
         for entry in oracle.applied {
             checker.apply(entry)
             for reply in replies[entry.index.rawValue] ?? [] { checker.check(reply) }
@@ -390,9 +390,7 @@ struct ConsumerChecker {
             let moved = leases.filter { consumers[name]?.moved.contains($0) == true }
             require(moved.isEmpty, .deadLetterWrong, "\(moved) are both acknowledged and moved")
         case (.consumer(let name, _, _), .failure(.positionDiffers(let after))):
-            isTrue =
-                consumers[name]?.after == after
-                ? index >= reply.knownBefore : (positionEnds[after] ?? 0) > reply.knownBefore
+            isTrue = consumers[name]?.after == after || (positionEnds[after] ?? 0) > reply.knownBefore
         default: break
         }
         require(isTrue, .workerMisled, "\(reply) contradicts the log")

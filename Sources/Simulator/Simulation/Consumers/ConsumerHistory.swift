@@ -12,6 +12,13 @@ struct ConsumerHistory {
         var applied: UInt64
         /// The last entry that any node of that timeline had applied when the request was sent.
         var knownBefore: UInt64
+
+        /// The entry after which the reply is checked. A position must still hold at the last entry that anyone knew,
+        /// which a primary with a hung disk has not applied.
+        var basis: UInt64 {
+            guard case .failure(.positionDiffers) = outcome else { return applied }
+            return max(applied, knownBefore)
+        }
     }
 
     private(set) var acks: Set<Lease> = []
