@@ -105,6 +105,8 @@ class Job:
     lease: str = ""
     # The earliest and the latest end of a retry's delay.
     due: tuple[float, float] = (0, 0)
+    # Whether a limit may have hidden it when a seek replayed it. It then never counts as dropped, even if it returns.
+    is_hidden_replay: bool = False
 
     @property
     def outcomes(self) -> set[str]:

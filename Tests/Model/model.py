@@ -15,6 +15,8 @@ EXPIRED_GRACE = 60
 CUTOFF_AGE = 1
 # Within how many seconds readers see that a limit has begun or ceased to cover a message.
 LIMIT_DELAY = 5
+# The outcomes of the jobs that a seek back replays.
+HANDLED = {"acked", "moved", "collapsed", "skipped", "discarded"}
 
 
 class Model:
@@ -78,7 +80,9 @@ class Model:
                 if message.id in limited:
                     earlier = consumer.jobs[message.id].outcomes if message.id in consumer.jobs else set()
                     doubts |= {"absent", "dropped"} | (earlier & {"acked", "moved"})
+                was_handled = message.id in consumer.jobs and bool(consumer.jobs[message.id].outcomes & HANDLED)
                 consumer.open_job(message, doubts)
+                consumer.jobs[message.id].is_hidden_replay = was_handled and message.id in limited
             elif message.id > after and message.id in consumer.jobs:
                 # It was handled under a former filter, and is delivered again if a later filter matches it.
                 consumer.former.append(consumer.jobs.pop(message.id))
@@ -249,7 +253,8 @@ class Model:
                 message.stays_hidden = False
             if is_droppable:
                 for consumer, job in self.pending(message):
-                    job.doubts |= {"dropped"} if consumer.keeps or consumer.has_workers else {"dropped", "absent"}
+                    is_counted = (consumer.keeps or consumer.has_workers) and not job.is_hidden_replay
+                    job.doubts |= {"dropped"} if is_counted else {"dropped", "absent"}
             if self.may_have_expired(message):
                 for consumer, job in self.pending(message):
                     self.expire(consumer, job)
