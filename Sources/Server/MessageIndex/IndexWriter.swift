@@ -5,6 +5,8 @@ import TandemRaft
 final class IndexWriter {
     private let database: SQLiteConnection
     private var parties: [ExactText: Int64] = [:]
+    /// Whether the file is known to have no name yet.
+    private var isEmpty = false
 
     /// The cache is cleared at this many names, which take a few tens of megabytes.
     private static let partiesMax = 200_000
@@ -23,6 +25,7 @@ final class IndexWriter {
             try IndexSchema.create(in: database)
             try store(start)
         }
+        isEmpty = true
     }
 
     func insert(_ messages: RecentMessages) throws {
@@ -55,10 +58,9 @@ final class IndexWriter {
     func checkpoint() throws { try database.checkpoint() }
 
     private func insertRows(of messages: RecentMessages) throws {
-        let parties = try messages.names.map(party)
-        for table in [IndexTable.received, .sent] {
-            try messages.batch(for: table, parties: parties).insert(into: table.rawValue, of: database)
-        }
+        let parties = try messages.names.map(isEmpty ? addParty : party)
+        isEmpty = false
+        for table in [IndexTable.received, .sent] { try messages.insert(into: table, of: database, parties: parties) }
         try messages.blocks.insert(into: database, party: party)
         let insertion = try database.prepared("INSERT INTO lanes VALUES (?, ?)")
         for summary in messages.laneSummaries {
@@ -73,6 +75,11 @@ final class IndexWriter {
         try database.run(replacement, [.number(applied), .number(chain)])
     }
 
+    private func addParty(_ name: ExactText) throws -> Int64 {
+        try database.run(database.prepared("INSERT INTO party (name) VALUES (?)"), CollectionOfOne(.text(name.text)))
+        return database.lastInsertedID
+    }
+
     private func party(_ name: ExactText) throws -> Int64 {
         if let known = parties[name] { return known }
         var found: Int64?
@@ -80,11 +87,8 @@ final class IndexWriter {
             found = row.number(0)
             return false
         }
-        guard let id = found else {
-            // Many names are used only once, such as those of inboxes and results. They would fill the cache.
-            try database.run(database.prepared("INSERT INTO party (name) VALUES (?)"), [.text(name.text)])
-            return database.lastInsertedID
-        }
+        // Many names are used only once, such as those of inboxes and results. They would fill the cache.
+        guard let id = found else { return try addParty(name) }
         if parties.count >= Self.partiesMax { parties.removeAll(keepingCapacity: true) }
         parties[name] = id
         return id

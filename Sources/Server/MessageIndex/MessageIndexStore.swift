@@ -58,9 +58,6 @@ package final class MessageIndexStore: Sendable {
     private static let entriesMin = 1 << 14
     private static let partsKept = 4
 
-    /// The maximum number of messages that are only in memory.
-    private static let recentMax = 1 << 16
-
     /// The last indexed entry. `search` finds every message up to it.
     package var position: IndexPosition { state.withLock { $0.recent.position } }
 
@@ -143,13 +140,17 @@ package final class MessageIndexStore: Sendable {
     ///   - records: every message after the position up to `index`.
     ///   - blocks: the carries among these entries.
     ///   - chain: the chain value of the entry at `index`.
+    ///   - isBurst: whether many more messages may stay in memory.
     package func feed(
         _ records: [IndexedMessage],
         blocks: [IndexedBlock] = [],
         through index: LogIndex,
-        chain: ChainValue
+        chain: ChainValue,
+        isBurst: Bool = false
     ) throws(StorageError) {
-        let isFull = state.withLock { $0.recent.count >= min(Self.recentMax, Self.entriesPerPart($0)) }
+        let isFull = state.withLock {
+            $0.recent.isFull(for: $0.parts.last, of: Self.entriesPerPart($0), isBurst: isBurst)
+        }
         if isFull { try write() }
         let isMade = state.withLock { state in
             guard !state.parts.isEmpty else { return false }

@@ -68,6 +68,12 @@ struct RecentMessages: Sendable {
         func isMet(by message: Message) -> Bool { alternatives.contains { $0.names.contains(message[$0.role].name) } }
     }
 
+    /// The usual size of a batch.
+    private static let countMax: Int = 1 << 16
+    /// The memory that a batch may take during a burst.
+    private static let burstBytesMax: Int = 40 << 20
+    private static let bytesPerName: Int = 64
+
     /// The last entry in the files.
     let start: IndexPosition
     /// The last indexed entry, including these messages.
@@ -88,6 +94,21 @@ struct RecentMessages: Sendable {
 
     var count: Int { messages.count + blocks.sliceCount }
     var names: [ExactText] { table.names }
+
+    /// Whether the messages must be written before any more are added.
+    ///
+    /// A write costs about one row for each of its names. So a burst collects as much as the shard has space for.
+    ///
+    /// - Parameter capacity: the number of entries at which a shard is full.
+    func isFull(for shard: IndexShard?, of capacity: Int, isBurst: Bool) -> Bool {
+        guard count >= min(Self.countMax, capacity) else { return false }
+        guard isBurst, let shard, blocks.sliceCount < Self.countMax else { return true }
+        let used = shard.start.distance(to: start.index)
+        let space = used < capacity ? capacity - used : capacity
+        let nameCount = names.count + laneSummaries.count * LaneSummary.itemsMax
+        let bytes = messages.count * MemoryLayout<Message>.stride + nameCount * Self.bytesPerName
+        return count >= space || bytes >= Self.burstBytesMax
+    }
 
     /// Adds messages in order, skipping those that are already indexed.
     mutating func append(_ records: [IndexedMessage], blocks: [IndexedBlock] = [], through end: IndexPosition) {
@@ -220,16 +241,22 @@ struct RecentMessages: Sendable {
         }
     }
 
-    /// The messages of a table's lists. That of recipients also has the lanes.
+    /// Writes a table's lists. That of recipients also has the lanes.
     ///
     /// - Parameter parties: the database id for each element of `names`.
-    func batch(for table: IndexTable, parties: [Int64]) -> PostingBatch {
-        var all = postings(as: table == .sent ? .sender : .recipient)
-        if table == .received, !laneSummaries.isEmpty { all += postings(as: .lane) }
-        return PostingBatch(postings: all, parties: parties, partners: parties)
-    }
-
-    private func postings(as role: Role) -> [(list: Int32, posting: Posting)] {
-        messages.compactMap { $0[role].isSet ? ($0[role].name, $0.posting(as: role)) : nil }
+    func insert(into table: IndexTable, of database: SQLiteConnection, parties: [Int64]) throws {
+        var writer = try PostingWriter(into: table.rawValue, of: database, partners: parties)
+        var postings: [Posting] = []
+        // In the order of the keys, so that SQLite visits each page once.
+        for name in parties.indices.sorted(by: { parties[$0] < parties[$1] }) {
+            let newest = table == .sent ? lists[name].sent.newest : lists[name].received.newest
+            guard newest >= 0 else { continue }
+            let isLane = messages[Int(newest)].lane.name == name
+            let role: Role = table == .sent ? .sender : isLane ? .lane : .recipient
+            postings.removeAll(keepingCapacity: true)
+            postings += ListIterator(messages: messages, role: role, position: newest)
+            postings.reverse()
+            try writer.write(postings, of: parties[name])
+        }
     }
 }

@@ -42,18 +42,11 @@ struct MovedMessages: Sendable {
         }
         let recipients = try parties(of: received, as: .recipient)
         let senders = try parties(of: sent, as: .sender)
-        let batches = [
-            PostingBatch(postings: Self.flattened(received), parties: recipients, partners: senders),
-            PostingBatch(postings: Self.flattened(sent), parties: senders, partners: recipients),
-        ]
-        for batch in batches { try batch.insert(into: "moved", of: database) }
-    }
-
-    private static func flattened(_ lists: [[Posting]]) -> [(list: Int32, posting: Posting)] {
-        var all: [(list: Int32, posting: Posting)] = []
-        for (list, postings) in zip(Int32(0)..., lists) {
-            for posting in postings.sorted(by: { $0.id < $1.id }) { all.append((list, posting)) }
+        for (lists, parties, partners) in [(received, recipients, senders), (sent, senders, recipients)] {
+            var writer = try PostingWriter(into: "moved", of: database, partners: partners)
+            for (postings, party) in zip(lists, parties) {
+                try writer.write(postings.sorted { $0.id < $1.id }, of: party)
+            }
         }
-        return all
     }
 }

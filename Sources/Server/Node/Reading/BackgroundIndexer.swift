@@ -36,6 +36,7 @@ final class BackgroundIndexer: Sendable {
     private let isRebuilding = Atomic(false)
     private let failure = Mutex<String?>(nil)
     private let syncSchedule = Mutex(IndexSyncSchedule())
+    private let writeSchedule = Mutex(IndexWriteSchedule())
     private let thread = WorkerThread(name: "view")
 
     /// A batch of this size is indexed immediately. A smaller one waits up to `timeout` for more entries.
@@ -159,7 +160,8 @@ final class BackgroundIndexer: Sendable {
     }
 
     private func waitForWork() {
-        guard let deadline = syncSchedule.withLock({ $0.deadline }) else { return wakeUp.wait() }
+        let deadlines = [syncSchedule.withLock { $0.deadline }, writeSchedule.withLock { $0.deadline }]
+        guard let deadline = deadlines.compactMap({ $0 }).min() else { return wakeUp.wait() }
         _ = wakeUp.wait(until: deadline.nanoseconds)
     }
 
@@ -176,7 +178,7 @@ final class BackgroundIndexer: Sendable {
             try view.restore()
             try releaseIndex()
             recordDistance()
-            try persist()
+            let isBurst = try persist()
             let position = view.position.index
             guard position < appliedIndex else { return }
             waitForBatch(after: position)
@@ -201,17 +203,28 @@ final class BackgroundIndexer: Sendable {
                     blocks.append(try IndexedBlock(payload: entries[index].payload, at: entries[index].index.rawValue))
                 }
             }
-            try view.feed(records, blocks: blocks, through: last.index, chain: last.chain)
+            try view.feed(records, blocks: blocks, through: last.index, chain: last.chain, isBurst: isBurst)
         }
     }
 
-    private func persist() throws {
-        let position = view.position.index
-        // A crash loses the in-memory entries, so write them before they exceed one page's scan budget.
-        if log.isFar(from: view.writtenPosition.index, to: position) { try view.write() }
-        if let unsynced = view.unsyncedEntries, log.bytes(of: unsynced) > Self.shardBytesMax { try view.startShard() }
-        let written = view.unsyncedEntries?.upperBound
-        if syncSchedule.withLock({ $0.isDue(unsynced: written, at: Clocks.monotonic()) }) { try view.sync() }
+    /// Writes and syncs the index if that is due. Returns whether a burst of messages defers its next write.
+    private func persist() throws -> Bool {
+        let (position, written) = (view.position.index, view.writtenPosition.index)
+        // A crash loses the in-memory entries, so write them once they exceed one page's scan budget.
+        let needsWrite = log.isFar(from: written, to: position)
+        let isPausing = writeSchedule.withLock {
+            $0.defersWrite(written: written, needsWrite: needsWrite, at: Clocks.monotonic())
+        }
+        let isBurst = isPausing || log.isFar(from: position, to: appliedIndex)
+        let firstAtRisk = view.unsyncedEntries?.lowerBound ?? written.next
+        if firstAtRisk <= position, log.bytes(of: firstAtRisk...position) > Self.shardBytesMax {
+            try view.startShard()
+        } else if needsWrite, !isBurst {
+            try view.write()
+        }
+        let unsynced = view.unsyncedEntries?.upperBound
+        if syncSchedule.withLock({ $0.isDue(unsynced: unsynced, at: Clocks.monotonic()) }) { try view.sync() }
+        return isBurst
     }
 
     /// Checks that the oldest index file exists. The check waits until the log is replayed, because only then is it
