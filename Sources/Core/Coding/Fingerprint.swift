@@ -1,5 +1,5 @@
 /// A 128-bit hash that is the same in every process: SipHash-2-4 with a fixed key. It is stored on disk.
-package struct Fingerprint: Hashable, Sendable {
+package struct Fingerprint: Hashable, Comparable, Sendable {
     private let low: UInt64
     private let high: UInt64
 
@@ -29,6 +29,8 @@ package struct Fingerprint: Hashable, Sendable {
         bytes.append(littleEndian: low)
         bytes.append(littleEndian: high)
     }
+
+    package static func < (left: Self, right: Self) -> Bool { (left.high, left.low) < (right.high, right.low) }
 
     /// The key is the bytes 0 to 15, so that the published test vectors apply.
     private struct State {

@@ -38,6 +38,9 @@ package protocol ReplicaShell: AnyObject {
     /// Publishes the limits of the retention rules; nil if there are none.
     func hide(beyond limits: RuleLimits?)
 
+    /// Publishes what each recipient has lost to limits; nil if that is unknown.
+    func publish(gaps: RecipientGaps?)
+
     /// Publishes the applied consumer state.
     func publish(_ consumers: ConsumerSnapshot)
 

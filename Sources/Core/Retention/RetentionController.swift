@@ -179,6 +179,8 @@ package final class RetentionController: RetentionComponent {
     package func removalApplied() {
         schedule.recordRemoval(now: now)
         trimmer.isDue = true
+        // Until the ledger has the last carry, readers get the gaps of whole rules.
+        if usage.basis < broker.compaction.lastCarry?.index ?? 0 { usage.lacksCarry = true }
     }
 
     /// Called when a snapshot has replaced the applied state.
@@ -221,6 +223,9 @@ package final class RetentionController: RetentionComponent {
 
     /// The current limits for readers; nil if no rule has a limit.
     package func makeRuleLimits() -> RuleLimits? { RuleLimits(state, usage.ledger) }
+
+    /// Nil until the ledger is loaded.
+    package var recipientGaps: RecipientGaps? { usage.ledger?.gaps }
 
     /// The index of the last removal that this node has proposed in this term; 0 for none.
     package var lastRemoval: UInt64 { fence.lastRemoval }

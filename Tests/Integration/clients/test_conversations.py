@@ -137,6 +137,35 @@ def test_a_gap_is_reported_after_an_older_message_that_a_queue_has_protected(san
     check()
 
 
+def test_a_busy_room_causes_no_gap_for_the_readers_of_other_rooms(sandbox):
+    nodes = sandbox.cluster(3, tuning=["--segment-size=1MiB"])
+    client = Tandem([each.url for each in nodes])
+    nodes[0].call("PUT", "/retention/rules/rooms", {"recipientPrefix": "room:", "maxMessages": 3})
+    position = client.send("a", "user:alice", "read")["id"]
+    client.send_batch([text("user:bob", "room:full")] * 4 + [text("user:bob", "room:quiet")])
+    typing = client.send("user:bob", "room:quiet", "typing")["id"]
+    nodes[0].call("DELETE", f"/messages/{typing}")
+    for _ in range(30):
+        client.send("a", "room:busy", "x" * 200_000)
+
+    def status(node, room):
+        query = f"participant=user:alice&recipient={room}&consistency=stale"
+        response = node.request("GET", f"/messages?{query}&after={position}")
+        while response.ok and response.json()["more"]:
+            response = node.request("GET", response.json()["next"])
+        return response.status_code
+
+    def check(node):
+        wait_until("compaction", lambda: node.status()["storage"]["oldestIndex"] > typing)
+        wait_until("a read without a gap", lambda: status(node, "room:quiet") == 200)
+        assert [status(node, room) for room in ["room:full", "room:busy"]] == [410, 410]
+
+    for node in nodes:
+        check(node)
+    nodes[0].stop_and_restart()
+    check(nodes[0])
+
+
 def test_a_subscription_continues_after_the_position(client):
     client.send("a", "position", "listed")
     page = client.conversations("position", recipient=[], preview=3)

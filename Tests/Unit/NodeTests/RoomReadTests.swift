@@ -55,7 +55,7 @@ final class RoomReadTests: XCTestCase {
         }
     }
 
-    func testOnlyTheRulesOfTheNamedRoomsCauseAGap() throws {
+    func testOnlyTheLossesOfTheNamedRoomsCauseAGap() throws {
         try skipUnlessExhaustive()
         let position = try send(to: ["room quiet"])
         try send(to: ["room full", "a", "room full", "room full", "room quiet"])
@@ -63,21 +63,18 @@ final class RoomReadTests: XCTestCase {
         var rule = RetentionRule(name: "rooms", recipient: "room ", isPrefix: true)
         rule.limits.maxMessages = 2
         let replica: NodeRuntime = replica
-        var ownRule = RetentionRule(name: "quiet", recipient: "room quiet", isPrefix: false)
-        ownRule.limits.maxMessages = 2
-        for added in [ownRule, rule] {
-            XCTAssertEqual(try cluster.wait { replica.retain(.setRule(added), completion: $0) }, .set)
-        }
+        XCTAssertEqual(try cluster.wait { [rule] in replica.retain(.setRule(rule), completion: $0) }, .set)
         try cluster.eventually("the busy room is compacted") { () -> Bool? in
-            let removed: UInt64 = (try? replica.reader.snapshot())?.contents.lastRemoved(for: "room busy") ?? 0
-            return removed > position + 5 ? true : nil
+            guard let contents = try? replica.reader.snapshot().contents else { return nil }
+            let isQuietKnown = replica.reader.lastRemoved(matching: .init(recipient: "room quiet"), in: contents) == 0
+            return contents.lastRemoved(for: "room busy") > position + 300 && isQuietKnown ? true : nil
         }
         for limit in [1, 100] {
             XCTAssertEqual(try catchUp(rooms: [], after: position, limit: limit), ["a"])
             XCTAssertEqual(try catchUp(rooms: ["room quiet"], after: position, limit: limit), ["a", "room quiet"])
             XCTAssertEqual(
                 try catchUp(rooms: ["room full", "room quiet"], after: position, limit: limit),
-                ["a", "room full", "room full", "room quiet", "gap"]
+                ["gap", "a", "room full", "room full", "room quiet"]
             )
         }
     }

@@ -35,6 +35,7 @@ final class RecordingShell: ReplicaShell {
     func advance(to index: UInt64, _ messages: [Message]?) { revokedAtAdvance = revocations }
     func hide(_ deleted: IDSet) {}
     func hide(beyond limits: RuleLimits?) {}
+    func publish(gaps: RecipientGaps?) {}
     func enforce(_ revocations: RevocationList) { self.revocations = revocations }
     func publish(_ contents: LogContents, releasing entry: LogIndex) {}
     func setTime(_ microseconds: Int64, at now: Instant) {}

@@ -9,12 +9,15 @@ package struct Removal: Sendable {
     /// The consumers that lose unhandled messages to a limit.
     let losers: [ExactText]
     let totals: Carry.Totals?
+    /// No later message is removed because of a limit.
+    package let lastBeyondLimit: UInt64
 
     package init(_ carry: Carry) {
         ids = carry.ids
         survivors = carry.items.map(\.id)
         losers = Array(carry.losses.keys)
         totals = carry.totals
+        lastBeyondLimit = carry.gaps.values.max() ?? 0
     }
 
     package func contains(_ id: UInt64) -> Bool {

@@ -71,6 +71,11 @@ package struct LogContents: Sendable {
         }
     }
 
+    /// Whether a reader with this filter is told of the messages that this recipient loses.
+    package func reportsGaps(of recipient: ExactText, to filter: MessageFilter) -> Bool {
+        compaction.rules.reportsGaps(of: compaction.rules.rule(for: recipient.text)?.name ?? "", to: filter)
+    }
+
     /// `forgottenThrough` for all recipients of a filter.
     package func forgottenThrough(matching filter: MessageFilter) -> UInt64 {
         min(lastRemoved(matching: filter), (directory.firstMessage ?? .max) - 1)

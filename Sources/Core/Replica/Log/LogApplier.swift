@@ -88,6 +88,7 @@ package final class LogApplier: ReplicaComponent {
     func publishLimits() {
         limits = retention.makeRuleLimits()
         shell.hide(beyond: limits)
+        shell.publish(gaps: retention.recipientGaps)
     }
 
     /// Applies one turn's worth of entries. Passes duplicate writes that may now proceed to `unblocked`. Returns false

@@ -34,6 +34,8 @@ struct LedgerAdvance {
     private var changes: LedgerChanges
     /// What the new entries mean for earlier messages.
     private var effects: EntryEffects
+    /// The last message that each recipient may have lost to a limit.
+    private var losses: [ExactText: UInt64] = [:]
 
     /// The most bytes that one read of new entries takes.
     private static let readStep = 1 << 20
@@ -83,6 +85,7 @@ struct LedgerAdvance {
         // 4. Apply all charges. The ledger has not changed until here.
         ledger.state = new
         ledger.apply(changes)
+        ledger.gaps.record(losses, through: new.broker.compaction.lastCarry)
         let addedTallies = max(0, ledger.tallies.count - previous.tallies.count)
         revisitedTallies = changes.count - addedTallies
         resetStaleTallies(reclassification, since: previous)
@@ -183,10 +186,20 @@ struct LedgerAdvance {
             let earlier = effects.removals[..<position].filter { $0.ids.overlaps(removal.ids) }
             try reader.visit(removal.ids) { id, payload in
                 guard removal.contains(id), !earlier.contains(where: { $0.contains(id) }) else { return }
+                if id <= removal.lastBeyondLimit { try recordLoss(of: id, payload) }
                 if id > old.broker.appliedIndex { return try chargeNew(id, payload, sign: .minus) }
                 ledger.replace(try oldRules.charge(of: id, payload), with: nil, of: id, by: newRules, in: &changes)
             }
         }
+    }
+
+    /// No reader misses a message that is deleted or has expired. A carry does not say which others exceeded a limit.
+    private mutating func recordLoss(of id: UInt64, _ payload: [UInt8]) throws {
+        guard let envelope = try Command.envelope(of: payload), !oldRules.deleted.contains(id) else { return }
+        let expires = try Command.expiry(of: payload)?.millisecondsSinceEpoch
+        guard !expires.isReached(at: ledger.time) else { return }
+        let recipient = ExactText(envelope.recipient)
+        losses[recipient] = max(id, losses[recipient] ?? 0)
     }
 
     /// Replaces the charge of each touched message that is still stored. Also finds `firstReleased`.

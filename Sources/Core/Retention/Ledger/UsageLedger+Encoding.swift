@@ -8,11 +8,12 @@ import TandemStateMachine
 /// the first byte. The numbers in parentheses are sizes in bytes, and an amount is messages (8) and bytes (8).
 ///
 /// ```
-/// 5 │ precision (1) │ agedThrough (8) │ time (8) │ lastErasableRecord (8)
+/// 6 │ precision (1) │ agedThrough (8) │ time (8) │ lastErasableRecord (8)
 /// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each category (1), their amounts
 /// deadlines   count (8), each: time (8), key, category (1), amount
 /// windows     count (8), each: key, after (8)
 /// dropped     count (8), each: recipient, the id through which its rule drops its jobs (8)
+/// gaps        see `RecipientGaps`
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
@@ -23,19 +24,21 @@ extension UsageLedger {
         /// Version 0.5.0 had no windows, wrote every category, and let a cleanup finish job results
         /// (the messages to `QUEUE.results.ID`).
         case release5 = 3
-        case current = 5
+        /// Versions 0.6.0 and 0.7.0 had no gaps.
+        case release7 = 5
+        case current = 6
 
         var hasFlagAfterPrecision: Bool { self == .release4 }
-        var hasAgedThrough: Bool { self == .current }
+        var hasAgedThrough: Bool { rawValue >= Self.release7.rawValue }
         /// Whether the sections `windows` and `dropped` exist.
-        var hasWindows: Bool { self == .current }
+        var hasWindows: Bool { rawValue >= Self.release7.rawValue }
 
         /// The bits of the categories that every tally has; nil if each tally stores its own bits.
         var fixedCategoryBits: UInt64? {
             switch self {
             case .release4: 0b11_1111
             case .release5: 0b111_1111
-            case .current: nil
+            case .release7, .current: nil
             }
         }
     }
@@ -64,6 +67,7 @@ extension UsageLedger {
         let openWindows = windows.filter { tallies[.window($0.key)] != nil }
         bytes.append(ids: openWindows.map { (TallyKey.window($0.key).savedText, $0.value.after ?? 0) })
         bytes.append(ids: droppedThrough.map { ($0.key.text, $0.value) })
+        gaps.encode(into: &bytes)
         bytes += state.encodedAsCheckpoint
         return bytes
     }
@@ -82,17 +86,20 @@ extension UsageLedger {
         let deadlines = try Self.deadlines(from: &reader)
         let openWindows = try encoding.hasWindows ? reader.savedIDs() : []
         let dropped = try encoding.hasWindows ? reader.savedIDs() : []
+        let savedGaps = try encoding == .current ? RecipientGaps(from: &reader) : nil
         let state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
 
         self.init(state: state, precision: precision, time: time, tallies: tallies, deadlines: deadlines)
         self.agedThrough = agedThrough
         self.lastErasableRecord = lastErasableRecord
+        gaps = savedGaps ?? gaps
+        gaps.record([:], through: state.broker.compaction.lastCarry)
         try restoreWindows(openWindows)
         for (recipient, id) in dropped {
             droppedThrough.set(ExactText(recipient), id)
             dirtyRecipients.set(ExactText(recipient), ())
         }
-        if encoding != .current { keepOnlyNeededTallies() }
+        if !encoding.hasWindows { keepOnlyNeededTallies() }
         // The file does not say which windows were in place, so all are checked again.
         for (key, _) in self.tallies {
             if let recipient = key.ownRecipient { markDirty(recipient) }

@@ -40,6 +40,8 @@ struct UsageLedger: Sendable {
     private(set) var hasOrdinaryPool = false
     /// The last record that removed users' text from the state, which an erasure must then remove from the log.
     var lastErasableRecord: UInt64 = 0
+    /// What each recipient has lost to limits. A recount can't restore it, because those messages are gone.
+    var gaps: RecipientGaps
     /// The messages that the tallies still lack.
     var recount = Recount()
     /// Grows with the bytes of all charges, so it tells whether and how much the ledger has changed.
@@ -82,6 +84,8 @@ struct UsageLedger: Sendable {
         self.precision = precision
         recount = Recount(through: state.broker.appliedIndex)
         version = (previous?.version ?? 0) + 1
+        let hasSameCarries = previous?.gaps.lastCarry == state.broker.compaction.lastCarry
+        gaps = (hasSameCarries ? previous?.gaps : nil) ?? RecipientGaps(unknownIn: LogContents(state.broker))
     }
 
     /// A complete ledger from saved parts.
@@ -97,6 +101,7 @@ struct UsageLedger: Sendable {
         self.time = time
         self.tallies = tallies
         self.deadlines = deadlines
+        gaps = RecipientGaps(unknownIn: LogContents(state.broker))
         finishedCount = tallies.reduce(0) { $0 + $1.value[.finished].messages }
         updateHasOrdinaryPool()
     }

@@ -7,8 +7,8 @@ import TandemStorage
 
 /// Keeps a `UsageLedger` close to the applied state, on every data node, so that a new primary starts with it.
 ///
-/// At most one `UsageUpdate` is in flight. One begins with each tick, after many entries, and when a quota or
-/// a trim waits for it. None begins while nothing has changed.
+/// At most one `UsageUpdate` is in flight. One begins with each tick, after many entries or a carry, and when a
+/// quota or a trim waits for it. None begins while nothing has changed.
 ///
 ///     makeUpdateDue (a *periodic* update) ─┐
 ///     refresh (a *requested* update) ──────┼─▶ check ─▶ begin ─▶ `UsageUpdate` on a disk thread ─▶ finish
@@ -22,6 +22,8 @@ final class UsageTracker: RetentionComponent {
     private var isUpdating = false
     /// Whether a periodic update should begin.
     private var isDue = true
+    /// Whether a carry was applied since the last update began.
+    var lacksCarry = false
     /// The new entries for the next update.
     private var applied = AppliedEntries()
     /// About how many existing tallies the last update changed.
@@ -141,7 +143,7 @@ final class UsageTracker: RetentionComponent {
     func check() {
         guard !isUpdating else { return }
         let isFarBehind = applied.isWorthEarlyUpdate(revisiting: revisitedTallies)
-        if isDue || isNextRequested || isFarBehind { begin() }
+        if isDue || isNextRequested || isFarBehind || lacksCarry { begin() }
     }
 
     private func begin() {
@@ -151,6 +153,7 @@ final class UsageTracker: RetentionComponent {
         isCurrentRequested = isNextRequested
         isNextRequested = false
         isDue = false
+        lacksCarry = false
         defer { discardOffered() }
         let mayBeginRecount = now >= nextRecount
         guard isTracking, hasWork(mayBeginRecount: mayBeginRecount, movesWindows: movesWindows) else { return }

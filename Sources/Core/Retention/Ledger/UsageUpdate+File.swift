@@ -1,4 +1,5 @@
 import Messaging
+import TandemCollections
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -46,8 +47,10 @@ extension UsageUpdate {
         }
 
         guard snapshot.ledger.recount.isIdle else { return nil }
-        // A log that one update can count needs no file.
-        snapshot.needsSaving = !snapshot.saved.isUsable && log.uncutBytes(of: state.broker) >= tuning.readBytes
+        // A log that one update can count needs no file, unless a recount would lose the gaps.
+        let isCostlyToLose =
+            log.uncutBytes(of: state.broker) >= tuning.readBytes || !snapshot.ledger.gaps.lastLost.isEmpty
+        snapshot.needsSaving = !snapshot.saved.isUsable && isCostlyToLose
         let isFarBehind = bytesSinceSave >= max(Self.growthPerSave * snapshot.saved.byteCount, tuning.readBytes)
         let isReplacementDue = snapshot.needsSaving && hasSaveIntervalPassed
         guard maySave, isFarBehind || isReplacementDue else { return nil }

@@ -10,6 +10,7 @@ import TandemStorage
 extension MessageReader {
     struct PublishedLimits {
         var limits: RuleLimits?
+        var gaps: RecipientGaps?
         /// Caches the last id before a second since 1970.
         var places: [UInt64: UInt64] = [:]
     }
@@ -18,7 +19,17 @@ extension MessageReader {
 
     var limits: RuleLimits? { published.withLock { $0.limits } }
 
-    func hide(beyond limits: RuleLimits?) { published.withLock { $0 = PublishedLimits(limits: limits) } }
+    func hide(beyond limits: RuleLimits?) { published.withLock { $0 = PublishedLimits(limits: limits, gaps: $0.gaps) } }
+
+    func publish(gaps: RecipientGaps?) { published.withLock { $0.gaps = gaps } }
+
+    /// The last message that a reader with this filter may have lost to a limit; 0 if there is none.
+    func lastRemoved(matching filter: MessageFilter, in contents: LogContents) -> UInt64 {
+        guard contents.isCompacted, let gaps = published.withLock({ $0.gaps }) else {
+            return contents.lastRemoved(matching: filter)
+        }
+        return gaps.lastRemoved(matching: filter, in: contents)
+    }
 
     /// Nil if no limit concerns the query.
     func limits(for query: MessageQuery) -> RuleLimits? {

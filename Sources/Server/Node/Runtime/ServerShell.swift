@@ -78,6 +78,8 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
 
     func hide(_ deleted: IDSet) { reader.hide(deleted) }
     func hide(beyond limits: RuleLimits?) { reader.hide(beyond: limits) }
+
+    func publish(gaps: RecipientGaps?) { reader.publish(gaps: gaps) }
     func enforce(_ list: RevocationList) { node.published.revocations.publish(list) }
 
     func publish(_ snapshot: ConsumerSnapshot) { node.publishedConsumers.withLock { $0 = snapshot } }

@@ -38,6 +38,7 @@ final class SimulatedShell: ReplicaShell {
     func advance(to index: UInt64, _ messages: [Message]?) {}
     func hide(_ deleted: IDSet) {}
     func hide(beyond limits: RuleLimits?) {}
+    func publish(gaps: RecipientGaps?) {}
     func enforce(_ revocations: RevocationList) {}
 
     func publish(_ contents: LogContents, releasing entry: LogIndex) {}
