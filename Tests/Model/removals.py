@@ -4,8 +4,11 @@ Its queues have recipients of their own, and are held to these promises instead 
 
 - No job that was acknowledged or is dead runs again, unless its recipient has had a second reader.
 - A queue that is removed and created again has the same jobs as before.
+- Queues that are split or merged by hand have at least as many jobs to run as before.
 - Once the file is applied, each new job runs.
 """
+
+from collections.abc import Iterable
 
 from changes import Changes
 from jobs import JSON, PENDING, require
@@ -26,6 +29,10 @@ def settings_for(recipients: list[str]) -> JSON:
 
 def recipients_of(queue: JSON) -> list[str]:
     return list(queue.get("recipients") or [queue["recipient"]])
+
+
+def has_one_queue_each(queues: Iterable[list[str]]) -> bool:
+    return sorted(recipient for recipients in queues for recipient in recipients) == RECIPIENTS
 
 
 class Team:
@@ -119,6 +126,26 @@ class Team:
             after = self.driver.call("GET", f"/consumers/{name}")
             require(all(before[state] == after[state] for state in PENDING), "loss", f"{before} returns as {after}")
 
+    def count_jobs(self) -> int:
+        queues = [self.driver.call("GET", f"/consumers/{name}") for name in self.queues]
+        return sum(queue[state] for queue in queues for state in PENDING if state != "dead")
+
+    def regroup_by_hand(self) -> None:
+        """Removes all queues, and creates others for their recipients."""
+        is_draining = any("draining" in queue for queue in self.queues.values())
+        is_plain = has_one_queue_each(map(recipients_of, self.queues.values())) and not is_draining
+        before = self.count_jobs()
+        for name in self.queues:
+            self.driver.call("DELETE", f"/consumers/{name}")
+        self.files.append(self.draw_layout())
+        for name, recipients in self.files[-1].items():
+            self.refresh()
+            self.create(name, recipients)
+        self.refresh()
+        if is_plain and not self.with_second_reader and not self.driver.model.policy:
+            after = self.count_jobs()
+            require(after >= before, "loss", f"{self.files[-1]} has {after} of {before} jobs")
+
     def draw_layout(self) -> Layout:
         names = self.random.sample(NAMES, self.random.randint(1, 3))
         if self.files and self.random.random() < 0.5:
@@ -136,7 +163,7 @@ class Team:
 
     def change(self) -> None:
         """Renames, merges and splits queues, or reverts to an earlier file. A refusal is ignored or overridden."""
-        earlier = [each for each in self.files if sum(map(len, each.values())) == len(RECIPIENTS)]
+        earlier = [each for each in self.files if has_one_queue_each(each.values())]
         layout = self.random.choice([self.draw_layout(), self.random.choice(earlier)])
         self.apply(layout, *self.random.choice([[], ["--force"]]))
 
@@ -156,7 +183,7 @@ def change_queues_freely(driver: Changes) -> None:
     team = Team(driver)
     team.apply(team.draw_layout())
     weights = {team.send: 5, team.work: 6, team.start_worker: 5, team.remove: 3, team.change: 3}
-    weights |= {team.rename_by_hand: 2, team.remove_and_restore: 1}
+    weights |= {team.rename_by_hand: 2, team.remove_and_restore: 1, team.regroup_by_hand: 1}
     for step in driver.random.choices(list(weights), list(weights.values()), k=STEPS):
         team.refresh()
         step()

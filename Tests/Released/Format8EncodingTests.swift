@@ -16,9 +16,21 @@ final class Format8EncodingTests: EncodingTestCase {
     func testEncodingOfEachChangeIsUnchanged() throws {
         let changes: KeyValuePairs<String, RemovedQueueChange> = [
             "hide": .hide, "setPeriods": .setPeriods(periods), "copyPosition": .copyPosition(to: "heir"),
-            "moveOpen": .moveOpen(to: "heir"), "forget": .forget,
+            "moveOpen": .moveOpen(to: "heir"), "forget": .forget, "rewind": .rewind(to: 3, retries: [4, 7]),
         ]
         for (name, change) in changes { try assertReleased("removed.\(name)", .removed("jobs", ended: ended, change)) }
+    }
+
+    func testEncodingOfExceptionsIsUnchanged() throws {
+        let lanes = [LaneKey(group: "g", priority: 3).fingerprint: UInt64(8), LaneKey.plain.fingerprint: 6]
+        let position = QueuePosition(frontier: 10, cursors: lanes, pending: [2, 5])
+        let passed = MessageSet(MessageFilter(), passedBy: position)
+        let nested = MessageSet(MessageFilter(sender: "ann"), except: [passed])
+        let periods: [MessageFilter.Period] = [
+            .init(messages: MessageSet(MessageFilter(recipient: "mail"), except: [passed]), through: 9),
+            .init(messages: MessageSet(MessageFilter(recipient: "sms"), except: [nested]), through: 12),
+        ]
+        try assertReleased("setPeriods.exceptions", .setPeriods("jobs", periods))
     }
 
     func testEncodingOfTheStateIsUnchanged() throws {

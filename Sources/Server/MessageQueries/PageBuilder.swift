@@ -53,7 +53,7 @@ package struct PageBuilder: Sendable {
     /// - Returns: whether it matches.
     package mutating func offer(_ payload: [UInt8], id: UInt64) throws -> Bool {
         let needsOnlyNames =
-            query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.match.isEmpty
+            query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.needsOnlyNames
         let contentBytes: Int
         let visibility: Visibility
         var message: Message?

@@ -1,5 +1,6 @@
 """Queues that return after their removal, and the advice for mistakes in a file."""
 
+import itertools
 import re
 
 import pytest
@@ -60,7 +61,8 @@ def lease(node: Node, name: str) -> list[JSON]:
 
 def work_once(node: Node, name: str) -> list[int]:
     deliveries = lease(node, name)
-    node.call("POST", f"/consumers/{name}/ack", {"leases": [each["lease"] for each in deliveries]})
+    if deliveries:
+        node.call("POST", f"/consumers/{name}/ack", {"leases": [each["lease"] for each in deliveries]})
     return [each["message"]["id"] for each in deliveries]
 
 
@@ -77,34 +79,145 @@ def test_a_narrower_queue_keeps_its_retries_and_dead_letters(node: Node, narrowe
     assert queue(node, "redrive", "a") == str(len(dead)) and work(node, "a") == dead
 
 
-def test_added_recipients_get_their_stored_messages(node: Node) -> None:
-    create(node, "a", recipient="a")
-    stored = send(node, "b")
-    assert send(node, "a") == work(node, "a")
-    queue(node, "remove", "a")
-    stored += send(node, "a")
-    assert "skips" not in warnings_of_create(node, "a", "--to", "a", "--to", "b")
-    assert work(node, "a") == stored
+def work_out_of_order(node: Node, name: str, recipient: str) -> list[int]:
+    """Leaves an ordered queue with a backlog that precedes a handled job, and returns that backlog."""
+    first, *rest = send(node, recipient, 3, group="1", attributes={"k": "x"})
+    other = send(node, recipient, 1, group="2", attributes={"k": "x"})
+    assert work_once(node, name) == [first, *other]
+    return rest
 
 
-def test_the_same_name_with_a_wider_condition_repeats_no_job_and_warns(node: Node) -> None:
-    create(node, "old", recipient="e.a", match={"k": ["x"]})
+def work_all(node: Node, name: str) -> list[int]:
+    ids: list[int] = []
+    while batch := work_once(node, name):
+        ids += batch
+    return sorted(ids)
+
+
+@pytest.mark.parametrize("name", ["old", "new"])
+@pytest.mark.parametrize("wider", [{"recipients": ["e.a", "e.b"]}, {"recipientPrefix": "e."}, {"recipient": "e.a"}])
+def test_a_wider_queue_gets_each_job_that_never_ran_and_no_other(sandbox: Sandbox, name: str, wider: JSON) -> None:
+    nodes = sandbox.cluster(3)
+    node = find_primary(nodes)
+    create(node, "old", recipient="e.a", match={"k": ["x"]}, ordered=True)
+    unhandled = send(node, "e.a") + send(node, "e.a", group="1")
+    others = send(node, "e.b")
+    if "recipient" not in wider:
+        unhandled += others
     assert send(node, "e.a", attributes={"k": "x"}) == work(node, "old")
+    unhandled += work_out_of_order(node, "old", "e.a")
     queue(node, "remove", "old")
-    waiting = send(node, "e.a", attributes={"k": "x"})
-    errors = warnings_of_create(node, "old", "--to", "e.a")
-    assert "that only its wider filter matches" in errors and "To replay handled jobs, seek" in errors
-    assert work(node, "old") == waiting
+    unhandled += send(node, "e.a", attributes={"k": "x"})
+    create(node, name, **wider)
+    assert node.call("GET", f"/consumers/{name}").json()["unread"] == len(unhandled)
+    kill(node.process)
+    node = find_primary([each for each in nodes if each is not node])
+    assert work_all(node, name) == sorted(unhandled)
+    queue(node, "seek", name, "0")
+    assert set(work_all(node, name)) > set(unhandled)
 
 
-@pytest.mark.parametrize("wider", [{"recipient": "e.a"}, {"recipientPrefix": "e."}])
-def test_a_new_name_with_a_wider_condition_or_prefix_skips_no_job(node: Node, wider: JSON) -> None:
-    create(node, "old", recipient="e.a", match={"k": ["x"]})
-    never_run = send(node, "e.a")
-    assert send(node, "e.a", attributes={"k": "x"}) == work(node, "old")
+@pytest.mark.parametrize("name", ["a", "all"])
+def test_a_merge_by_hand_takes_each_backlog_with_groups(node: Node, name: str) -> None:
+    unhandled = send(node, "c")
+    for recipient in "ab":
+        create(node, recipient, recipient=recipient, ordered=True)
+        unhandled += work_out_of_order(node, recipient, recipient)
+    for recipient in "ab":
+        queue(node, "remove", recipient)
+    assert "may stay with" not in warnings_of_create(node, name, "--to=a", "--to=b", "--to=c", "--remove-handled=1d")
+    assert work_all(node, name) == unhandled
+
+
+def test_a_split_by_hand_gives_each_retry_to_the_queue_of_its_recipient(node: Node) -> None:
+    create(node, "all", recipients=["a", "b"])
+    retries = {recipient: send(node, recipient) for recipient in "ab"}
+    assert len(lease(node, "all")) == sum(map(len, retries.values()))
+    assert send(node, "a") + send(node, "b") == work_once(node, "all")
+    queue(node, "remove", "all")
+    for recipient in "ab":
+        create(node, recipient, recipient=recipient)
+        assert work(node, recipient) == retries[recipient]
+    for recipient in "ab":
+        queue(node, "remove", recipient)
+    create(node, "all", recipients=["a", "b"])
+    assert work(node, "all") == []
+
+
+def test_a_seek_after_a_merge_replays_no_message_of_another_recipient(node: Node) -> None:
+    for name in "ab":
+        create(node, name, recipientPrefix=f"m.{name}.")
+    jobs = send(node, "m.a.1")
+    send(node, "payroll")
+    jobs += send(node, "m.b.1")
+    for name in "ab":
+        queue(node, "remove", name)
+    create(node, "m", recipientPrefix="m.")
+    queue(node, "seek", "m", "0")
+    assert work_all(node, "m") == jobs
+
+
+@pytest.mark.parametrize("is_removed_first", [False, True])
+def test_a_queue_returns_after_a_narrower_one_has_taken_a_part(node: Node, is_removed_first: bool) -> None:
+    create(node, "all", recipientPrefix="e.")
+    handled, *unhandled = send(node, "e.x", 3)
+    others = send(node, "e.y")
+    queue(node, "remove", "all")
+    create(node, "part", recipient="e.x")
+    [delivery] = node.call("POST", "/consumers/part/lease", {"max": 1}).json()["deliveries"]
+    assert delivery["message"]["id"] == handled
+    node.call("POST", "/consumers/part/ack", {"leases": [delivery["lease"]]})
+    if is_removed_first:
+        queue(node, "remove", "part")
+    create(node, "all", recipientPrefix="e.")
+    unhandled += send(node, "e.x")
+    others += send(node, "e.y")
+    if not is_removed_first:
+        assert (work_all(node, "part"), work_all(node, "all")) == (unhandled, others)
+        queue(node, "remove", "part")
+        unhandled, others = send(node, "e.x"), []
+    assert work_all(node, "all") == sorted(unhandled + others)
+    assert "draining" not in queue(node, "list")
+
+
+def test_a_replaced_queue_returns_for_the_backlog_between_its_own_cursors(node: Node) -> None:
+    create(node, "old", recipient="a", ordered=True)
+    unhandled = work_out_of_order(node, "old", "a")
     queue(node, "remove", "old")
-    create(node, "new", **wider)
-    assert set(never_run) <= set(work(node, "new"))
+    create(node, "new", recipient="a")
+    queue(node, "remove", "new")
+    create(node, "old", recipient="a")
+    assert work_all(node, "old") == unhandled
+
+
+def test_a_former_filter_hides_no_message_that_it_did_not_match(node: Node) -> None:
+    create(node, "q", recipients=["a", "b"], match={"k": ["x"]})
+    never_matched = send(node, "b")
+    assert send(node, "b", attributes={"k": "x"}) == work(node, "q")
+    queue(node, "remove", "q")
+    create(node, "q", recipient="a")
+    queue(node, "remove", "q")
+    create(node, "all", recipients=["a", "b"])
+    assert work(node, "all") == never_matched
+
+
+def test_repeated_splits_and_merges_run_each_job_once(node: Node) -> None:
+    parts: JSON = {name: {"recipient": "e", "match": {"k": [name]}} for name in "xyz"}
+    sent: list[int] = []
+    handled: list[int] = []
+    for cycle in range(5):
+        for kind, priority in itertools.product(parts, [1, 4, 7]):
+            sent += send(node, "e", 1, priority=priority, attributes={"k": kind})
+        for layout in parts, {"all": {"recipient": "e"}}:
+            for name, selector in layout.items():
+                create(node, f"{name}{cycle}", **selector)
+            for name in (f"{name}{cycle}" for name in layout):
+                [delivery] = node.call("POST", f"/consumers/{name}/lease", {"max": 1}).json()["deliveries"]
+                node.call("POST", f"/consumers/{name}/ack", {"leases": [delivery["lease"]]})
+                handled.append(delivery["message"]["id"])
+                node.call("DELETE", f"/consumers/{name}")
+    create(node, "last", recipient="e")
+    assert sorted(handled + work_all(node, "last")) == sent
 
 
 def test_a_merge_by_hand_keeps_the_order_of_a_group(node: Node) -> None:

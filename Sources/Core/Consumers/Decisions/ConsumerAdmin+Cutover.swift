@@ -13,7 +13,7 @@ extension ConsumerAdmin {
                 return createAtCutover(name, with: settings)
             }
             // The other queues of the cutover may get the recipients that this one has lost.
-            _ = restore(removed, for: settings) { _ in false }
+            _ = restore(removed, for: settings, after: .max) { _ in false }
         }
         let consumer = try existing(name)
         try endPeriod(of: consumer, through: last)
@@ -27,7 +27,7 @@ extension ConsumerAdmin {
         let last = context.lastIndex
         let forgotten = context.log.contents.forgottenThrough(matching: settings.filter)
         // A queue that may continue a removed one must not start past the backlog of that one.
-        let mayInherit = context.state.removed.overlapping(settings.filter).contains { $0.consumer.route != nil }
+        let mayInherit = firstInherited(by: settings) < .max
         defineNew(name, with: settings, at: .latest, after: mayInherit ? forgotten : context.log.lastMessage)
         startCleanup(of: name, after: last)
         setPeriods([.init(nil, through: last)], of: name)
@@ -69,41 +69,46 @@ extension ConsumerAdmin {
         let result = try change()
         guard let lost = consumer.route?.subtracting(context[consumer.name]?.route) else { return result }
         postponeRemovedQueues(replacedBy: consumer, in: lost, until: passed)
-        let hidden = context.state.removed.named(consumer.name).first { $0.consumer.created == consumer.created }
-        for (draining, route) in context.state.takeovers(of: lost, from: consumer) {
+        let hidden = context.state.removed.named(consumer.name).first {
+            $0.consumer.created == consumer.created && context[consumer.name] == nil
+        }
+        let state = context.state
+        let takeovers =
+            hidden == nil ? state.takeovers(of: lost, from: consumer) : state.takeovers(fromRemoved: consumer)
+        for (draining, route) in takeovers {
             // It gets the unread messages too, unless another consumer may have run some of those.
-            let takesUnread = route?.subtracting(draining.route)?.subtracting(lost) == nil
-            let keepsItsJobs = draining.route?.subtracting(route) == nil
+            let takesUnread = route?.filter.subtracting(draining.route)?.subtracting(lost) == nil
+            let keepsItsJobs = draining.route?.subtracting(route?.filter) == nil
             // The period ends even if the route stays, so that a later takeover repeats no job of this consumer.
             setRoute(route, of: draining, after: takesUnread && keepsItsJobs ? passed : context.lastIndex)
-            guard context[consumer.name] == nil, let hidden, let route, let last = context[draining.name]?.lastCutover
-            else { continue }
-            give(route, of: hidden, after: last, now: last)
+            guard let hidden, let route, let last = context[draining.name]?.lastCutover else { continue }
+            inherit(draining.name, from: draining)
+            // Beside another reader of these messages, the draining queue inherits nothing.
+            give(route, of: hidden, after: last)
         }
         return result
     }
 
     func resumeIfUnreplaced(_ name: ExactText) {
         guard context.state.drainsWithoutSuccessor(name), let consumer = context[name] else { return }
-        resume(consumer, with: consumer.settings.filter)
+        resume(consumer, with: MessageSet(consumer.settings.filter))
     }
 
     /// Gives a draining consumer a wider route, but none of the jobs that its former successors have run.
-    func resume(_ draining: Consumer, with route: MessageFilter?) {
-        guard let route, route != draining.route else { return }
+    ///
+    /// - Parameter former: its filter before it was removed, if it is being created again.
+    func resume(_ draining: Consumer, with route: MessageSet?, restoring former: MessageFilter? = nil) {
+        guard let route, route != draining.routed else { return }
         setRoute(route, of: draining, after: context.state.lastJob(ofFormerSuccessorsOf: draining))
+        if let former { addStoredMessages(to: draining.name, except: former) }
         inherit(draining.name, from: draining)
-        let last = context[draining.name]?.lastCutover ?? context.lastIndex
-        for other in context.state.removed.overlapping(route) where other.consumer.hasReplaced(draining) {
-            give(route, of: other, after: last, now: last)
-        }
     }
 
     /// Changes what a draining consumer gets after an id, or after its own position if that is later.
-    private func setRoute(_ route: MessageFilter?, of draining: Consumer, after passed: UInt64) {
+    private func setRoute(_ route: MessageSet?, of draining: Consumer, after passed: UInt64) {
         let own = max(context.state.lastPassed(by: draining), draining.lastCutover)
         let last = max(passed, own)
-        let resumes = route == draining.settings.filter
+        let resumes = route == MessageSet(draining.settings.filter)
         setPeriods(draining.periods(changingRouteTo: route, after: last), of: draining.name)
         if resumes { startCleanup(of: draining.name, after: last) }
     }
@@ -127,7 +132,7 @@ extension ConsumerAdmin {
     private func endPeriod(of consumer: Consumer, through last: UInt64) throws(ConsumerError) {
         var periods = context.state.periods(of: consumer, recordingStartThrough: last).filter { $0.through < .max }
         assert(consumer.lastCutover <= last, "periods ascend")
-        periods.append(.init(consumer.route, through: last))
+        periods.append(.init(messages: consumer.routed, through: last))
         let forgotten = periods.count > ConsumerLimits.periodsMax ? periods.removeFirst().through : 0
         guard canAddPeriod(to: consumer) else {
             let cause = "has changed \(ConsumerLimits.periodsMax) times since the queue's oldest unhandled job"

@@ -27,23 +27,25 @@ final class ConsumerAdmin: DispatcherPart {
         // Released clients always send a position of 0.
         let choosesPosition = start != .after(0)
         let removed = context.state.removedQueue(named: name, for: settings)
+        let sources = choosesPosition ? context.state.removed.overlapping(settings.filter) : []
+        let passed = sources.filter { $0.consumer.route != nil }.map(\.lastPassed).max() ?? 0
         var continues = true
-        if let removed, !(choosesPosition && context.state.isReplaced(removed.consumer)),
-            !context.state.addsUnservedRecipients(settings, to: removed, at: context.lastIndex)
-        {
-            let earlier = restore(removed, for: settings, mayRead: mayRead)
+        if let removed, !(choosesPosition && context.state.isReplaced(removed.consumer)) {
+            let earlier = restore(removed, for: settings, after: after, mayRead: mayRead)
             redefine(earlier, with: settings)
             let restored = try existing(name)
             if restored.isDraining {
-                resume(restored, with: context.state.unreplacedRoute(of: restored))
+                resume(restored, with: context.state.unreplacedRoute(of: restored), restoring: earlier.settings.filter)
             } else {
+                addStoredMessages(to: name, except: earlier.settings.filter)
                 inherit(name, from: earlier)
             }
         } else {
             defineNew(name, with: settings, at: start, after: after)
             continues = inherit(name, from: nil)
         }
-        if continues, choosesPosition, after >= context.state.lastPassed(by: try existing(name)) {
+        let skipsAhead = after >= min(passed, context.log.lastMessage)
+        if continues, choosesPosition, skipsAhead, after >= context.state.lastPassed(by: try existing(name)) {
             seek(name, after: after, unread: Departures(), nil)
         }
         return try result(for: name, isNew: true)

@@ -32,6 +32,9 @@ package struct Consumer: Hashable, Sendable {
     /// The filter for new messages. A draining consumer has none, unless one of its successors has given some up.
     package var route: MessageFilter? { isDraining ? periods.last?.filter : settings.filter }
 
+    /// Like `route`, but without the messages that a removed queue has given up although no filter can express that.
+    var routed: MessageSet? { isDraining ? periods.last?.messages : MessageSet(settings.filter) }
+
     /// The last id before the latest cutover; 0 if there was none.
     package var lastCutover: UInt64 { periods.last { $0.through < .max }?.through ?? 0 }
 }

@@ -55,6 +55,12 @@ package enum ConsumerLimits {
     /// How many removed queues the state remembers, and how much space they may take.
     static let removedQueuesMax = 10_000
     static let removedQueueBytesMax = 16 << 20
+    /// How many removed queues one queue can continue. The work of that one turn grows with the cube.
+    static let continuedQueuesMax: Int = 25
+    /// How many cursors and how many retries of a removed queue can become exceptions. One record stores them.
+    static let rewoundMax: Int = 10_000
+    /// Once a batch has this size, none of them can.
+    static let rewoundBytesMax: Int = 512 << 10
     /// How long a removed queue is remembered, unless its cleanup takes longer or an erasure is due earlier.
     static let removedQueueLifetime: Duration = .seconds(30 * 86400)
     /// How long a replaced queue stays without a job or a worker.

@@ -24,16 +24,31 @@ extension ConsumerAdmin {
 
     /// Makes a removed queue a consumer again, with its former settings. It gets no unread message that the new ones
     /// reject. As after any change of a filter, it keeps its open messages, provided that the caller may read them.
-    func restore(_ queue: RemovedQueue, for settings: ConsumerSettings, mayRead: (MessageFilter) -> Bool) -> Consumer {
-        let (name, filter) = (queue.consumer.name, settings.filter)
-        let isWhole = queue.consumer.settings.filter.subtracting(filter) == nil
+    ///
+    /// - Parameter start: the position that it needs for the messages that only the new filter matches.
+    func restore(
+        _ removed: RemovedQueue,
+        for settings: ConsumerSettings,
+        after start: UInt64,
+        mayRead: (MessageFilter) -> Bool
+    ) -> Consumer {
+        let (name, old, filter) = (removed.consumer.name, removed.consumer.settings.filter, settings.filter)
+        let isWhole = old.subtracting(filter) == nil
+        let isWider = filter.subtracting(old) != nil
+        let everyFilter = [old] + context.state.formerFilters(of: removed).map(\.recipients)
+        let keepsOpen = isWhole || everyFilter.allSatisfy(mayRead)
+        let gainsMessages = isWider || removed.consumer.isDraining
+        let first = gainsMessages ? min(isWider ? start : .max, firstInherited(by: settings)) : .max
+        let movesBack = isWider || first < removed.lastPassed || (!keepsOpen && removed.hasRetries)
+        let queue = movesBack ? rewind(removed, to: first, withRetries: !keepsOpen) : removed
         var consumer = queue.consumer
         consumer.periods = []
-        consumer.settings.filter = consumer.settings.filter.narrowed(to: filter) ?? filter
+        consumer.settings.filter = old.narrowed(to: filter) ?? filter
         context.write(.define(consumer))
         context.batch.changesProtection = true
-        let periods = queue.consumer.periods.map {
-            isWhole ? $0 : MessageFilter.Period($0.filter?.narrowed(to: filter), through: $0.through)
+        let periods = queue.consumer.periods.map { period in
+            let narrowed = period.filter?.narrowed(to: filter).map { MessageSet($0, except: period.exceptions) }
+            return isWhole ? period : MessageFilter.Period(messages: narrowed, through: period.through)
         }
         if !periods.isEmpty { setPeriods(periods, of: name) }
         write(.copyPosition(to: name), to: queue)
@@ -43,12 +58,37 @@ extension ConsumerAdmin {
             moveOpen(of: queue, to: name)
             write(.forget, to: queue)
         } else {
-            let filters = [queue.consumer.settings.filter] + context.state.formerFilters(of: queue).map(\.recipients)
-            if isWhole || filters.allSatisfy(mayRead) { takeOpen(of: queue, for: name) }
-            give(filter, of: queue, after: queue.consumer.after, now: context.lastIndex)
+            if keepsOpen { takeOpen(of: queue, for: name) }
+            give(MessageSet(filter), of: queue, after: queue.consumer.after)
         }
         consumer.periods = periods
         return consumer
+    }
+
+    /// The position that a queue needs to get the backlogs of all removed queues that it may continue.
+    func firstInherited(by settings: ConsumerSettings) -> UInt64 {
+        let sources = context.state.removedQueues(thatHad: settings.filter)
+        let withJobs = sources.filter { $0.mayHaveJobs(matching: settings.filter) }
+        return withJobs.map { min($0.consumer.after, max($0.open.firstID ?? .max, 1) - 1) }.min() ?? .max
+    }
+
+    /// Gives a restored queue the stored messages that its former filter did not match, as a new queue would get them.
+    func addStoredMessages(to name: ExactText, except former: MessageFilter) {
+        guard let queue = context[name], let added = queue.routed?.subtracting(MessageSet(former)) else { return }
+        // It has already had the messages of its earlier recipients.
+        let earlier = context.state.formerFilters(of: name).filter { $0.ended >= queue.created }.compactMap { other in
+            other.recipients.subtracting(former.recipientsOnly).map {
+                (messages: MessageSet($0), through: other.through)
+            }
+        }
+        let ended = queue.periods(through: queue.lastCutover, splitAt: earlier.map(\.through)) { own, end in
+            let new = earlier.filter { end <= $0.through }.reduce(added) { rest, had in rest?.subtracting(had.messages)
+            }
+            return MessageSet.union([own, new], within: queue.settings.filter)
+        }
+        if !queue.periods.isEmpty { setPeriods(ended + queue.periods.filter { $0.through == .max }, of: name) }
+        let spared = added.filter.recipientsOnly.overlaps(former.recipientsOnly) ? queue.start ?? 0 : 0
+        extendCleanup(of: queue, to: added.filter, after: max(queue.after, spared))
     }
 
     /// Lets a queue that has gained messages continue the removed queues that had them.
@@ -58,41 +98,78 @@ extension ConsumerAdmin {
     @discardableResult
     func inherit(_ name: ExactText, from earlier: Consumer?) -> Bool {
         guard !context.state.removed.isEmpty, let heir = context[name], heir.settings.keep else { return false }
+        guard heir.settings.removeHandled != nil || earlier?.isDraining == true else { return false }
         let now = context.lastIndex
-        let succession = Succession(of: heir, from: earlier, in: context.state, now: now)
-        guard !succession.shares.isEmpty else { return false }
+        guard let draft = Succession(of: heir, from: earlier, in: context.state, now: now) else { return false }
+        for source in draft.sourcesWithJobs {
+            let leavesRetries = source.queue.hasRetries && !draft.takesOpen(of: source)
+            if leavesRetries || draft.onlySource == nil { _ = rewind(source.queue, withRetries: leavesRetries) }
+        }
+        let succession = Succession(of: heir, from: earlier, in: context.state, now: now) ?? draft
         var periods = succession.periods(now: now)
         let handled = context.state.retentionHold(of: name)
         let excess = periods.dropLast(ConsumerLimits.periodsMax).prefix { $0.through <= handled }
         periods.removeFirst(excess.count)
         setPeriods(periods, of: name, unknownThrough: excess.last?.through ?? 0)
-        // The heir's own cleanup must not cover the messages that it skips.
-        let skipped = succession.rest == nil ? now : succession.restAfter
-        if earlier == nil, skipped > heir.start ?? 0 { startCleanup(of: name, after: skipped) }
-        for share in succession.shares {
-            if share.copiesPosition { write(.copyPosition(to: name), to: share.source) }
-            take(share, for: heir)
-        }
+        if earlier == nil { limitCleanup(of: heir, to: succession) }
+        if let source = succession.onlySource { write(.copyPosition(to: name), to: source) }
+        for source in succession.sourcesWithJobs { take(source, for: heir, in: succession) }
         return true
     }
 
-    private func take(_ share: Succession.Share, for heir: Consumer) {
-        let source = share.source
-        let formers = context.state.formerFilters(of: source)
-        // The state does not know the recipients of open messages, so they move only if the heir covers all.
-        let coversOpen =
-            source.consumer.settings.filter.subtracting(heir.settings.filter) == nil
-            && formers.allSatisfy { $0.recipients.subtracting(heir.settings.filter.recipientsOnly) == nil }
-        if coversOpen { takeOpen(of: source, for: heir.name) }
-        let cleanup = heir.settings.removeHandled.map { Cleanup(age: $0, start: share.after, created: heir.created) }
-        addFormer(share.filter.recipientsOnly, of: heir.name, through: context.lastIndex, cleanup: cleanup)
-        give(share.filter, of: source, after: share.after, now: context.lastIndex)
+    private func take(_ source: Succession.Source, for heir: Consumer, in succession: Succession) {
+        guard let share = source.share else { return }
+        let queue = source.queue
+        let after = max(succession.ownThrough, queue.consumer.after)
+        if succession.takesOpen(of: source) { takeOpen(of: queue, for: heir.name) }
+        let inherited = queue.consumer.filter.segments(after: after).compactMap {
+            share.filter.narrowed(to: $0.filter.withoutExceptions)
+        }
+        if let first = inherited.first {
+            extendCleanup(of: heir, to: inherited.reduce(first) { $0.covering($1) }, after: after)
+        }
+        give(share, of: queue, after: after)
+    }
+
+    /// The cleanup of a new heir must not cover the stored messages that its sources have skipped at their start.
+    private func limitCleanup(of heir: Consumer, to succession: Succession) {
+        guard context.lastIndex > heir.start ?? 0, let route = heir.route else { return }
+        startCleanup(of: heir.name, after: context.lastIndex)
+        let sources = succession.sources.map(\.queue.consumer)
+        let continued = sources.map { succession.gained.filter.narrowed(to: $0.settings.filter) }
+        guard let rest = MessageSet(route).subtracting(filters: continued)?.filter.recipientsOnly else { return }
+        let starts = sources.filter { rest.overlaps($0.settings.filter) }.compactMap(\.start)
+        extendCleanup(of: heir, to: rest, after: max(heir.start ?? 0, starts.max() ?? 0))
+    }
+
+    /// Makes a queue's cleanup cover some stored messages before its own start.
+    private func extendCleanup(of queue: Consumer, to filter: MessageFilter, after start: UInt64) {
+        let cleanup = queue.settings.removeHandled.map { Cleanup(age: $0, start: start, created: queue.created) }
+        addFormer(filter.recipientsOnly, of: queue.name, through: context.lastIndex, cleanup: cleanup)
+    }
+
+    /// Replaces a removed queue's cursors by exceptions, and moves its position back to `start` if that is earlier.
+    ///
+    /// - Parameter withRetries: whether its retries become unread, so that each can go to the heir that matches it.
+    private func rewind(_ queue: RemovedQueue, to start: UInt64 = .max, withRetries: Bool) -> RemovedQueue {
+        // A merge of many large queues must still fit into one record.
+        let limit = context.batch.byteCount < ConsumerLimits.rewoundBytesMax ? ConsumerLimits.rewoundMax : 0
+        let open = withRetries ? queue.open.ids(.leased, limit: limit) + queue.open.ids(.waiting, limit: limit) : []
+        let retries = Array(open.sorted().prefix(limit))
+        let own = queue.consumer.settings.filter.recipientsOnly
+        let recipients = [own] + context.state.formerFilters(of: queue).compactMap { $0.recipients.subtracting(own) }
+        guard let rewound = queue.rewound(to: start, retries: retries, to: recipients, cursorsMax: limit) else {
+            return queue
+        }
+        write(.setPeriods(rewound.periods), to: queue)
+        write(.rewind(to: rewound.after, retries: retries), to: queue)
+        return context.state.removedQueue(ended: queue.ended) ?? queue
     }
 
     /// Records that another queue gets a removed queue's messages after an id.
-    func give(_ filter: MessageFilter, of queue: RemovedQueue, after last: UInt64, now: UInt64) {
+    func give(_ share: MessageSet, of queue: RemovedQueue, after last: UInt64) {
         let current = context.state.removedQueue(ended: queue.ended)?.consumer
-        guard let periods = current?.periods(giving: filter, after: last, now: now) else { return }
+        guard let periods = current?.periods(giving: share, after: last, now: context.lastIndex) else { return }
         write(.setPeriods(periods), to: queue)
     }
 
@@ -102,7 +179,7 @@ extension ConsumerAdmin {
             let removed = queue.consumer
             guard removed.created != consumer.created, passed > removed.lastCutover, consumer.hasReplaced(removed)
             else { continue }
-            write(.setPeriods(removed.periods(changingRouteTo: removed.route, after: passed)), to: queue)
+            write(.setPeriods(removed.periods(changingRouteTo: removed.routed, after: passed)), to: queue)
         }
     }
 

@@ -12,6 +12,19 @@ extension ConsumerState {
 
     package func removedQueues(overlapping filter: MessageFilter) -> [RemovedQueue] { removed.overlapping(filter) }
 
+    /// Like `removedQueues(overlapping:)`, but also by their former filters. The latest first.
+    func removedQueues(thatHad filter: MessageFilter) -> [RemovedQueue] {
+        let found = removed.overlapping(filter) + formerFilters(overlapping: filter).flatMap(removedQueues(owning:))
+        return Set(found.map(\.ended)).sorted(by: >).compactMap { removed.byStamp[$0] }
+    }
+
+    func formerFilters(overlapping filter: MessageFilter) -> [FormerFilter] {
+        let names = filter.recipientNames
+        let all =
+            names.isEmpty ? receivers.formers.map { $0.value } : names.flatMap(receivers.formersByRecipient.values)
+        return all.filter { $0.recipients.overlaps(filter) }
+    }
+
     package func recipients(ofRemovedQueues name: ExactText) -> [MessageFilter] {
         removed.named(name).map(\.consumer.settings.filter.recipientsOnly)
     }
@@ -23,29 +36,19 @@ extension ConsumerState {
             && removed.named(consumer.name).contains { $0.consumer.created == consumer.created }
     }
 
-    /// Whether these settings add recipients to a removed queue whose stored messages no queue has run. A restored
-    /// queue would start past those, so a new queue must inherit from the removed one instead.
-    func addsUnservedRecipients(_ settings: ConsumerSettings, to queue: RemovedQueue, at now: UInt64) -> Bool {
-        let old = queue.consumer.settings.filter
-        guard settings.removeHandled != nil, !queue.consumer.isDraining, !queue.hasCursors else { return false }
-        guard old.subtracting(settings.filter) == nil, let added = settings.filter.subtracting(old) else {
-            return false
-        }
-        return !added.overlaps(old) && !receivers.formersByRecipient.mayOverlap(added)
-            && removed.overlapping(settings.filter).count == 1
-            && !hasQueue(for: settings.filter, besides: queue.consumer.name, at: now)
-    }
-
     /// Whether a removed queue has run or skipped the message.
     package func wasHandledByRemovedQueue(_ message: Message) -> Bool {
-        removed.overlapping(MessageFilter(recipient: message.recipient)).contains {
-            $0.consumer.filter.matches(message) && !$0.awaits(message.id, message.envelope)
+        removed.overlapping(MessageFilter(recipient: message.recipient)).contains { queue in
+            let consumer = queue.consumer
+            let wasRewound = consumer.filter.period(of: message.id)?.exceptions.isEmpty == false
+            let filter = wasRewound ? consumer.settings.filter : consumer.filter
+            return filter.matches(message) && !queue.awaits(message.id, message.envelope)
         }
     }
 
     /// Whether existing queues get some of the messages that this one has given up.
     package func isReplaced(_ consumer: Consumer) -> Bool {
-        consumer.isDraining && unreplacedRoute(of: consumer) != consumer.settings.filter
+        consumer.isDraining && unreplacedRoute(of: consumer) != MessageSet(consumer.settings.filter)
     }
 
     /// The removed queues whose cleanup a former filter continues.
@@ -64,6 +67,12 @@ extension ConsumerState {
         case .copyPosition(let heir): copyPosition(of: ended, to: heir)
         case .moveOpen(let heir): moveOpen(of: ended, to: heir)
         case .forget: removed.remove(ended)
+        case .rewind(let after, let retries):
+            removed.update(ended) { queue in
+                queue.consumer.after = after
+                queue.lanes = LaneCursors()
+                for id in retries { queue.open.remove(id) }
+            }
         }
     }
 

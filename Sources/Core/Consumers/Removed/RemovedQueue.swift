@@ -15,10 +15,10 @@ package struct RemovedQueue: Sendable {
     var open = OpenMessages()
 
     /// It has neither leased nor skipped any message after this id.
-    package var lastPassed: UInt64 { max(consumer.after, lanes.frontier) }
-
-    /// Whether it has run jobs out of order, so that one id can't express its position.
-    var hasCursors: Bool { !lanes.byLane.isEmpty }
+    package var lastPassed: UInt64 {
+        let lastRewound = consumer.periods.last { !$0.exceptions.isEmpty }?.through ?? 0
+        return max(consumer.after, lanes.frontier, lastRewound)
+    }
 
     /// Whether a message is one of its jobs, and is unread or open.
     func awaits(_ id: UInt64, _ envelope: Envelope) -> Bool {
@@ -27,10 +27,11 @@ package struct RemovedQueue: Sendable {
     }
 
     package var hasOpen: Bool { !open.isEmpty }
+    var hasRetries: Bool { open.counts.total > open.counts.dead }
 
     /// False if it has no unhandled job that the filter matches.
     package func mayHaveJobs(matching filter: MessageFilter) -> Bool {
-        !open.isEmpty || consumer.filter.segments(after: consumer.after).contains { $0.filter.overlaps(filter) }
+        !open.isEmpty || consumer.mayGet(MessageSet(filter), after: consumer.after)
     }
 
     /// An upper bound, which includes the counts of the lists that the state's earlier versions add.

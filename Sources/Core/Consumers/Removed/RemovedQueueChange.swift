@@ -11,6 +11,8 @@ package enum RemovedQueueChange: Hashable, Sendable {
     /// Gives a consumer its open messages.
     case moveOpen(to: ExactText)
     case forget
+    /// Moves its position back, and drops its cursors and these open messages. Its periods must describe them instead.
+    case rewind(to: UInt64, retries: [UInt64])
 
     /// The numbers are stored on disk: never change or reuse one.
     fileprivate enum Tag: UInt8 {
@@ -19,6 +21,7 @@ package enum RemovedQueueChange: Hashable, Sendable {
         case copyPosition = 3
         case moveOpen = 4
         case forget = 5
+        case rewind = 6
     }
 }
 
@@ -36,6 +39,10 @@ extension [UInt8] {
         case .copyPosition(let heir): begin(.copyPosition, heir)
         case .moveOpen(let heir): begin(.moveOpen, heir)
         case .forget: begin(.forget)
+        case .rewind(let after, let retries):
+            begin(.rewind)
+            append(littleEndian: after)
+            append(ids: retries)
         }
     }
 }
@@ -48,6 +55,7 @@ extension ByteReader {
         case .copyPosition: try .copyPosition(to: name())
         case .moveOpen: try .moveOpen(to: name())
         case .forget: .forget
+        case .rewind: try .rewind(to: id(), retries: ids())
         }
     }
 }

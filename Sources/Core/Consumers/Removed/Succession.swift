@@ -1,139 +1,140 @@
 import Messaging
 
-/// How a queue continues removed queues: it gets their messages from where each of them stopped, as if a cutover had
-/// moved those when the queue was removed.
+/// Which stored messages a queue gets when it gains the messages of removed queues. The rule is the same for every id:
 ///
-///     removed a   handled │ unread           the heir of a and b gets
-///     removed b   handled       │ unread
-///     heir        nothing │ a   │ a and b
+/// - It gets the jobs that a removed queue has left unread.
+/// - It gets no other message that a removed queue has had, and none that is a job of an existing queue.
+/// - It gets any remaining messages as it would without the removed queues.
 ///
-/// A queue has only one set of cursors. A new heir copies those of the queue that is furthest behind, and the unread
-/// jobs between the cursors of any other queue stay with that one.
+///       removed a   handled │ unread           the heir of a and b gets
+///       removed b   handled       │ unread
+///       heir        nothing │ a   │ a and b
+///
+/// Unless the heir copies the position of its only source, a source with cursors must be rewound first.
 struct Succession {
-    /// The messages that the heir takes over from one removed queue.
-    struct Share {
-        let source: RemovedQueue
-        let filter: MessageFilter
-        /// The heir's own periods decide about the messages up to this id.
-        let ownThrough: UInt64
-        /// The heir gets the source's jobs after this id.
-        var after: UInt64
-        /// Whether the source had given these messages to a queue that no longer gets them.
-        let wasGivenUp: Bool
-        var copiesPosition = false
+    /// A removed queue that has had some of the gained messages.
+    struct Source {
+        let queue: RemovedQueue
+        /// The messages that it gives up. If two removed queues read the same ones, the heir continues only the later.
+        let share: MessageSet?
+        /// The recipients that it had before a change of its filter, each with the last such id.
+        let formers: [(recipients: MessageFilter, through: UInt64)]
 
-        /// Which of these messages the heir gets at an id that follows `after`.
-        func inherited(at id: UInt64) -> MessageFilter? {
-            wasGivenUp ? filter : source.consumer.selection(at: id)?.narrowed(to: filter)
+        /// Covers the messages that it has run or skipped, or has left to the queues before and after it.
+        fileprivate func scope(at id: UInt64) -> [MessageFilter?] {
+            let consumer = queue.consumer
+            let earlier = formers.filter { id <= $0.through }.map(\.recipients)
+            guard id > consumer.lastCutover else {
+                return earlier + [consumer.settings.filter, consumer.filter.period(of: id)?.filter]
+            }
+            return earlier + (id <= queue.lastPassed ? [consumer.route] : [])
+        }
+
+        fileprivate var bounds: [UInt64] {
+            [queue.consumer.after, queue.lastPassed] + queue.consumer.periods.map(\.through) + formers.map(\.through)
         }
     }
 
     private let heir: Consumer
-    private(set) var shares: [Share] = []
-    /// What the heir gets from no removed queue.
-    private(set) var rest: MessageFilter?
-    /// The heir skips the rest up to this id, because its position could not tell that from handled jobs.
-    private(set) var restAfter: UInt64 = 0
+    private let earlier: Consumer?
+    /// The other existing queues that have had some of the gained messages.
+    private let others: [Consumer]
+    /// The new messages of the heir, except those for which it is a second reader.
+    let gained: MessageSet
+    /// The heir has already passed the messages up to this id.
+    let ownThrough: UInt64
+    /// The latest first.
+    private(set) var sources: [Source] = []
 
+    /// Nil if the heir continues no removed queue.
+    ///
     /// - Parameters:
     ///   - earlier: the heir before it gained messages; nil if it is new.
     ///   - now: the last index of the log.
-    init(of heir: Consumer, from earlier: Consumer?, in state: ConsumerState, now: UInt64) {
+    init?(of heir: Consumer, from earlier: Consumer?, in state: ConsumerState, now: UInt64) {
+        guard let routed = heir.routed else { return nil }
+        others = state.queues(thatHad: routed.filter).filter { $0.name != heir.name }
+        // A cutover at `now` may already have ended a route.
+        let served = others.flatMap { [$0.messages(at: now), $0.routed] } + [earlier?.routed]
+        guard let gained = served.reduce(routed, { $0?.subtracting($1) }) else { return nil }
         self.heir = heir
-        rest = heir.route
-        guard let gained = heir.route?.subtracting(earlier?.route) else { return }
-        let sources = state.removed.overlapping(gained)
-        let offers = sources.map { ($0, false) } + sources.filter(\.consumer.isDraining).map { ($0, true) }
-        func available(from source: RemovedQueue, _ wasGivenUp: Bool, within wanted: MessageFilter?) -> Share? {
-            let offered = wasGivenUp ? source.consumer.settings.filter : source.consumer.route
-            guard let filter = offered?.narrowed(to: wanted), earlier?.route?.overlaps(filter) != true else {
-                return nil
+        self.earlier = earlier
+        self.gained = gained
+        ownThrough = state.lastPassed(by: heir)
+        var laterRoutes: [MessageFilter] = []
+        for queue in state.removedQueues(thatHad: gained.filter).prefix(ConsumerLimits.continuedQueuesMax) {
+            let (consumer, recipients) = (queue.consumer, queue.consumer.settings.filter.recipientsOnly)
+            let share = gained.subtracting(filters: laterRoutes.map { $0.narrowed(to: consumer.route) })
+            // If it was removed before, that record has its former filter with all conditions.
+            let previous = state.removed.named(consumer.name).first { $0.ended < queue.ended }?.ended ?? .zero
+            let formers = state.formerFilters(of: queue).filter { $0.ended > previous }.compactMap { former in
+                former.recipients.subtracting(recipients).map { (recipients: $0, through: former.through) }
             }
-            let replacedHeir =
-                !wasGivenUp && earlier?.isDraining == true && earlier.map(source.consumer.hasReplaced) == true
-            let isFree = heir.settings.removeHandled != nil && !state.hasQueue(for: filter, besides: heir.name, at: now)
-            guard replacedHeir || isFree else { return nil }
-            let lastOwn = earlier?.filter.segments().last { $0.filter.overlaps(filter) }?.through ?? 0
-            let own = max(lastOwn, state.lastPassed(by: heir))
-            var after = max(own, source.lastPassed)
-            if wasGivenUp {
-                after = max(after, source.consumer.lastCutover, state.lastJob(ofFormerSuccessorsOf: source.consumer))
-            }
-            return Share(source: source, filter: filter, ownThrough: own, after: after, wasGivenUp: wasGivenUp)
+            sources.append(Source(queue: queue, share: share, formers: formers))
+            if let route = consumer.route { laterRoutes.append(route) }
         }
-        // A wider prefix or condition makes a second reader, because skipping the handled jobs would skip others too.
-        for (source, wasGivenUp) in offers {
-            guard let share = available(from: source, wasGivenUp, within: rest), rest?.canExclude(share.filter) == true
-            else { continue }
-            shares.append(share)
-            rest = rest?.subtracting(share.filter)
-        }
-        if earlier == nil { choosePosition() }
+        if sources.isEmpty { return nil }
     }
 
-    /// Cursors apply to all of the heir's messages, so they must end before each other share begins.
-    private mutating func choosePosition() {
-        let isOnlyShare = rest == nil && shares.count == 1
-        let candidates = shares.indices.filter {
-            !shares[$0].wasGivenUp && (isOnlyShare || shares[$0].source.hasCursors)
+    /// The sources from which the heir may get a job.
+    var sourcesWithJobs: [Source] {
+        sources.filter { source in source.share.map { source.queue.mayHaveJobs(matching: $0.filter) } ?? false }
+    }
+
+    /// The source whose position the heir can copy. A position applies to all of the heir's messages.
+    var onlySource: RemovedQueue? {
+        let withJobs = sourcesWithJobs
+        guard earlier == nil, withJobs.count == 1, let route = heir.route, gained == MessageSet(route) else {
+            return nil
         }
-        guard let index = candidates.min(by: { shares[$0].after < shares[$1].after }) else { return }
-        let share = shares[index]
-        guard shares.allSatisfy({ $0.after >= share.after }) else { return }
-        if rest != nil { restAfter = max(restAfter, share.after) }
-        shares[index].copiesPosition = true
-        shares[index].after = max(share.ownThrough, share.source.consumer.after)
+        return route.subtracting(withJobs[0].queue.consumer.route) == nil ? withJobs[0].queue : nil
+    }
+
+    /// Whether a source's open messages can move to the heir. The state does not know their recipients, so the heir
+    /// must take over all that the source has had.
+    func takesOpen(of source: Source) -> Bool {
+        guard let share = source.share, share.exceptions.isEmpty else { return false }
+        return source.queue.consumer.settings.filter.subtracting(share.filter) == nil
+            && source.formers.allSatisfy { $0.recipients.subtracting(share.filter.recipientsOnly) == nil }
     }
 
     /// The heir's new periods. The last ended one has no ids, and shows what the heir has gained.
     func periods(now: UInt64) -> [MessageFilter.Period] {
-        let bounds = shares.flatMap { [$0.ownThrough, $0.after] + $0.source.consumer.periods.map(\.through) }
-        let ended = heir.periods(through: now, splitAt: bounds + [restAfter]) { own, id in
-            shares.filter { id > $0.ownThrough }.reduce(id > restAfter ? own : nil) { filter, share in
-                let others = filter?.subtracting(share.filter)
-                guard id > share.after else { return others }
-                let inherited = share.inherited(at: id)
-                return others?.adding(inherited) ?? inherited
-            }
+        let ofQueues = (others + [earlier].compactMap { $0 }).flatMap(\.periods).map(\.through)
+        let bounds = (sources.flatMap(\.bounds) + ofQueues).filter { $0 > ownThrough } + [ownThrough]
+        let ended = heir.periods(through: now, splitAt: bounds) { own, id in
+            guard id > ownThrough else { return own }
+            let unclaimed = withoutClaimed(own, at: id)
+            let inherited = unread(at: id)
+            return MessageSet.union([unclaimed] + inherited, within: heir.route)?.simplified
         }
-        let gain = MessageFilter.Period(rest, through: now)
-        return ended + [gain] + (heir.isDraining ? [.init(heir.route, through: .max)] : [])
-    }
-}
-
-extension Consumer {
-    /// The periods of a removed queue that gives up some messages after an id, and so drains from `now` on. Nil if it
-    /// gets none of them, or if no filter can express the rest.
-    func periods(giving share: MessageFilter, after last: UInt64, now: UInt64) -> [MessageFilter.Period]? {
-        guard let route, route.overlaps(share), route.canExclude(share) else { return nil }
-        let ended = periods(through: now, splitAt: [last]) { own, id in id > last ? own?.subtracting(share) : own }
-        return ended + [.init(route, through: now), .init(route.subtracting(share), through: .max)]
+        let continued = sources.compactMap { gained.filter.narrowed(to: $0.queue.consumer.settings.filter) }
+        let gain = MessageFilter.Period(heir.route?.excluding(continued), through: now)
+        return ended + [gain] + (heir.isDraining ? [.init(messages: heir.routed, through: .max)] : [])
     }
 
-    fileprivate func selection(at id: UInt64) -> MessageFilter? {
-        guard let period = filter.period(of: id) else { return settings.filter }
-        return period.filter
-    }
-
-    /// Ends the current period, splits the periods at these ids, and changes the filter of each one that has ids.
-    ///
-    /// - Parameter change: gets a filter and the end of its period.
-    fileprivate func periods(
-        through now: UInt64,
-        splitAt ids: [UInt64],
-        change: (MessageFilter?, UInt64) -> MessageFilter?
-    ) -> [MessageFilter.Period] {
-        let bounds = Set(ids).sorted()
-        var result: [MessageFilter.Period] = []
-        for period in periods.filter({ $0.through < .max }) + [.init(route, through: max(now, lastCutover))] {
-            let start = result.last?.through ?? 0
-            guard start < period.through else {
-                result.append(period)
-                continue
-            }
-            let ends = bounds.filter { start < $0 && $0 < period.through } + [period.through]
-            result += ends.map { MessageFilter.Period(change(period.filter, $0), through: $0) }
+    /// Omits the gained messages that another queue has had.
+    private func withoutClaimed(_ own: MessageSet?, at id: UInt64) -> MessageSet? {
+        let new = gained.subtracting(earlier?.messages(at: id))
+        let claimed = sources.flatMap { $0.scope(at: id) } + others.map { $0.messages(at: id)?.filter }
+        var seen: Set<MessageFilter?> = []
+        return claimed.filter { seen.insert($0).inserted }.reduce(own) { rest, filter in
+            rest?.subtracting(new?.narrowed(to: filter))
         }
-        return result
+    }
+
+    /// The jobs that each source has left. Of two sources, the later one decides.
+    private func unread(at id: UInt64) -> [MessageSet] {
+        // If several queues have replaced the heir, it repeats the jobs of none of them.
+        let passed = earlier?.isDraining == true ? sources.map(\.queue.consumer).filter { id <= $0.after } : []
+        var taken = (others + passed).compactMap { $0.messages(at: id) }
+        var left: [MessageSet] = []
+        for source in sources {
+            guard let own = source.queue.consumer.messages(at: id) else { continue }
+            let unread = id > source.queue.consumer.after ? own.intersection(source.share) : nil
+            if let rest = taken.reduce(unread, { $0?.subtracting($1) }) { left.append(rest) }
+            taken.append(own)
+        }
+        return left
     }
 }

@@ -6,6 +6,17 @@ extension ConsumerState {
     ///
     /// - Returns: nil if the periods stay as they are.
     package func periods(of consumer: Consumer, afterSeekTo target: UInt64) -> [MessageFilter.Period]? {
+        // Within the queue's own filter, an exception only says that some queue has had a job.
+        var plain = consumer
+        plain.periods = consumer.periods.map { period in
+            let isReplayed = target < period.through && period.through < .max
+            let isWithinFilter = period.filter?.subtracting(consumer.settings.filter) == nil
+            return isReplayed && isWithinFilter ? .init(period.filter, through: period.through) : period
+        }
+        return periods(of: plain, replayingAfter: target) ?? (plain.periods == consumer.periods ? nil : plain.periods)
+    }
+
+    private func periods(of consumer: Consumer, replayingAfter target: UInt64) -> [MessageFilter.Period]? {
         let position = unreadAfter(consumer)
         let handled = retentionHold(of: consumer.name)
         let passed = consumer.periods.prefix { period in
@@ -45,13 +56,13 @@ extension ConsumerState {
         guard let cutover = forgotten.map(\.drainedAfter).max(), hasSpace else { return changed.periods }
         let earlier = changed.periods.prefix { $0.through < cutover }
         let later = changed.periods.dropFirst(earlier.count)
-        let filter = later.isEmpty ? changed.settings.filter : later.first?.filter
-        let gain: [MessageFilter.Period] = [.init(filter, through: cutover), .init(nil, through: cutover)]
+        let messages = later.isEmpty ? MessageSet(changed.settings.filter) : later.first?.messages
+        let gain: [MessageFilter.Period] = [.init(messages: messages, through: cutover), .init(nil, through: cutover)]
         return Array(earlier) + gain + Array(later)
     }
 
     /// The draining consumers whose messages a successor has given up, with the routes that they now need.
-    func takeovers(of lost: MessageFilter, from successor: Consumer) -> [(consumer: Consumer, route: MessageFilter?)] {
+    func takeovers(of lost: MessageFilter, from successor: Consumer) -> [(consumer: Consumer, route: MessageSet?)] {
         guard !successor.periods.isEmpty || successor.start ?? 0 > 0 else { return [] }
         return drainingNames.compactMap { table[$0] }.compactMap { consumer in
             let filter = consumer.settings.filter
@@ -59,10 +70,17 @@ extension ConsumerState {
             guard successor.hasGained(filter, since: end), filter.overlaps(lost) else { return nil }
             let taken = consumers(gaining: filter, since: end).map(\.settings.filter)
             // If no filter can express the rest, a wider one would repeat jobs.
-            guard let rest = taken.reduce(filter, { $0?.subtracting($1) }), !taken.contains(where: rest.overlaps) else {
-                return (consumer, consumer.route)
-            }
-            return (consumer, rest)
+            return (consumer, filter.excluding(taken).map { MessageSet($0) } ?? consumer.routed)
+        }
+    }
+
+    /// The draining queues that take over from a removed one, with their new routes. The removed queue shows which
+    /// stored jobs they get, so they need not have been replaced by it.
+    func takeovers(fromRemoved removed: Consumer) -> [(consumer: Consumer, route: MessageSet?)] {
+        guard let lost = removed.route else { return [] }
+        return consumers(overlapping: lost).filter(\.isDraining).compactMap { consumer in
+            let route = unreplacedRoute(of: consumer, yields: true)
+            return route != consumer.routed || removed.hasReplaced(consumer) ? (consumer, route) : nil
         }
     }
 
@@ -80,34 +98,36 @@ extension ConsumerState {
         return consumers(overlapping: consumer.settings.filter).allSatisfy { $0.name == name || $0.route == nil }
     }
 
-    /// The part of a draining consumer's filter that no other queue gets in its place.
-    func unreplacedRoute(of draining: Consumer) -> MessageFilter? {
+    /// A draining consumer's route, together with the rest of its filter that no other queue gets in its place.
+    ///
+    /// - Parameter yields: whether it leaves messages to another draining queue that has had them more recently.
+    func unreplacedRoute(of draining: Consumer, yields: Bool = false) -> MessageSet? {
         let filter = draining.settings.filter
         let others = consumers(overlapping: filter).filter { $0.name != draining.name }
-        let taken = others.filter { $0.isDraining || $0.hasReplaced(draining) }.compactMap(\.route).filter(
-            filter.overlaps
-        )
+        let taken = others.flatMap { other in
+            let routed = filter.parts(in: other.route).filter { other.hasReplaced(draining, in: $0) }
+            guard yields, other.isDraining else { return routed }
+            let shared = filter.parts(in: other.settings.filter)
+            return routed + shared.filter { other.lastID(with: $0) > draining.lastID(with: $0) }
+        }
+        guard draining.routed?.exceptions.isEmpty != false else {
+            let lacking = taken.filter { draining.routed?.narrowed(to: $0) != MessageSet($0) }
+            return MessageSet(filter).subtracting(filters: lacking)
+        }
         // If no filter can express the rest, a wider one would repeat jobs.
-        guard let rest = taken.reduce(filter, { $0?.subtracting($1) }), !taken.contains(where: rest.overlaps) else {
-            return draining.route
-        }
-        return rest
+        let rest = filter.excluding(taken.compactMap { $0.subtracting(draining.route) })
+        return rest.map { MessageSet($0) } ?? draining.routed
     }
 
-    /// The last message that belongs to a queue that replaced a draining one, and that now drains or is removed.
+    /// The last message that belongs to a queue that replaced a draining one, and that now drains too.
     func lastJob(ofFormerSuccessorsOf draining: Consumer) -> UInt64 {
-        let filter = draining.settings.filter
-        let drained = consumers(gaining: filter, since: draining.drainedAfter).filter(\.isDraining).map(\.lastCutover)
-        let gone = removed.overlapping(filter).filter { $0.consumer.hasReplaced(draining) }
-        return (drained + gone.map { max($0.lastPassed, $0.consumer.lastCutover) }).max() ?? 0
+        let successors = consumers(gaining: draining.settings.filter, since: draining.drainedAfter)
+        return successors.filter(\.isDraining).map(\.lastCutover).max() ?? 0
     }
 
-    /// Whether another queue gets some of these messages, or got them until the current transaction.
-    func hasQueue(for filter: MessageFilter, besides name: ExactText, at now: UInt64) -> Bool {
-        candidates(for: filter).contains { other in
-            guard other.settings.keep, other.name != name else { return false }
-            return other.filter.segments(after: max(now, 1) - 1).contains { $0.filter.overlaps(filter) }
-        }
+    /// The consumers with `keep` that get some of these messages, or got them before a cutover.
+    func queues(thatHad filter: MessageFilter) -> [Consumer] {
+        candidates(for: filter).filter { $0.settings.keep && $0.filter.variants.contains(where: filter.overlaps) }
     }
 
     private func consumers(gaining filter: MessageFilter, since id: UInt64) -> [Consumer] {
@@ -134,13 +154,25 @@ extension Consumer {
     /// Whether this consumer got some messages of a draining one, when that began to drain or later.
     func hasReplaced(_ draining: Consumer) -> Bool { hasGained(draining.settings.filter, since: draining.drainedAfter) }
 
+    /// The same for a part of its route. A draining consumer has a route only where it has replaced all others.
+    fileprivate func hasReplaced(_ draining: Consumer, in part: MessageFilter) -> Bool {
+        if isDraining || hasReplaced(draining) { return true }
+        let last = draining.lastID(with: part)
+        return last == 0 ? settings.keep : hasGained(part, since: last)
+    }
+
+    /// The end of the last finished period that has some of these messages; 0 if there is none.
+    fileprivate func lastID(with part: MessageFilter) -> UInt64 {
+        periods.last { $0.through < .max && $0.filter?.overlaps(part) == true }?.through ?? 0
+    }
+
     /// The periods of a draining consumer whose route changes after an id. With its whole filter, it stops draining.
-    func periods(changingRouteTo new: MessageFilter?, after last: UInt64) -> [MessageFilter.Period] {
+    func periods(changingRouteTo new: MessageSet?, after last: UInt64) -> [MessageFilter.Period] {
         assert(isDraining, "only the last period of a draining consumer is open")
         var ended = Array(periods.dropLast())
-        if ended.last?.filter == route { _ = ended.popLast() }
-        ended.append(.init(route, through: last))
-        return ended + (new == settings.filter ? [] : [.init(new, through: .max)])
+        if ended.last?.messages == routed { _ = ended.popLast() }
+        ended.append(.init(messages: routed, through: last))
+        return ended + (new == MessageSet(settings.filter) ? [] : [.init(messages: new, through: .max)])
     }
 
     /// The last id before the consumer began to drain; `.max` if it does not.
@@ -159,5 +191,14 @@ extension Consumer {
         let later = periods.filter { id <= $0.through && $0.through < end }
         // A backward seek removes periods, but leaves the start.
         return start == id || later.contains { shared.subtracting($0.filter) != nil }
+    }
+}
+
+extension MessageFilter {
+    /// The messages that match both filters, split by recipient if one of them names its recipients.
+    fileprivate func parts(in other: MessageFilter?) -> [MessageFilter] {
+        guard let shared = narrowed(to: other) else { return [] }
+        let names = shared.recipientNames
+        return names.isEmpty ? [shared] : names.compactMap { shared.narrowed(to: MessageFilter(recipient: $0.text)) }
     }
 }

@@ -3,12 +3,36 @@ extension MessageFilter {
     package struct Period: Hashable, Sendable {
         /// Nil if no message matches.
         package let filter: MessageFilter?
+        /// The messages that the period omits although they match its filter. Requires format 8.
+        package private(set) var exceptions: [MessageSet] = []
         package let through: UInt64
 
         package init(_ filter: MessageFilter?, through: UInt64) {
             assert(filter?.periods.isEmpty != false, "periods are not nested")
             self.filter = filter
             self.through = through
+        }
+
+        /// Drops the exceptions that are too complex. A queue may then repeat jobs, but it skips none.
+        package init(messages: MessageSet?, through: UInt64) {
+            assert(messages?.position == nil, "only exceptions have positions")
+            self.init(messages?.filter, through: through)
+            exceptions = messages?.exceptions.filter { !$0.isTooComplex } ?? []
+        }
+
+        package var messages: MessageSet? { filter.map { MessageSet($0, except: exceptions) } }
+
+        func matches(_ envelope: Envelope, id: UInt64) -> Bool {
+            filter?.matches(envelope) == true && !exceptions.contain(envelope, id: id)
+        }
+
+        /// The filter with the exceptions that no narrower filter can replace.
+        fileprivate var segmentFilter: MessageFilter? {
+            guard !exceptions.isEmpty else { return filter }
+            guard let simplified = messages?.simplified else { return nil }
+            var filter = simplified.filter
+            filter.exceptions = simplified.exceptions
+            return filter
         }
     }
 
@@ -22,8 +46,8 @@ extension MessageFilter {
 
     /// - Parameter id: `.max` for a message that is not stored yet.
     package func matches(_ envelope: Envelope, id: UInt64) -> Bool {
-        guard let period = period(of: id) else { return matches(envelope) }
-        return period.filter?.matches(envelope) ?? false
+        guard let period = period(of: id) else { return matches(envelope) && !exceptions.contain(envelope, id: id) }
+        return period.matches(envelope, id: id)
     }
 
     /// Splits a range of ids where the filter changes, and omits the parts in which nothing matches.
@@ -35,17 +59,23 @@ extension MessageFilter {
         for period in periods + [Period(latest, through: .max)] {
             let end = min(period.through, through)
             guard start < end else { continue }
-            if let filter = period.filter { segments.append((filter, start, end)) }
+            if let filter = period.segmentFilter { segments.append((filter, start, end)) }
             start = end
         }
         return segments
     }
 
-    /// Each distinct filter that applies to some id.
+    /// Each distinct filter that applies to some id, without its exceptions.
     package var variants: [MessageFilter] {
         guard !periods.isEmpty else { return [self] }
         var seen: Set<MessageFilter> = []
-        return segments().map(\.filter).filter { seen.insert($0).inserted }
+        return segments().map(\.filter.withoutExceptions).filter { seen.insert($0).inserted }
+    }
+
+    package var withoutExceptions: MessageFilter {
+        var filter = self
+        filter.exceptions = []
+        return filter
     }
 
     /// Whether the filter or any of its periods includes the recipient.

@@ -21,6 +21,8 @@ package struct MessageFilter: Hashable, Sendable {
     /// Other filters that replace this one for older messages, oldest first. Only a consumer's filter has them, after a
     /// cutover. Methods that get neither a message nor an id ignore them.
     package var periods: [Period] = []
+    /// These messages don't match. Only the filter of a `Segment` has them, and the same methods ignore them.
+    package var exceptions: [MessageSet] = []
 
     package static let recipientsMax: Int = 100
     /// The maximum number of values in `match`, for all attributes together.
@@ -58,6 +60,12 @@ package struct MessageFilter: Hashable, Sendable {
 
     package var restrictsRecipients: Bool { recipient != nil || !recipients.isEmpty || recipientPrefix != nil }
 
+    /// Whether a message's sender, recipient and timestamp decide whether it matches, so that the index can check it.
+    package var needsOnlyNames: Bool {
+        match.isEmpty && exceptions.isEmpty
+            && periods.allSatisfy { $0.filter?.needsOnlyNames != false && $0.exceptions.isEmpty }
+    }
+
     /// The filter without its conditions on anything but the recipient.
     package var recipientsOnly: MessageFilter {
         var filter = MessageFilter()
@@ -87,10 +95,13 @@ package struct MessageFilter: Hashable, Sendable {
 
     package func matches(_ message: Message) -> Bool {
         if let since, message.timestamp < since { return false }
-        if let period = period(of: message.id) { return period.filter?.matches(message) ?? false }
-        // An envelope sorts the attributes, so make one only if they matter.
-        return match.isEmpty
-            ? includes(sender: message.sender, recipient: message.recipient) : matches(message.envelope)
+        // An envelope sorts the attributes, so make one only if they may matter.
+        if let period = period(of: message.id) {
+            guard period.exceptions.isEmpty else { return period.matches(message.envelope, id: message.id) }
+            return period.filter?.matches(message) ?? false
+        }
+        guard match.isEmpty, exceptions.isEmpty else { return matches(message.envelope, id: message.id) }
+        return includes(sender: message.sender, recipient: message.recipient)
     }
 
     /// `match` in the byte order of its names, which is the same on every node.

@@ -103,7 +103,7 @@ struct EntryEffects {
         switch change {
         case .hide: moved = name
         case .copyPosition(let heir), .moveOpen(let heir): moved = heir
-        case .setPeriods, .forget: return
+        case .setPeriods, .rewind, .forget: return
         }
         changedConsumers.insert(moved)
         jumpedConsumers.insert(moved)

@@ -72,7 +72,8 @@ extension MessageReader {
                 var items = try reader.items(of: slice)
                 if !isAscending { items.reverse() }
                 for item in items {
-                    guard let envelope = try item.envelope, query.filter.matches(envelope) else { continue }
+                    guard let envelope = try item.envelope else { continue }
+                    guard query.filter.matches(envelope, id: item.id) else { continue }
                     guard query.lane == nil || query.lane == envelope.lane else { continue }
                     guard try visit(item) else { return nil }
                 }

@@ -56,7 +56,7 @@ extension MessageReader {
             sender: filter.sender,
             participants: filter.participants,
             lane: query.lane,
-            isExact: filter.match.isEmpty
+            isExact: filter.needsOnlyNames
         )
         let after = max(query.after, floor)
         let through = min(query.through, plan.indexed)

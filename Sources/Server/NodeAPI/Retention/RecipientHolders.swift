@@ -42,11 +42,8 @@ struct RecipientHolders {
         if try await hasOpen(consumer, recipient) { return true }
         var narrowed = consumer
         let periods = consumer.periods + [.init(consumer.settings.filter, through: .max)]
-        narrowed.periods = periods.map { period in
-            var filter = period.filter?.intersection(MessageFilter(recipient: recipient.text))
-            filter?.match = period.filter?.match ?? [:]
-            return .init(filter, through: period.through)
-        }
+        let filter = MessageFilter(recipient: recipient.text)
+        narrowed.periods = periods.map { .init(messages: $0.messages?.narrowed(to: filter), through: $0.through) }
         return try await reader.countUnread(of: narrowed) { query in
             var first = query
             first.limit = 1

@@ -36,10 +36,11 @@ struct RouteNotices {
             guard let new = queue.new else { continue }
             let isCreated = queue.old == nil && !queue.isCutover
             let continued = removedQueues(continuedBy: new, isCreated: isCreated)
-            notices += continued.prefix(Self.queuesMax).compactMap { notice(about: $0, continuedBy: new) }
-            guard isCreated else { continue }
-            if let notice = skippedMessages(of: new, continuing: continued) { notices.append(notice) }
-            guard continued.isEmpty, after.mayHaveUnread(new) else { continue }
+            // Several removed queues can have the same name.
+            var names: Set<ExactText> = []
+            let latest = continued.filter { names.insert($0.consumer.name).inserted }
+            notices += latest.prefix(Self.queuesMax).compactMap { notice(about: $0, continuedBy: new) }
+            guard isCreated, continued.isEmpty, after.mayHaveUnread(new) else { continue }
             if let notice = try await storedMessages(of: new, reader) { notices.append(notice) }
         }
         let rerouted = difference.queues.filter { $0.old?.isWatched == true && $0.old?.route != $0.new?.route }
@@ -80,23 +81,6 @@ struct RouteNotices {
             detail += " To run them, give the queue its former filter."
         }
         return SetupPreview.Notice("continued", detail + " To replay handled jobs, seek.", consumer: queue.name.text)
-    }
-
-    /// As after a change of its filter, a wider queue may start past stored messages that no queue has run.
-    private func skippedMessages(of queue: Consumer, continuing removed: [RemovedQueue]) -> SetupPreview.Notice? {
-        guard let passed = removed.map(\.lastPassed).max(), passed > 0 else { return nil }
-        guard let added = removed.reduce(queue.route, { $0?.subtracting($1.consumer.settings.filter) }) else {
-            return nil
-        }
-        let forgotten = after.log.contents.forgottenThrough(matching: queue.settings.filter)
-        let first = queue.filter.segments(after: queue.after).first { added.subtracting($0.filter) == nil }
-        let hasOwnPosition = removed.contains { $0.consumer.created == queue.created }
-        let skipped = max(first?.after ?? 0, hasOwnPosition ? passed : 0)
-        guard skipped > forgotten else { return nil }
-        let detail =
-            "The queue \(queue.name.text) skips any stored messages up to the ID \(skipped) that only its wider filter "
-            + "matches. To run them, seek back, which also repeats handled jobs."
-        return SetupPreview.Notice("already-passed", detail, consumer: queue.name.text)
     }
 
     /// The cluster can't tell whether a queue that it does not remember has run these messages.

@@ -1,3 +1,4 @@
+import Messaging
 import TandemConsumers
 import TandemFormat
 import TandemRaft
@@ -12,6 +13,7 @@ extension ConsumerChange {
         case .history(.hide): .seventh
         case .history: .sixth
         case .open(_, let messages) where messages.contains { $0.storedExpiry != nil }: .seventh
+        case .setPeriods(_, let periods, _) where periods.contains { !$0.exceptions.isEmpty }: .eighth
         case .requestErasure, .setPeriods: .seventh
         case .removed: .eighth
         default: .first

@@ -51,6 +51,13 @@ struct ConsumerModel {
         for (id, message) in removed.open { inherited[id] = message.attempt + 1 }
     }
 
+    /// It still knows which messages it has delivered, so no heir may lease those again.
+    mutating func rewind(to position: UInt64, retries: [UInt64]) {
+        (after, released, cursors) = (position, 0, [:])
+        delivered.subtract(retries)
+        for id in retries { (open[id], attempts[id]) = (nil, nil) }
+    }
+
     func isUnread(_ id: UInt64) -> Bool { id > after && !delivered.contains(id) }
 
     /// The ids after the position that the consumer must lease if they match.

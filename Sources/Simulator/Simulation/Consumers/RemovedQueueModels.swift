@@ -18,6 +18,7 @@ struct RemovedQueueModels {
             guard let source = queues[ended] else { return }
             consumers[heir]?.takeOpen(of: source)
             queues[ended]?.open = [:]
+        case .rewind(let after, let retries): queues[ended]?.rewind(to: after, retries: retries)
         case .setPeriods: break
         case .forget: queues[ended] = nil
         }

@@ -118,6 +118,7 @@ struct Expectations {
             queues[heir]?.open.formUnion(moving)
             removed[ended]?.unread.subtract(moving)
             removed[ended]?.open = []
+        case .rewind(_, let retries): removed[ended]?.open.subtract(retries)
         case .forget: removed[ended] = nil
         case .setPeriods: break
         }

@@ -114,7 +114,7 @@ private struct SkippedCount {
     mutating func run() async throws {
         let (frontier, cursors) = reader.snapshot.lanes(of: consumer)
         let filter = consumer.settings.filter
-        let isIndexed = consumer.filter.variants.allSatisfy(\.match.isEmpty) && (newFilter?.match.isEmpty ?? true)
+        let isIndexed = consumer.filter.needsOnlyNames && newFilter?.needsOnlyNames != false
         guard isIndexed, cursors.count <= Self.searchedLanesMax else {
             return try await scan(after: max(unaffectedThrough, min(frontier, cursors.first?.after ?? frontier)))
         }

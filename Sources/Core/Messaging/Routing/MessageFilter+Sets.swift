@@ -1,5 +1,3 @@
-package import Messaging
-
 extension MessageFilter {
     /// A filter for at least the messages that match this one but not `other`; nil if there can't be any.
     package func subtracting(_ other: MessageFilter?) -> MessageFilter? {
@@ -38,7 +36,7 @@ extension MessageFilter {
     }
 
     /// The messages that match both filters; nil if there are none.
-    func narrowed(to other: MessageFilter?) -> MessageFilter? {
+    package func narrowed(to other: MessageFilter?) -> MessageFilter? {
         guard let other, overlaps(other) else { return nil }
         if other.subtracting(self) == nil { return other }
         if subtracting(other) == nil { return self }
@@ -48,16 +46,26 @@ extension MessageFilter {
     }
 
     /// Whether `subtracting` this filter leaves none of its messages.
-    func canExclude(_ other: MessageFilter) -> Bool { subtracting(other)?.overlaps(other) != true }
+    package func canExclude(_ other: MessageFilter) -> Bool { subtracting(other)?.overlaps(other) != true }
 
-    /// Adds the recipients of another filter, and drops the conditions in which the two differ. If neither covers the
-    /// other, both must name their recipients. Otherwise this adds nothing.
-    func adding(_ other: MessageFilter?) -> MessageFilter {
-        guard let other, other.subtracting(self) != nil else { return self }
+    /// Exactly the messages that match none of the others; nil if there are none, or if no filter can express them.
+    package func excluding(_ others: [MessageFilter]) -> MessageFilter? {
+        guard let rest = others.reduce(self, { $0?.subtracting($1) }) else { return nil }
+        return others.contains(where: rest.overlaps) ? nil : rest
+    }
+
+    /// A filter for at least the messages of both. It drops the conditions in which the two differ.
+    package func covering(_ other: MessageFilter) -> MessageFilter {
+        if other.subtracting(self) == nil { return self }
         if subtracting(other) == nil { return other }
-        guard !recipientNames.isEmpty, !other.recipientNames.isEmpty else { return self }
         var both = MessageFilter()
-        both.recipients = Set(recipientNames + other.recipientNames).sorted()
+        if !recipientNames.isEmpty, !other.recipientNames.isEmpty {
+            both.recipients = Set(recipientNames + other.recipientNames).sorted()
+        } else if other.recipientsOnly.subtracting(recipientsOnly) == nil {
+            both = recipientsOnly
+        } else if recipientsOnly.subtracting(other.recipientsOnly) == nil {
+            both = other.recipientsOnly
+        }
         both.sender = sender == other.sender ? sender : nil
         both.match = match.filter { other.match[$0.key] == $0.value }
         return both
