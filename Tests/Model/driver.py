@@ -59,7 +59,8 @@ class Driver(Workers):
 
     def send_to(self, consumer: Consumer) -> None:
         recipients = [recipient for recipient in [*RECIPIENTS, FAILED] if covers(consumer.settings, recipient)]
-        self.store([self.draft(recipients) for _ in range(6)])
+        # A changed filter may name only the filler.
+        self.store([self.draft(recipients or RECIPIENTS) for _ in range(6)])
 
     def store(self, drafts: list[JSON]) -> bool:
         response = self.call("POST", "/messages", drafts, also=507)

@@ -7,6 +7,7 @@ The model does not predict that. It asks the node, and holds the result to these
   whole recipients.
 """
 
+import itertools
 from dataclasses import dataclass
 
 from driver import RECIPIENTS, Driver
@@ -59,22 +60,33 @@ class Takeovers(Driver):
         report = self.call("GET", f"/consumers/{consumer.name}/messages/{message.id}", also=404)
         return None if self.status == 404 else str(report["state"])
 
+    def receives(self, consumer: Consumer, probe: Message) -> bool | None:
+        """Sends a message like this one, and returns whether the queue gets it. None if a quota refuses it."""
+        draft: JSON = {"sender": probe.sender, "recipient": probe.recipient, "content": ""}
+        response = self.call("POST", "/messages", draft | {"attributes": {"kind": probe.kind}}, also=507)
+        if self.status == 507:
+            return None
+        message = parse_message(response)
+        self.model.accept(message)
+        self.last_id = message.id
+        return self.report(consumer, message) is not None
+
     def find_route(self, consumer: Consumer) -> JSON | None:
         """The API does not show the route of a draining queue, so this sends a message to each recipient."""
         settings = consumer.settings
         if "draining" not in self.call("GET", f"/consumers/{consumer.name}"):
             return settings
+        # A route outlasts a change of the queue's own filter, until a takeover replaces it with a part of the new one.
+        kinds = (Message(0, *fields) for fields in itertools.product(RECIPIENTS, "ab", "xyz"))
+        former = [each for each in kinds if selects(consumer.route, each) and not selects(settings, each)]
+        if former and (has_former := self.receives(consumer, former[0])) is not False:
+            return consumer.route if has_former else None
         taken = []
         for recipient in filter(lambda name: covers(settings, name), RECIPIENTS):
-            attributes = {"kind": sample(settings, recipient).kind}
-            draft = {"sender": "a", "recipient": recipient, "content": "", "attributes": attributes}
-            response = self.call("POST", "/messages", draft, also=507)
-            if self.status == 507:
+            is_taken = self.receives(consumer, sample(settings, recipient))
+            if is_taken is None:
                 return None
-            message = parse_message(response)
-            self.model.accept(message)
-            self.last_id = message.id
-            if self.report(consumer, message):
+            if is_taken:
                 taken.append(recipient)
         conditions = {key: settings[key] for key in ("sender", "match") if key in settings}
         return conditions | {"recipients": taken} if taken else {}
