@@ -1,4 +1,5 @@
 import Messaging
+import TandemCollections
 import TandemFormat
 import XCTest
 
@@ -23,6 +24,15 @@ final class CutoverTests: XCTestCase {
         let isAccepted = dispatcher.decide(.setup(transaction), for: index)
         XCTAssertEqual(dispatcher.takeBatch()?.payloads.count, isAccepted ? 1 : 0)
         return isAccepted
+    }
+
+    func testTwoAcksThatHaveCountedTheSameExpiredJobsAddThemOnce() {
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        for (through, expired) in [(UInt64(5), UInt64(2)), (8, 3)] {
+            let ack = ConsumerOperation.ackThrough(through, lost: Departures(expired: expired))
+            commit(.request(.consumer("a", ack)), after: 10 + through)
+        }
+        XCTAssertEqual(dispatcher.state.departures["a"]?.expired, 3)
     }
 
     func testEachMessageHasOneQueueThroughARenameAndItsRollback() throws {

@@ -233,7 +233,12 @@ final class ConsumerAdmin: DispatcherPart {
         guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
         if through > consumer.after {
             if consumer.settings.keep { context.beginHistory(of: name) }
-            context.count(lost, for: name)
+            let totals = context.state.departures[name] ?? Departures()
+            let uncounted = Departures(
+                expired: lost.expired - min(lost.expired, totals.expired),
+                dropped: lost.dropped - min(lost.dropped, totals.dropped)
+            )
+            context.count(uncounted, for: name)
             // The caller's count includes those that the lanes have passed.
             _ = queues[name]?.lanes.takeLosses(through: through)
         }

@@ -76,7 +76,8 @@ package enum ConsumerOperation: Sendable {
     case lease(max: Int, duration: Duration? = nil, wait: Duration = .zero, worker: String? = nil)
     /// `send` holds payloads from `Command.unstampedPayloads(of:key:)`. If not empty, returns `.sent` or `.repeated`.
     case ack([Lease], send: [[UInt8]] = [])
-    /// The caller counts the unread messages that this passes, and that were `lost` to expiry or a limit.
+    /// The caller counts the unread messages that this passes, and that were lost to expiry or a limit. `lost` has the
+    /// totals that result, because compaction may count the same messages before the ack is decided.
     case ackThrough(UInt64, from: UInt64? = nil, send: [[UInt8]] = [], lost: Departures = Departures())
     /// Performs an ack that has no `send`, and schedules these drafts atomically. Returns `.scheduled` or `.repeated`.
     indirect case scheduling([(draft: Draft, deliver: Expiry)], with: ConsumerOperation)

@@ -65,7 +65,8 @@ package struct SkippedCounter: AttemptPart {
         }
     }
 
-    /// Counts the expired and hidden messages that an ack with `through` will pass. Other acks continue at once.
+    /// Adds the expired and hidden messages that an ack with `through` will pass to the totals. Other acks continue at
+    /// once.
     func countLost(of name: ExactText, through: UInt64?, then next: @escaping @Sendable (Departures) -> Void) {
         guard let through else { return next(Departures()) }
         step.onPrimary {
@@ -84,10 +85,11 @@ package struct SkippedCounter: AttemptPart {
         let visible =
             snapshot.isLimited(consumer) ? await count(consumer, in: snapshot, through: last, hidesExcess: true) : nil
         let stored = await count(consumer, in: snapshot, through: last).departures
-        var lost = Departures(expired: stored.expired)
+        let totals = snapshot.departures(of: name)
+        var lost = Departures(expired: totals.expired + stored.expired)
         if let visible, visible.isExact {
             let replays = await HiddenJobs(of: consumer, in: snapshot, step).countReplays(through: last)
-            lost.dropped = stored.skipped - min(stored.skipped, visible.departures.skipped + replays)
+            lost.dropped = totals.dropped + stored.skipped - min(stored.skipped, visible.departures.skipped + replays)
         }
         return lost
     }
