@@ -201,6 +201,27 @@ def test_a_former_filter_hides_no_message_that_it_did_not_match(node: Node) -> N
     assert work(node, "all") == never_matched
 
 
+def test_a_wider_queue_gets_the_backlog_that_another_one_had_for_its_old_recipient(node: Node) -> None:
+    apply(node, {"all": {"recipients": ["a", "b"]}})
+    backlog = send(node, "a") + send(node, "b")
+    apply(node, {"all": {"recipient": "a"}, "b": {}})
+    for name in "all", "b":
+        queue(node, "remove", name)
+    create(node, "b", recipients=["a", "b"])
+    assert work_all(node, "b") == backlog
+
+
+def test_a_job_that_two_removed_readers_have_left_is_delivered_once(node: Node) -> None:
+    apply(node, {name: {"recipient": "a"} for name in "xy"})
+    jobs = send(node, "a")
+    assert len(lease(node, "x")) == len(jobs)
+    apply(node, {"z": {"recipient": "a"}}, "--prune", "--force")
+    for name in "xyz":
+        node.request("DELETE", f"/consumers/{name}")
+    create(node, "y", recipient="a")
+    assert work_all(node, "y") == jobs
+
+
 def test_repeated_splits_and_merges_run_each_job_once(node: Node) -> None:
     parts: JSON = {name: {"recipient": "e", "match": {"k": [name]}} for name in "xyz"}
     sent: list[int] = []

@@ -58,3 +58,10 @@ extension Consumer {
         return result
     }
 }
+
+extension MessageSet {
+    /// As an exception, this leaves only the messages with these ids.
+    static func all(except ids: [UInt64]) -> MessageSet {
+        MessageSet(MessageFilter(), passedBy: QueuePosition(frontier: .max, pending: Set(ids)))
+    }
+}

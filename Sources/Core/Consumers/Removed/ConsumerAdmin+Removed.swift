@@ -114,7 +114,20 @@ extension ConsumerAdmin {
         if earlier == nil { limitCleanup(of: heir, to: succession) }
         if let source = succession.onlySource { write(.copyPosition(to: name), to: source) }
         for source in succession.sourcesWithJobs { take(source, for: heir, in: succession) }
+        if earlier != nil || succession.onlySource == nil { excludeOpen(of: name) }
         return true
+    }
+
+    /// One reader of a message can have left it open, and another unread. The heir must not get it twice.
+    private func excludeOpen(of name: ExactText) {
+        guard let heir = context[name], let open = context.state.open[name] else { return }
+        let ids = open.ids(after: context.state.lastPassed(by: heir), limit: ConsumerLimits.rewoundMax)
+        guard let first = ids.first, let last = ids.last else { return }
+        let opened = MessageSet(MessageFilter(), except: [.all(except: ids)])
+        let ended = heir.periods(through: heir.lastCutover, splitAt: [first - 1, last]) { own, end in
+            (first...last).contains(end) ? own.map { MessageSet($0.filter, except: $0.exceptions + [opened]) } : own
+        }
+        setPeriods(ended + heir.periods.filter { $0.through == .max }, of: name)
     }
 
     private func take(_ source: Succession.Source, for heir: Consumer, in succession: Succession) {

@@ -22,8 +22,7 @@ extension RemovedQueue {
         guard after < last else { return nil }
         let all = MessageFilter()
         let passedInLanes = MessageSet(all, passedBy: position(cursorsMax: cursorsMax))
-        let exceptRetries = MessageSet(all, passedBy: QueuePosition(frontier: .max, pending: Set(retries)))
-        let retried = recipients.map { MessageSet($0, except: [exceptRetries]) }
+        let retried = recipients.map { MessageSet($0, except: [.all(except: retries)]) }
         let bounds = [after, consumer.after, last, beforeRetries, lastRetry]
         let ended = consumer.periods(through: last, splitAt: bounds) { own, end in
             guard after < end, end <= last else { return own }

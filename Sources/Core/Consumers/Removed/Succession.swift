@@ -55,8 +55,9 @@ struct Succession {
         guard let routed = heir.routed else { return nil }
         others = state.queues(thatHad: routed.filter).filter { $0.name != heir.name }
         // A cutover at `now` may already have ended a route.
-        let served = others.flatMap { [$0.messages(at: now), $0.routed] } + [earlier?.routed]
-        guard let gained = served.reduce(routed, { $0?.subtracting($1) }) else { return nil }
+        let served = others.flatMap { [$0.messages(at: now), $0.routed] }
+        let unserved: MessageSet? = served.reduce(routed) { $0?.subtracting($1) }
+        guard let gained = unserved?.subtracting(earlier?.routed) else { return nil }
         self.heir = heir
         self.earlier = earlier
         self.gained = gained
@@ -64,7 +65,10 @@ struct Succession {
         var laterRoutes: [MessageFilter] = []
         for queue in state.removedQueues(thatHad: gained.filter).prefix(ConsumerLimits.continuedQueuesMax) {
             let (consumer, recipients) = (queue.consumer, queue.consumer.settings.filter.recipientsOnly)
-            let share = gained.subtracting(filters: laterRoutes.map { $0.narrowed(to: consumer.route) })
+            // It keeps what it has read beside the heir or a later source. Its backlog of other messages goes too.
+            let besideHeir = earlier?.routed?.intersection(consumer.routed)
+            let besideLater = laterRoutes.map { $0.narrowed(to: consumer.route) }
+            let share = unserved?.subtracting(besideHeir)?.subtracting(filters: besideLater)
             // If it was removed before, that record has its former filter with all conditions.
             let previous = state.removed.named(consumer.name).first { $0.ended < queue.ended }?.ended ?? .zero
             let formers = state.formerFilters(of: queue).filter { $0.ended > previous }.compactMap { former in
