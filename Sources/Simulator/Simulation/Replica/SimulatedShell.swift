@@ -56,6 +56,8 @@ final class SimulatedShell: ReplicaShell {
     func write(_ persist: Persist) { writer.write(persist) }
 
     func begin(_ work: DiskWork) {
+        // The disks can have space again by the time that a trim runs.
+        let lackedSpace = if case .trim = work { replica?.core.disk.mustCompactWithoutBackup == true } else { false }
         process.runOnDisk { [self] in
             if case .skipIDs(let skip, _, _) = work,
                 let promotion = replica?.promotions.first(where: { $0.began(skip.membership.epoch) })
@@ -67,7 +69,7 @@ final class SimulatedShell: ReplicaShell {
             let search =
                 directory.log.summary.last.index.rawValue.isMultiple(of: 3) ? nil : ScanningSearch(directory.log)
             let outcome = work.run(in: directory, search: search, reportCorruption: reportCorruption)
-            if let replica, !machine.disk.isDead { judge(work, outcome, by: replica, beginning) }
+            if let replica, !machine.disk.isDead { judge(work, outcome, by: replica, beginning, lackedSpace) }
             process.report(.diskWork(outcome))
         }
     }
@@ -90,7 +92,8 @@ final class SimulatedShell: ReplicaShell {
         _ work: DiskWork,
         _ outcome: DiskWork.Outcome,
         by replica: SimulatedReplica,
-        _ beginning: EntryID
+        _ beginning: EntryID,
+        _ lackedSpace: Bool
     ) {
         switch (work, outcome) {
         case (.readEntries(let wanted), .send(.appendEntries(let append), _, _)):
@@ -100,9 +103,9 @@ final class SimulatedShell: ReplicaShell {
         case (.trim(_, _, _, let state), .trimmed):
             guard let base = directory.base, base.entry != beginning else { return }
             replica.oracle.trimmed(base, by: replica)
-            replica.oracle.checkTrim(of: state, by: replica)
+            if !lackedSpace { replica.oracle.checkTrim(of: state, by: replica) }
         case (_, .usageUpdated(let result?)): replica.oracle.checkUsage(result, of: replica)
-        case (_, .interrupted(_, _, let outcome)): judge(work, outcome, by: replica, beginning)
+        case (_, .interrupted(_, _, let outcome)): judge(work, outcome, by: replica, beginning, lackedSpace)
         default: break
         }
     }
