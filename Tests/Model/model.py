@@ -155,7 +155,8 @@ class Model:
         """The values of `removeHandled` that certainly or possibly apply to the message."""
         ages = set() if certain else set(message.former_ages)
         for each in self.consumers.values():
-            if each.is_draining:
+            # The cleanup of a takeover may begin before or after a message near it.
+            if each.is_draining or (certain and message in each.near_takeover):
                 continue
             start = max(each.start, each.changed_after) if certain else each.start
             if "removeHandled" in each.settings and covers(each.settings, message.recipient) and message.id > start:
