@@ -222,6 +222,20 @@ def test_a_job_that_two_removed_readers_have_left_is_delivered_once(node: Node) 
     assert work_all(node, "y") == jobs
 
 
+def test_a_retry_that_was_inherited_before_reaches_a_replaced_queue_of_a_split(node: Node) -> None:
+    both: JSON = {"recipients": ["a", "b"]}
+    create(node, "a", recipient="a")
+    queue(node, "remove", "a")
+    create(node, "first", **both)
+    retries = send(node, "a")
+    assert len(lease(node, "first")) == len(retries)
+    queue(node, "remove", "first")
+    create(node, "second", **both)
+    queue(node, "remove", "second")
+    create(node, "a", recipient="a")
+    assert work_all(node, "a") == retries
+
+
 def test_repeated_splits_and_merges_run_each_job_once(node: Node) -> None:
     parts: JSON = {name: {"recipient": "e", "match": {"k": [name]}} for name in "xyz"}
     sent: list[int] = []

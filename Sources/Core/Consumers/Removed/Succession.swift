@@ -130,8 +130,10 @@ struct Succession {
     /// The jobs that each source has left. Of two sources, the later one decides.
     private func unread(at id: UInt64) -> [MessageSet] {
         // If several queues have replaced the heir, it repeats the jobs of none of them.
+        // One that has given up the route has also given up its retries, so it does not count.
         let passed = earlier?.isDraining == true ? sources.map(\.queue.consumer).filter { id <= $0.after } : []
-        var taken = (others + passed).compactMap { $0.messages(at: id) }
+        var taken = others.compactMap { $0.messages(at: id) }
+        taken += passed.compactMap { $0.messages(at: id)?.intersection($0.routed) }
         var left: [MessageSet] = []
         for source in sources {
             guard let own = source.queue.consumer.messages(at: id) else { continue }
