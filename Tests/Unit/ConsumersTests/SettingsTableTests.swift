@@ -9,7 +9,8 @@ final class SettingsTableTests: XCTestCase {
         let labels: [String] = [ConsumerSettings() as Any, ConsumerSettings().filter].flatMap {
             Mirror(reflecting: $0).children.compactMap(\.label)
         }
-        let properties: [String] = labels.filter { !["filter", "since", "participants", "periods"].contains($0) }
+        let others = ["filter", "since", "participants", "periods", "exceptions"]
+        let properties: [String] = labels.filter { !others.contains($0) }
         XCTAssertEqual(ConsumerSettings.table.map(\.name).sorted(), properties.sorted())
     }
 
