@@ -127,7 +127,7 @@ extension CompactionTests {
         try putAsTenant("a")
         XCTAssertEqual(try runAll(of: "a"), 1)
         try put("secret", for: "secret")
-        XCTAssertEqual(try runAll(of: "secret"), 1)
+        XCTAssertEqual(try runAll(of: "secret"), 2, "the retry and the unread job")
     }
 
     func testNoCleanupDeletesTheJobsThatStayWithARemovedQueue() throws {
