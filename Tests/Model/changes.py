@@ -156,7 +156,7 @@ class Changes(Takeovers):
             # The model can't tell to which of the replayed messages the new filter would apply.
             return
         settings = with_filter(consumer.settings, fields)
-        if any(selects(settings, message) and not consumer.matches(message) for message in consumer.near_takeover):
+        if any(selects(settings, message) != consumer.matches(message) for message in consumer.near_takeover):
             # The model can't tell whether the takeover began before or after such a message.
             return
         self.await_background()
