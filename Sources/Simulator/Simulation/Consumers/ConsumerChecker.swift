@@ -24,6 +24,7 @@ struct ConsumerChecker {
     private var consumers: [ExactText: ConsumerModel] = [:]
     private var removedQueues = RemovedQueueModels()
     private var messages: [UInt64: Message] = [:]
+    private var messageIDs: [UInt64] = []
     private var deleted: Set<UInt64> = []
     private var removedThrough: UInt64 = 0
     private var policy = RetentionPolicy()
@@ -70,6 +71,7 @@ struct ConsumerChecker {
         latestTime = times.latestTime(of: entry)
         if let message = Message(entry) {
             messages[index] = message
+            messageIDs.append(index)
             let isResult = message.recipient == ConsumerHistory.resultRecipient
             let isDeadLetter = message.recipient == ConsumerHistory.deadRecipient
             if isResult || isDeadLetter || message.sender == ConsumerHistory.scheduler { derived.append(message) }
@@ -357,7 +359,7 @@ struct ConsumerChecker {
 
     /// The matching messages after the consumer's position that it has never leased.
     private func undelivered(by consumer: ConsumerModel, through last: UInt64) -> [Message] {
-        consumer.owed(through: last).filter { matches($0, consumer.settings) }.compactMap { messages[$0] }
+        consumer.owed(among: messageIDs, through: last).compactMap { messages[$0] }.filter(consumer.matches)
     }
 
     private func matches(_ id: UInt64, _ settings: ConsumerSettings) -> Bool {

@@ -58,11 +58,13 @@ struct ConsumerModel {
         for id in retries { (open[id], attempts[id]) = (nil, nil) }
     }
 
+    func matches(_ message: Message) -> Bool { settings.filter.matches(message) }
+
     func isUnread(_ id: UInt64) -> Bool { id > after && !delivered.contains(id) }
 
-    /// The ids after the position that the consumer must lease if they match.
-    func owed(through last: UInt64) -> [UInt64] {
-        last > after ? (after + 1...last).filter { isUnread($0) && !optional.contains($0) } : []
+    /// Those of the ascending ids that follow the position, and that the consumer must lease if they match.
+    func owed(among ids: [UInt64], through last: UInt64) -> [UInt64] {
+        ids.drop { $0 <= after }.prefix { $0 <= last }.filter { isUnread($0) && !optional.contains($0) }
     }
 
     /// Whether one of these messages replaces the given one.
