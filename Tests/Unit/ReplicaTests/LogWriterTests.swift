@@ -9,7 +9,7 @@ import XCTest
 final class LogWriterTests: XCTestCase {
     /// Records the writer's reports.
     private final class Shell: BackgroundShell {
-        let now = Instant.zero
+        var now = Instant.zero
         var acceptsProposals: [Bool] = []
         var persisted: [PersistToken] = []
 
@@ -59,6 +59,22 @@ final class LogWriterTests: XCTestCase {
 
         XCTAssertEqual(shell.persisted, [PersistToken(2)])
         XCTAssertEqual(replica.directory.log.summary.base, last)
+    }
+
+    /// Without the file, a node whose disk fills up later could not store the snapshot that frees it.
+    func testReserveFileReturnsWithFreeSpace() throws {
+        let replica = try TestReplica(["a"])
+        replica.disk.setCapacity(replica.disk.usedBytes)
+        try replica.directory.recordJoined()
+        let shell = Shell()
+        var writer = LogWriter(directory: replica.directory)
+        shell.now = try XCTUnwrap(writer.step(shell))
+        XCTAssertTrue(replica.directory.lacksReserve)
+
+        replica.disk.setCapacity(nil)
+        _ = try writer.step(shell)
+
+        XCTAssertFalse(replica.directory.lacksReserve)
     }
 
     /// Segments are deleted whole, so a later entry in the same segment would keep the erased ones on the disk.

@@ -10,6 +10,7 @@ package struct LogWriter {
     private var reportedSpace: DiskSpace?
     private var sealAt: Instant?
     private var copyVoteAt: Instant?
+    private var nextReserveCheck = Instant.zero
 
     /// How often a full or nearly full disk is checked.
     private static let retryDelay = Duration.milliseconds(100)
@@ -43,6 +44,10 @@ package struct LogWriter {
             if reportedSpace?.acceptsProposals != false {
                 publish(directory.diskSpace.refusingProposals(because: error), shell)
             }
+        }
+        if batch.isEmpty, shell.now >= nextReserveCheck {
+            nextReserveCheck = shell.now + Self.retryDelay
+            try directory.restoreReserve()
         }
         // While a write waits for space, the disk counts as full, even if a smaller write would fit.
         if batch.isEmpty { publish(directory.diskSpace, shell) }

@@ -75,6 +75,12 @@ extension DataDirectory {
         while hasGrown { try guarded { _ throws(StorageError) in hasGrown = try reserve.grow(towards: 2 * bytes) } }
     }
 
+    /// Recreates the reserve file after a shortage has used it up, if the disk has space again.
+    package func restoreReserve() throws(StorageError) {
+        guard lacksReserve, log.preparer.failure == nil, !isDeleted else { return }
+        try guarded { state throws(StorageError) in _ = try ignoring(\.isShortage, remakeReserve(state)) }
+    }
+
     /// This node's cluster. A node has a log only once it belongs to a cluster.
     var requiredCluster: ClusterID {
         guard let cluster = identity.cluster else { preconditionFailure("a snapshot requires a cluster") }

@@ -157,7 +157,7 @@ extension StatusProblemName {
                 title: "The disk reserve is missing",
                 meaning: "A node preallocates a file (`--reserve`, 1 MiB) for the writes needed to recover from a full "
                     + "disk. The node has used this reserve, or had no space to create it.",
-                remedy: "Free disk space on the node, then restart it."
+                remedy: "Free disk space on the node. It then recreates the file."
             )
         case .certificateExpiring:
             ProblemPage(
