@@ -16,6 +16,8 @@ package enum RaftEvent: Hashable, Sendable {
     case refused(NodeID)
     /// The network's round-trip time to a peer, which sizes its window of appends. Zero closes the window.
     case roundTrip(Duration, to: NodeID)
+    /// A peer must get the leader's snapshot although its log has the same entries, so that it can delete them.
+    case sendSnapshot(to: NodeID)
     /// A client proposes entries.
     case propose(Proposal)
     /// A client retries a write that is already committed and applied here. The result reports the number of copies,

@@ -132,6 +132,7 @@ package final class RaftNode {
         case .undelivered(let peer, let lane, let wasDeclined): lost(to: peer, lane: lane, wasDeclined: wasDeclined)
         case .refused(let peer): refused(by: peer)
         case .roundTrip(let time, let peer): leadership?.peers.first { $0.id == peer }?.window.roundTrip = time
+        case .sendSnapshot(let peer): sendSnapshot(to: peer)
         case .propose(let proposal): propose(proposal)
         case .confirm(let ticket, let indexes, let copies): confirm(ticket, indexes, copies: copies)
         case .read(let ticket): read(ticket)

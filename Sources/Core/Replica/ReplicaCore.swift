@@ -30,6 +30,7 @@ package final class ReplicaCore: ReplicaComponent {
     private var nodeDeadline: Instant
     private var promises = DurabilityBarrier()
     private var slowDisk = SlowDiskTransfer()
+    private var snapshotOffers = SnapshotOffers()
     private var hasNewWrites = false
     private var lastLeader: NodeID?
     private var leaderChanges: UInt64 = 0
@@ -142,9 +143,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .promote(let promotion, let completion): requests.promote(promotion, completion)
         case .retain(let change, let completion): requests.change(change, completion)
         case .revoke(let revocation, let completion): requests.revoke(revocation, completion)
-        case .inboundRPC(let request):
-            if let snapshot = request.snapshot { applier.receivedSnapshots.append(snapshot) }
-            receiver.receive(request, isLogSynced: promises.isDurable)
+        case .inboundRPC(let request): receive(request)
         case .rpcCompletion(let report): peers.receive(report)
         case .inboundReply(let answer): peers.receive(answer)
         case .connectionRefused(let peer): peers.recordRefused(peer)
@@ -176,6 +175,7 @@ package final class ReplicaCore: ReplicaComponent {
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }
         if slowDisk.check(disk: disk, clock: clock) { drainReady() }
+        if snapshotOffers.check(peers) { drainReady() }
         if members.check() { drainReady() }
         skipper.check()
         if retention.check(isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
@@ -272,6 +272,14 @@ package final class ReplicaCore: ReplicaComponent {
                 shell.begin(.readBase(term: term, to: peer, epoch: epoch, forWitness: isWitness))
             }
         }
+    }
+
+    private func receive(_ request: InboundRPC) {
+        if let snapshot = request.snapshot { applier.receivedSnapshots.append(snapshot) }
+        receiver.receive(request, isLogSynced: promises.isDurable)
+        guard case .installSnapshot(let install) = request.request, !disk.diskSpace.acceptsProposals else { return }
+        let isFromPrimary = node.leader == request.from.id && install.term == node.term && request.epoch == node.epoch
+        if isFromPrimary, health.isIntact, node.historyDifference == nil { applier.trim(to: install.snapshot) }
     }
 
     private func receive(_ outcome: DiskWork.Outcome) {

@@ -139,6 +139,9 @@ package final class RetentionController: RetentionComponent {
     /// Whether records may use the disk space that is reserved for carries, because no pass could make use of it.
     package var lendsReserve: Bool { cleaner.lendsReserve }
 
+    /// Whether a pass can't continue, because a disk has no space for its carries.
+    package var lacksSpace: Bool { cleaner.lacksSpace }
+
     /// Whether clients write faster than the cleaner frees the log.
     package var isCleanerBehind: Bool { cleaner.isBehind }
 

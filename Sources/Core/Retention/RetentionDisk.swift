@@ -8,6 +8,8 @@ package protocol RetentionDisk: AnyObject {
     var segmentBytes: Int { get }
     /// How much the log can still grow on the disks that a commit needs.
     var spareBytes: Int { get }
+    /// How much the log can still grow on this node's disk.
+    var ownSpareBytes: Int { get }
     /// The size of the reserve for records.
     var recordHeadroom: Int { get }
 
@@ -26,6 +28,13 @@ package protocol RetentionDisk: AnyObject {
 
     /// Whether a proposal of this size fits if it may use all remaining space.
     func hasSpace(usingReserve bytes: Int) -> Bool
+
+    /// The same for this node's disk alone.
+    func hasOwnSpace(usingReserve bytes: Int) -> Bool
+
+    /// Whether only the backup of a pair lacks the space for carries, the pair may degrade, and removing this much
+    /// garbage would give the backup its reserves back.
+    func mayOverfillBackup(toFree garbageBytes: Int) -> Bool
 
     /// Whether a member lacked the space for the erasure that began at this index, so that it must be repeated.
     func isErasureMissed(at index: UInt64) -> Bool

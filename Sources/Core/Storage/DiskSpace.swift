@@ -19,10 +19,17 @@ package struct DiskSpace: Hashable, Sendable {
     /// The space that the log can use even if other processes fill the rest of the disk.
     package var certainBytes: Int { segmentBytes + preparedBytes }
 
+    /// A copy that rejects proposals.
+    package var exhausted: DiskSpace {
+        var diskSpace = self
+        diskSpace.acceptsProposals = false
+        diskSpace.proposalBytes = 0
+        return diskSpace
+    }
+
     /// A copy that rejects proposals, to report after a write has failed with `error`.
     package func refusingProposals(because error: StorageError) -> DiskSpace {
-        var diskSpace = self
-        (diskSpace.acceptsProposals, diskSpace.proposalBytes) = (false, 0)
+        var diskSpace = exhausted
         diskSpace.lacking = error.code == .diskFull ? nil : error.description
         return diskSpace
     }

@@ -88,6 +88,23 @@ final class PairTrimTests: XCTestCase {
         }
     }
 
+    /// The backup is in sync, but the carry of the oldest message does not fit on its disk.
+    func testPairDegradesToFreeABackupWithoutAReserveUnlessTwoCopiesAreRequired() throws {
+        for copiesMin in [1, 2] {
+            backupRoomBytes = 1 << 20
+            unanswered = []
+            try start(["a", "b", "w"], copiesMin: copiesMin, chatMessages: 60)
+            backupRoomBytes = 100
+            var rule = RetentionRule(name: "chat", recipient: "chat", isPrefix: false)
+            rule.limits.maxMessages = 1
+            replica.turn(.retain(.setRule(rule), completion: { _ in }))
+            try run(until: replica.core.retention.lacksSpace || !unanswered.isEmpty)
+            for _ in 0..<100 { try step() }
+            XCTAssertEqual(replica.core.node.status.isDegraded, copiesMin == 1)
+            XCTAssertEqual(broker.directory.newestIndex != nil, copiesMin == 1)
+        }
+    }
+
     /// Otherwise a full cluster would never free any disk space.
     func testRejectedDeletionIsProposedAgain() throws {
         try start(["a", "b", "c"])
@@ -111,13 +128,13 @@ final class PairTrimTests: XCTestCase {
         try run(until: broker.messageCount == 5)
     }
 
-    /// Elects the first member, and stores a message for `audit` and then 30 for `chat`.
-    private func start(_ members: [NodeID], copiesMin: Int = 1) throws {
+    /// Elects the first member, and stores a message for `audit` and then some for `chat`.
+    private func start(_ members: [NodeID], copiesMin: Int = 1, chatMessages: Int = 30) throws {
         replica = try TestReplica(members, format: .latest, segmentBytes: 8192, copiesMin: copiesMin)
         replica.core.campaign()
         try run(until: broker.appliedIndex > 1)
         let written = Told<WriteOutcome>()
-        for recipient in ["audit"] + Array(repeating: "chat", count: 30) {
+        for recipient in ["audit"] + Array(repeating: "chat", count: chatMessages) {
             let draft = Draft(sender: "alice", recipient: recipient, content: String(repeating: "x", count: 1000))
             let payloads = [Command.unstampedPayload(of: draft)]
             replica.turn(
@@ -125,7 +142,7 @@ final class PairTrimTests: XCTestCase {
             )
             try step()
         }
-        try run(until: written.all.count == 31)
+        try run(until: written.all.count == 1 + chatMessages)
     }
 
     private func run(until isDone: @autoclosure () -> Bool, line: UInt = #line) throws {

@@ -11,9 +11,10 @@ final class Progress {
         /// The last matching entry is unknown, or the peer is so far behind that entries are read from disk. Sends one
         /// append at a time. Can transition to: `replicating`, `lacking`.
         case probing
-        /// Appends are pipelined. Can transition to: `probing`.
+        /// Appends are pipelined. Can transition to: `probing`, `lacking`.
         case replicating
-        /// The peer's log ends before the leader's begins, so it needs a snapshot. Can transition to: `replicating`.
+        /// The peer needs a snapshot, usually because its log ends before the leader's begins. Can transition to:
+        /// `replicating`.
         case lacking
     }
 
@@ -222,7 +223,7 @@ final class Progress {
         flights.removeAll(keepingCapacity: true)
     }
 
-    /// Records that the logs differ at the leader's snapshot index, so the peer needs the snapshot.
+    /// Records that the peer needs the snapshot, usually because the logs differ at its index.
     func lacksBase() {
         phase = .lacking
         flights.removeAll(keepingCapacity: true)

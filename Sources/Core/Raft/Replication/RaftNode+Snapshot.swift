@@ -29,6 +29,12 @@ extension RaftNode {
         return .requestFromBase(term: term, to: peer.id)
     }
 
+    /// Makes the snapshot the next request to the peer. Appends resume after its reply.
+    func sendSnapshot(to id: NodeID) {
+        guard log.base.index > .zero, let peer = leadership?.peers.first(where: { $0.id == id }) else { return }
+        if peer.phase != .lacking { peer.lacksBase() }
+    }
+
     // MARK: Follower
 
     /// No log grows this long, so a higher index indicates corruption.

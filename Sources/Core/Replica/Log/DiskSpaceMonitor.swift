@@ -22,6 +22,9 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     let context: ReplicaContext
     private let peers: RPCSender
     /// This node's disk space, as last reported by the log writer.
+    private(set) var reportedSpace: DiskSpace
+    var refusedAppend: RefusedAppend? { didSet { updateDiskSpace() } }
+    /// The reported space, or none while an append is refused.
     package private(set) var diskSpace: DiskSpace
     /// When a write was last rejected for lack of space. Smaller writes may still fit.
     private var lastRefusal: (time: Instant, bytes: Int)?
@@ -53,11 +56,20 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     init(peers: RPCSender) {
         context = peers.context
         self.peers = peers
-        diskSpace = peers.context.directory.diskSpace
+        reportedSpace = peers.context.directory.diskSpace
+        diskSpace = reportedSpace
         measureLog()
     }
 
-    func update(_ diskSpace: DiskSpace) {
+    func update(_ reported: DiskSpace) {
+        reportedSpace = reported
+        reviewRefusedAppend()
+        updateDiskSpace()
+        measureLog()
+    }
+
+    private func updateDiskSpace() {
+        let diskSpace = refusedAppend == nil ? reportedSpace : reportedSpace.exhausted
         if self.diskSpace.acceptsProposals, !diskSpace.acceptsProposals {
             let reason = diskSpace.lacking ?? "The disk is full."
             shell.log(.error, "temporarily rejecting client writes", ["reason": "\(reason)"])
@@ -65,7 +77,6 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
             shell.log(.notice, "accepting client writes again", [:])
         }
         self.diskSpace = diskSpace
-        measureLog()
     }
 
     func update(for state: ReplicatedState) {
@@ -78,6 +89,7 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     /// Called with each periodic retention check.
     func tick(keysWithoutStub: Int) {
         self.keysWithoutStub = keysWithoutStub
+        reviewRefusedAppend()
         measureLog()
         // An idle log writer does not watch a disk with plenty of space, but a large log reserves more than that.
         if diskSpace.hasPlenty, !hasLocalSpace(for: headroom + segmentBytes) { update(context.directory.diskSpace) }
@@ -124,6 +136,8 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
         return 2 * ((ofPeers + [diskSpace.proposalBytes]).filter { hasSpace(for: $0) }.max() ?? 0)
     }
 
+    package var ownSpareBytes: Int { 2 * diskSpace.proposalBytes }
+
     /// The other data voters whose lack of space refuses messages. Empty if this node lacks space itself.
     package var fullVoters: [NodeID] {
         let bytes = headroom + (recentlyRefusedBytes ?? 0)
@@ -138,6 +152,12 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
         guard settings.copiesMin < 2, let backup = node.status.peers.first(where: \.isOut) else { return false }
         let isBackupFull = backup.stall != nil && peers.reachability.lacksSpace(backup.id, for: 0)
         return isBackupFull || isShortOfSpace
+    }
+
+    package func mayOverfillBackup(toFree garbageBytes: Int) -> Bool {
+        guard settings.copiesMin < 2, node.commitsNeedBackup, garbageBytes >= 2 * headroom else { return false }
+        let hasWitness = node.membership.members.contains { $0.kind == .witness && hasSpace($0.id, for: 0) }
+        return hasWitness && !hasCarryReserve && hasOwnSpace(usingReserve: carryHeadroom)
     }
 
     /// Restores the disk space reserve. Also called after a trim, which may have used it up.
@@ -165,6 +185,10 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
         hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead)
     }
 
+    package func hasOwnSpace(usingReserve bytes: Int) -> Bool {
+        hasLocalSpace(for: node.uncommittedBytes + bytes + Entry.overhead)
+    }
+
     private func hasLocalSpace(for bytes: Int) -> Bool {
         diskSpace.acceptsProposals && bytes <= diskSpace.proposalBytes
     }
@@ -173,13 +197,17 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     private static let successorBytes = 8 << 20
 
     /// Records that a write did not fit. Returns a voter with enough space to take over leadership, if there is one.
-    func recordRefusal(bytes: Int) -> NodeID? {
+    ///
+    /// - Parameter isCompactionStuck: whether compaction lacks the space for its carries.
+    func recordRefusal(bytes: Int, isCompactionStuck: Bool) -> NodeID? {
         lastRefusal = (now, node.uncommittedBytes + bytes + Entry.overhead)
         let bytes = bytes + headroom
         guard !hasLocalSpace(for: node.uncommittedBytes + bytes), now >= nextTransfer else { return nil }
+        // As a backup, this node may have filled its reserve for carries. Any voter that has one can free the disks.
+        let blocksCompaction = isCompactionStuck && !hasLocalSpace(for: carryHeadroom)
+        let needed = blocksCompaction ? carryHeadroom : bytes + Self.successorBytes
         let successor = node.membership.voters.first { voter in
-            voter.kind == .voter && voter.id != context.identity.id
-                && hasSpace(voter.id, for: bytes + Self.successorBytes)
+            voter.kind == .voter && voter.id != context.identity.id && hasSpace(voter.id, for: needed)
         }
         guard let successor else { return nil }
         nextTransfer = now + settings.tuning.diskFullTransfer

@@ -21,6 +21,8 @@ package enum DiskWork: Sendable {
     case updateUsage(UsageUpdate)
     /// Compacts the log through this applied entry.
     case trim(to: LogIndex, of: ClusterID, Membership, ReplicatedState)
+    /// Deletes the applied entries that the primary's snapshot covers.
+    case trimToSnapshot(StoredSnapshot)
     /// Reserves the disk space that a trim needs for its snapshot.
     case reserveSpace(stateBytes: Int)
     /// Replaces the log for a promotion that may lose messages, starting from the applied state.
@@ -93,7 +95,7 @@ extension DiskWork {
         switch self {
         case .clean: "compact the log"
         case .updateUsage: "count the stored messages"
-        case .trim: "trim the log"
+        case .trim, .trimToSnapshot: "trim the log"
         case .reserveSpace: "reserve disk space"
         case .findKey, .readKeys: "read idempotency keys"
         case .readEntries, .readBase, .persistBoot, .skipIDs: nil
@@ -131,6 +133,10 @@ extension DiskWork {
                 to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state),
                 applied: directory.identity.format.allows(.syncedEndInSnapshots) ? applied : .zero
             )
+            return .trimmed
+        case .trimToSnapshot(let snapshot):
+            let isInLog = try directory.log.identity(at: snapshot.entry.index) == (snapshot.entry, snapshot.chain)
+            if isInLog { try directory.trim(to: snapshot) }
             return .trimmed
         case .reserveSpace(let bytes):
             try directory.reserveSpace(forSnapshotOf: bytes)
@@ -195,7 +201,7 @@ extension DiskWork {
         case .updateUsage: return .usageUpdated(nil)
         case .findKey(let key, let id, _): return .key(key, id: id, storage?.code == .outOfRange ? .moved : .unreadable)
         // A non-fatal error means that a snapshot has replaced the log, or that the trim will be retried later.
-        case .trim: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
+        case .trim, .trimToSnapshot: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
         case .reserveSpace: return isFinal ? .failed("can't reserve disk space: \(error)") : .nothing
         case .skipIDs: return isFinal ? .failed("the promotion failed: \(error)") : .didNotSkipIDs(reason: "\(error)")
         }

@@ -192,8 +192,7 @@ package final class LogApplier: ReplicaComponent {
     /// Stages a snapshot. It replaces the applied state once it has replaced the log on disk.
     func stage(_ snapshot: Snapshot, as token: PersistToken) {
         do {
-            let decoded = receivedSnapshots.first { $0.last == snapshot.last } ?? DecodedSnapshot(snapshot)
-            let state = try decoded.state.get()
+            let state = try decoded(snapshot).state.get()
             installing = (token: token, last: snapshot.last.index, state: state)
             // Tell readers which messages are deleted before their entries disappear from the log.
             shell.publish(LogContents(state.broker), releasing: LogIndex(LogContents(broker).cutThrough))
@@ -201,6 +200,27 @@ package final class LogApplier: ReplicaComponent {
         } catch {
             context.fail("the primary's snapshot can't be read: \(error)")
         }
+    }
+
+    private func decoded(_ snapshot: Snapshot) -> DecodedSnapshot {
+        receivedSnapshots.first { $0.last == snapshot.last } ?? DecodedSnapshot(snapshot)
+    }
+
+    /// Frees a full disk by deleting the applied entries that the primary's snapshot covers (Raft §7). As after an
+    /// installed snapshot, the node serves no reads until it has the carries of their survivors.
+    func trim(to snapshot: Snapshot) {
+        let summary = log.summary
+        let last = snapshot.last.index
+        let isInLog = last > summary.base.index && summary.term(at: last) == snapshot.last.term
+        guard isInLog, last.rawValue <= appliedIndex, !isLogBeingReplaced, node.mayTrim else { return }
+        // `RPCReceiver` reports a snapshot that can't be decoded.
+        guard case .success(let theirs) = decoded(snapshot).state else { return }
+        // A node that has applied the carries trims its log by itself.
+        guard let carry = theirs.broker.awaitedCarry, carry.index > appliedIndex else { return }
+        let term = summary.term(at: LogIndex(appliedIndex)) ?? snapshot.last.term
+        applied.state.broker.awaitCarries(of: theirs.broker, term: term.rawValue)
+        enforceRetention()
+        shell.begin(.trimToSnapshot(StoredSnapshot(snapshot, cluster: context.cluster)))
     }
 
     /// Restores the staged snapshot once it is durable. Before that, readers would still see the old log, which may

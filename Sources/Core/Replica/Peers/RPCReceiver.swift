@@ -83,14 +83,7 @@ package final class RPCReceiver: ReplicaComponent {
     private func reasonToRefuse(_ request: InboundRPC, _ isLogSynced: Bool) -> String? {
         switch request.request {
         case .appendEntries(let append):
-            // Refuse entries that don't fit on the disk. Writes are ordered, so they would also block this node's
-            // votes.
-            let messages = append.entries.filter { $0.kind.holdsClientData }
-            let bytes = messages.reduce(0) { $0 + $1.payload.count + Entry.overhead }
-            // The reported space excludes writes in progress, so on a nearly full disk it is reliable only after a
-            // sync, which must include any append of this turn.
-            let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced && node.status.durable >= node.lastIndex
-            return bytes == 0 || isSpaceKnown && disk.diskSpace.fits(bytes) ? nil : "this node's disk is full"
+            return disk.admit(append, isLogSynced: isLogSynced) ? nil : "this node's disk is full"
         case .installSnapshot:
             // Validate the snapshot before it replaces this node's log.
             do {

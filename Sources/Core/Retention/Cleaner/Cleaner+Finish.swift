@@ -74,11 +74,15 @@ extension Cleaner {
         totals.removedMessages += result.removedMessages
     }
 
+    private func hasSpace(forCarry bytes: Int) -> Bool {
+        term.overfillsBackup ? disk.hasOwnSpace(usingReserve: bytes) : disk.hasSpace(usingReserve: bytes)
+    }
+
     /// Returns whether the carry was appended to the log.
     private func propose(_ carry: Carry) -> Bool {
         var payload = carry.payload
         // Skip the space check for an empty carry. Like a directive, it may use the reserve of a full disk.
-        guard carry.isEmpty || disk.hasSpace(usingReserve: payload.count) else {
+        guard carry.isEmpty || hasSpace(forCarry: payload.count) else {
             term.obstacle = .diskFull
             return false
         }

@@ -24,6 +24,7 @@ extension Cleaner {
         // Nonzero if a full disk needs a pass to get its reserve back.
         let recoveryTarget = term.recovery.nextTarget(for: state, appended: appended, on: disk)
         updatePass(recoveryTarget: recoveryTarget)
+        checkBackupSpace()
         let situation = observe(after: wakeups)
         // The next wakeup for growth counts the appended bytes from here.
         let hasReviewedGrowth = !wakeups.isDisjoint(with: [.tick, .growth])
@@ -92,7 +93,7 @@ extension Cleaner {
             allowance: .init(
                 mayCarry: obstacleToCarrying == nil,
                 writeBudget: writeBudget,
-                spareBytes: disk.isReserveLow ? disk.spareBytes : nil,
+                spareBytes: disk.isReserveLow ? spareBytes : nil,
                 isDiskFull: disk.isRefusingWrites
             ),
             ledger: steps.contains(.survey) ? measurements.surveys.begin() : nil,
@@ -124,12 +125,26 @@ extension Cleaner {
         term.pass = Pass(debt: pass?.debt ?? 0, isBehind: stored > bound && term.obstacle == nil)
     }
 
+    /// The writes of a degraded pair can fill the backup's reserve for carries. Once that backup is in sync again, no
+    /// carry fits. The pass then continues regardless, so the pair degrades until a snapshot frees the backup's disk.
+    private func checkBackupSpace() {
+        guard !term.overfillsBackup else {
+            term.overfillsBackup = pass != nil && !disk.hasCarryReserve
+            return
+        }
+        guard lacksSpace, let liveBytes = term.measurements.liveBytes else { return }
+        term.overfillsBackup = disk.mayOverfillBackup(toFree: log.uncutBytes(of: broker) - liveBytes)
+    }
+
+    /// How much carries can still grow the log.
+    private var spareBytes: Int { term.overfillsBackup ? disk.ownSpareBytes : disk.spareBytes }
+
     /// How many bytes the next run may copy.
     private var writeBudget: Int {
         // A pass that is behind copies as much as any run may.
         let usual = isBehind ? .max : (pass?.debt ?? 0) / Self.debtDivisor
         // On a full disk, a run must be small compared with a new segment, whose end it could leave unused.
-        let bytes = disk.isReserveLow ? min(disk.spareBytes / 4, log.largestSegmentBytes) / 64 : usual
+        let bytes = disk.isReserveLow ? min(spareBytes / 4, log.largestSegmentBytes) / 64 : usual
         return min(max(bytes, tuning.writeBytes.lowerBound), tuning.writeBytes.upperBound)
     }
 

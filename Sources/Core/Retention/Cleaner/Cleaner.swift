@@ -48,6 +48,8 @@ final class Cleaner: RetentionComponent {
         var reviewedGrowth = 0
         /// Why the last run could not continue.
         var obstacle: CleaningStatus.Obstacle?
+        /// Whether carries ignore the space of a pair's backup. See `checkBackupSpace`.
+        var overfillsBackup = false
         var erasure = ErasureSchedule()
         var recovery = ReserveRecovery()
         let policyCursor: PolicyCursor
@@ -98,6 +100,7 @@ final class Cleaner: RetentionComponent {
     var isBehind: Bool { pass?.isBehind ?? false }
     /// Whether a pass is about to free disk space.
     var isFreeingSpace: Bool { pass != nil && term.obstacle == nil }
+    var lacksSpace: Bool { pass != nil && term.obstacle == .diskFull }
     /// Whether records may use the space reserved for carries, because no pass could make use of it.
     var lendsReserve: Bool { !isEnabled || term.recovery.lendsReserve }
 

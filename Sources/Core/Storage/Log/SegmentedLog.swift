@@ -133,6 +133,23 @@ package final class SegmentedLog: Sendable {
         positions.withLock { $0.segments.last?.bytesLeft } ?? 0
     }
 
+    /// Whether a batch of this size fits in the current segment or in a new one. Never waits for a write.
+    package func hasSpace(forBatchOf size: Int) -> Bool {
+        guard let current = positions.withLock({ $0.segments.last }) else { return true }
+        if BatchEncoder.baseRecordSize + size + CommitMark.byteCount <= current.bytesLeft { return true }
+        let (preparedBytes, freeBytes) = preparer.space
+        let capacity = max(settings.firstSegmentBytes, LogTail.capacity(forBatchOf: size))
+        return capacity - preparedBytes <= freeBytes ?? .max
+    }
+
+    /// The space that replicated entries need. They may truncate the log or follow a seal, and messages must leave
+    /// space for the entries of a few elections.
+    package func spaceNeeded(for entries: [Entry]) -> Int {
+        let hasMessage = entries.contains { $0.kind == .command }
+        let forElections = hasMessage ? min(settings.lowWaterBytes / 2, 4096) : 0
+        return BatchEncoder.size(of: [.truncate(after: .zero), .append(entries)]) + CommitMark.byteCount + forElections
+    }
+
     /// Starts to preallocate the next segment once the current one is half full. Retries a failed attempt after
     /// `retryInterval`. Never blocks on a write.
     func prepareNext() {
