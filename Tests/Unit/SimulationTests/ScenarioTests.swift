@@ -7,6 +7,8 @@ import XCTest
 @testable import TandemSimulation
 
 final class ScenarioTests: XCTestCase {
+    private let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Scenarios")
+
     func testScenarioTextRoundTrips() throws {
         try skipUnlessExhaustive()
         for seed in 1...200 as ClosedRange<UInt64> {
@@ -54,10 +56,19 @@ final class ScenarioTests: XCTestCase {
     /// Each file reproduces a past bug, and explains it in its first line.
     func testRegressionScenariosPass() throws {
         try skipUnlessExhaustive()
-        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Scenarios")
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".txt") }
         XCTAssertFalse(names.isEmpty)
-        for name in names.sorted() {
+        try replay(names.sorted())
+    }
+
+    /// Few seeds reach these states, so mutants name this test.
+    func testFullBackupIsFreedInEitherRole() throws {
+        try skipUnlessExhaustive()
+        try replay(["full-backup-gets-no-snapshot.txt", "primary-without-reserve.txt"])
+    }
+
+    private func replay(_ names: [String]) throws {
+        for name in names {
             let text = try String(contentsOf: folder.appendingPathComponent(name), encoding: .utf8)
             XCTAssertTrue(text.hasPrefix("# "), "\(name) does not say what it once broke")
             XCTAssertEqual(World(try Scenario(text: text)).run(), [], name)
