@@ -15,7 +15,7 @@ final class PairTrimTests: XCTestCase {
     /// Whether the backup stops answering when a carry is sent to it.
     private var losesCarries = true
     private var unanswered: [OutboundRPC] = []
-    /// The space that the backup reports. Without any, it answers heartbeats but declines entries.
+    /// The space that the backup reports. It answers heartbeats, but declines entries that don't fit.
     private var backupRoomBytes = 1 << 20
 
     private var broker: Broker { replica.core.applier.broker }
@@ -90,15 +90,15 @@ final class PairTrimTests: XCTestCase {
 
     /// The backup is in sync, but the carry of the oldest message does not fit on its disk.
     func testPairDegradesToFreeABackupWithoutAReserveUnlessTwoCopiesAreRequired() throws {
+        losesCarries = false
         for copiesMin in [1, 2] {
             backupRoomBytes = 1 << 20
-            unanswered = []
             try start(["a", "b", "w"], copiesMin: copiesMin, chatMessages: 60)
-            backupRoomBytes = 100
+            backupRoomBytes = 400
             var rule = RetentionRule(name: "chat", recipient: "chat", isPrefix: false)
             rule.limits.maxMessages = 1
             replica.turn(.retain(.setRule(rule), completion: { _ in }))
-            try run(until: replica.core.retention.lacksSpace || !unanswered.isEmpty)
+            try run(until: replica.core.retention.lacksSpace || broker.directory.newestIndex != nil)
             for _ in 0..<100 { try step() }
             XCTAssertEqual(replica.core.node.status.isDegraded, copiesMin == 1)
             XCTAssertEqual(broker.directory.newestIndex != nil, copiesMin == 1)
@@ -165,7 +165,7 @@ final class PairTrimTests: XCTestCase {
         replica.shell.sent = []
         for message in sent {
             let room = message.receiver.id == "b" ? backupRoomBytes : 1 << 20
-            if room == 0, message.request.lane == .append {
+            if message.request.lane == .append, payloadBytes(of: message.request) >= room {
                 replica.turn(.rpcCompletion(RPCCompletion(of: message, .notReady(reason: "this node's disk is full"))))
             } else if losesCarries, message.receiver.id == "b", !unanswered.isEmpty || hasCarry(message.request) {
                 unanswered.append(message)
@@ -174,6 +174,11 @@ final class PairTrimTests: XCTestCase {
                 replica.turn(TestReplica.answered(message, reply, from: peer, reads: .latest, roomBytes: room))
             }
         }
+    }
+
+    private func payloadBytes(of request: RPCRequest) -> Int {
+        guard case .appendEntries(let append) = request else { return 0 }
+        return append.entries.reduce(0) { $0 + $1.payload.count }
     }
 
     private func hasCarry(_ request: RPCRequest) -> Bool {
