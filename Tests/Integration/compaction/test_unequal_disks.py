@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 from disks import MIB, Disk
 from harness import TANDEM, Node, Sandbox, find_primary, kill, wait_for_http, wait_until
-from workload import Client, DiskFull, local_messages
+from workload import Client, DiskFull, content, local_messages
 
 Report = Callable[[str], None]
 TUNING = ("--segment-size=4MiB", "--election-timeout=1s", "--degrade-after=3s")
@@ -29,6 +29,14 @@ def send_jobs(client: Client) -> bool:
     except DiskFull:
         return False
     return True
+
+
+def send_old_messages(client: Client, megabytes: int) -> list[str]:
+    """Returns all contents for bob, which compaction must copy before it can free the jobs behind them."""
+    contents = [content(number, 50_000) for number in range(20 * megabytes)]
+    for first in range(0, len(contents), 10):
+        client.send("bob", contents[first : first + 10])
+    return ["old", *contents]
 
 
 def fill(client: Client) -> int:
@@ -112,6 +120,24 @@ def test_a_backup_that_cannot_hold_what_it_missed_catches_up(sandbox: Sandbox, r
     drained = time.monotonic()
     expect_recovery(client, nodes, 2)
     report(f"a full backup: healthy {time.monotonic() - drained:.1f} s after the last ack")
+
+
+def test_a_full_voter_recovers_in_an_idle_cluster(sandbox: Sandbox) -> None:
+    primary, _, small = nodes = start(sandbox, [128, 128, 64])
+    client = sandbox.enter_context(contextlib.closing(Client(nodes)))
+    old = send_old_messages(client, 6)
+    # More jobs would let the primary trim past the end of the small node's log, which always causes a snapshot.
+    while not problem(small, "disk-full"):
+        assert send_jobs(client)
+
+    drain(nodes)
+    wait_until("health", lambda: all(node.status()["health"] == "ok" for node in nodes))
+
+    assert [message["content"] for message in local_messages(small, "bob")] == old
+    unfiltered = small.pages("/messages?consistency=stale", "messages")
+    assert [message for message in unfiltered if message["recipient"] == "bob"] == list(primary.messages("bob"))
+    filtered = small.pages("/messages?sender=alice&consistency=stale", "messages")
+    assert [message["content"] for message in filtered] == ["old"]
 
 
 def test_a_full_primary_compacts_while_its_backup_is_down(sandbox: Sandbox) -> None:
