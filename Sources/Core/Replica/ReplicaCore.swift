@@ -179,6 +179,10 @@ package final class ReplicaCore: ReplicaComponent {
         if members.check() { drainReady() }
         skipper.check()
         if retention.check(isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
+        if retention.lacksSpace, let successor = disk.chooseSuccessorForCompaction() {
+            requests.transfer(to: successor) { _ in }
+            drainReady()
+        }
         begin(.writes)
         if requests.retryHeld() { advance() }
         begin(.consumers)

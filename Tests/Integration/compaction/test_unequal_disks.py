@@ -1,8 +1,9 @@
 """Disks of different sizes fill with jobs behind one old message. Once the jobs are handled, writes resume."""
 
 import contextlib
+import shutil
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 import pytest
 from disks import MIB, Disk
@@ -65,7 +66,7 @@ def problem(node: Node, name: str) -> str:
     return "".join(found["detail"] for found in node.status()["problems"] if found["name"] == name)
 
 
-def expect_recovery(client: Client, nodes: list[Node], data_nodes: int) -> None:
+def expect_recovery(client: Client, nodes: list[Node], data_nodes: int, old: Sequence[str] = ("old",)) -> None:
     try:
         wait_until("space for writes", lambda: send_jobs(client))
         wait_until("health", lambda: all(node.status()["health"] == "ok" for node in nodes))
@@ -73,7 +74,7 @@ def expect_recovery(client: Client, nodes: list[Node], data_nodes: int) -> None:
         timeout.add_note(str([(node.status()["problems"], node.status()["storage"]) for node in nodes]))
         raise
     for node in nodes[:data_nodes]:
-        assert [message["content"] for message in local_messages(node, "bob")] == ["old"]
+        assert [message["content"] for message in local_messages(node, "bob")] == list(old)
 
 
 @pytest.mark.parametrize(
@@ -138,6 +139,34 @@ def test_a_full_voter_recovers_in_an_idle_cluster(sandbox: Sandbox) -> None:
     assert [message for message in unfiltered if message["recipient"] == "bob"] == list(primary.messages("bob"))
     filtered = small.pages("/messages?sender=alice&consistency=stale", "messages")
     assert [message["content"] for message in filtered] == ["old"]
+
+
+@pytest.mark.parametrize("remedy", ["rule", "drain"])
+def test_a_backup_in_sync_without_space_for_compaction_recovers(sandbox: Sandbox, remedy: str) -> None:
+    primary, backup, _ = nodes = start(sandbox, [128, 64], witness=True)
+    client = sandbox.enter_context(contextlib.closing(Client(nodes)))
+    old = send_old_messages(client, 6)
+    # Only a degraded pair writes into the backup's reserve. The log still fits there, but a copy of `old` does not.
+    kill(backup.process)
+    disk = shutil.disk_usage(sandbox.directory / "tandem-b")
+    job_bytes = disk.used + disk.free - sum(map(len, old)) - 6 * MIB
+    for _ in range(job_bytes // 500_000):
+        assert send_jobs(client)
+    backup.launch()
+    wait_until("a backup in sync", lambda: not problem(primary, "degraded"))
+    wait_until("paused compaction", lambda: "no space" in problem(primary, "cleaning-paused"))
+    assert not send_jobs(client)
+
+    if remedy == "rule":
+        # Dropping a queue's unhandled jobs would cause a lasting warning.
+        primary.call("DELETE", "/consumers/jobs")
+        primary.call("PUT", "/retention/rules/jobs", {"recipient": "jobs", "maxMessages": 1})
+    else:
+        drain(nodes)
+
+    expect_recovery(client, nodes, 2, old)
+    response = primary.request("POST", "/messages?sender=alice&recipient=carol&copies=2", data="new")
+    assert (response.status_code, response.headers.get("Durability")) == (201, "fsync; copies=2")
 
 
 def test_a_full_primary_compacts_while_its_backup_is_down(sandbox: Sandbox) -> None:

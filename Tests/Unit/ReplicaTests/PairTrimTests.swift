@@ -17,6 +17,7 @@ final class PairTrimTests: XCTestCase {
     private var unanswered: [OutboundRPC] = []
     /// The space that the backup reports. It answers heartbeats, but declines entries that don't fit.
     private var backupRoomBytes = 1 << 20
+    private var peerFormat = Format.latest
 
     private var broker: Broker { replica.core.applier.broker }
     private var isTrimmed: Bool { replica.directory.log.summary.base.index > .zero }
@@ -105,6 +106,27 @@ final class PairTrimTests: XCTestCase {
         }
     }
 
+    /// The pass begins for the reserve, while the rule still keeps every message.
+    func testBlockedPassNoticesLaterGarbageIfTheBackupCanTrimToASnapshot() throws {
+        losesCarries = false
+        for format in [Format.latest, .seventh] {
+            backupRoomBytes = 1 << 20
+            try start(["a", "b", "w"], chatMessages: 60)
+            backupRoomBytes = 400
+            peerFormat = format
+            var rule = RetentionRule(name: "chat", recipient: "chat", isPrefix: false)
+            replica.turn(.retain(.setRule(rule), completion: { _ in }))
+            try run(until: replica.core.retention.lacksSpace)
+            for _ in 0..<60 { try step() }
+            XCTAssertFalse(replica.core.node.status.isDegraded)
+
+            rule.limits.maxMessages = 1
+            replica.turn(.retain(.setRule(rule), completion: { _ in }))
+            for _ in 0..<200 { try step() }
+            XCTAssertEqual(replica.core.node.status.isDegraded, format == .latest)
+        }
+    }
+
     /// Otherwise a full cluster would never free any disk space.
     func testRejectedDeletionIsProposedAgain() throws {
         try start(["a", "b", "c"])
@@ -171,7 +193,7 @@ final class PairTrimTests: XCTestCase {
                 unanswered.append(message)
             } else if let reply = agreement(with: message.request) {
                 let peer = message.receiver
-                replica.turn(TestReplica.answered(message, reply, from: peer, reads: .latest, roomBytes: room))
+                replica.turn(TestReplica.answered(message, reply, from: peer, reads: peerFormat, roomBytes: room))
             }
         }
     }

@@ -80,8 +80,7 @@ struct Admission {
 
     /// Handles a full disk: transfers leadership if another voter has space, and returns the error for the client.
     func recordLackOfSpace(bytes: Int) -> NotAccepted {
-        let successor = requests.disk.recordRefusal(bytes: bytes, isCompactionStuck: requests.retention.lacksSpace)
-        if let successor { requests.transfer(to: successor) { _ in } }
+        if let successor = requests.disk.recordRefusal(bytes: bytes) { requests.transfer(to: successor) { _ in } }
         return requests.disk.diskSpace.lacking == nil ? .diskFull : .overloaded
     }
 }

@@ -1,5 +1,6 @@
 import Messaging
 import TandemConsumers
+import TandemFormat
 package import TandemRaft
 import TandemRetention
 import TandemStateMachine
@@ -157,7 +158,10 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     package func mayOverfillBackup(toFree garbageBytes: Int) -> Bool {
         guard settings.copiesMin < 2, node.commitsNeedBackup, garbageBytes >= 2 * headroom else { return false }
         let hasWitness = node.membership.members.contains { $0.kind == .witness && hasSpace($0.id, for: 0) }
-        return hasWitness && !hasCarryReserve && hasOwnSpace(usingReserve: carryHeadroom)
+        let canBackupTrim = node.membership.voters.contains {
+            $0.kind == .voter && peers.formats[$0.id]?.allows(.trimsToSnapshots) == true
+        }
+        return hasWitness && canBackupTrim && !hasCarryReserve && hasOwnSpace(usingReserve: carryHeadroom)
     }
 
     /// Restores the disk space reserve. Also called after a trim, which may have used it up.
@@ -197,17 +201,23 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     private static let successorBytes = 8 << 20
 
     /// Records that a write did not fit. Returns a voter with enough space to take over leadership, if there is one.
-    ///
-    /// - Parameter isCompactionStuck: whether compaction lacks the space for its carries.
-    func recordRefusal(bytes: Int, isCompactionStuck: Bool) -> NodeID? {
+    func recordRefusal(bytes: Int) -> NodeID? {
         lastRefusal = (now, node.uncommittedBytes + bytes + Entry.overhead)
         let bytes = bytes + headroom
-        guard !hasLocalSpace(for: node.uncommittedBytes + bytes), now >= nextTransfer else { return nil }
-        // As a backup, this node may have filled its reserve for carries. Any voter that has one can free the disks.
-        let blocksCompaction = isCompactionStuck && !hasLocalSpace(for: carryHeadroom)
-        let needed = blocksCompaction ? carryHeadroom : bytes + Self.successorBytes
+        guard !hasLocalSpace(for: node.uncommittedBytes + bytes) else { return nil }
+        return chooseSuccessor(withSpaceFor: bytes + Self.successorBytes)
+    }
+
+    /// Called while compaction lacks space. This node may have filled its reserve for carries as a backup, and any
+    /// voter that still has one can then free the disks.
+    func chooseSuccessorForCompaction() -> NodeID? {
+        hasLocalSpace(for: carryHeadroom) ? nil : chooseSuccessor(withSpaceFor: carryHeadroom)
+    }
+
+    private func chooseSuccessor(withSpaceFor bytes: Int) -> NodeID? {
+        guard now >= nextTransfer else { return nil }
         let successor = node.membership.voters.first { voter in
-            voter.kind == .voter && voter.id != context.identity.id && hasSpace(voter.id, for: needed)
+            voter.kind == .voter && voter.id != context.identity.id && hasSpace(voter.id, for: bytes)
         }
         guard let successor else { return nil }
         nextTransfer = now + settings.tuning.diskFullTransfer

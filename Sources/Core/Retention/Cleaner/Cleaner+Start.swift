@@ -69,6 +69,7 @@ extension Cleaner {
             isErasureDue: term.erasure.isDue(broker, hasRemovedContent: isMissed ? true : hasRemovedContent, now: now),
             isFloorUnannounced: hasWitness && LogContents(broker).isCompacted && broker.floor > term.announcedFloor,
             isBlocked: term.obstacle != nil,
+            awaitsGarbage: lacksSpace && disk.mayOverfillBackup(toFree: .max),
             isBehind: isBehind
         )
     }
