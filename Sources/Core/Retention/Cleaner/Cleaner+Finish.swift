@@ -45,7 +45,10 @@ extension Cleaner {
         if let survey = result.survey, survey.settings == RetentionSettings(broker) {
             quotas.beyondShare = survey.exceeded.beyondShare
         }
-        if let estimate = result.estimate { term.measurements.liveBytes = estimate.liveBytes }
+        if let estimate = result.estimate {
+            term.measurements.liveBytes = estimate.liveBytes
+            checkBackupSpace(with: estimate)
+        }
         term.target = result.target
         term.recovery.isStuck = result.lacksSpace
         let lackOfSpace = result.lacksSpace ? CleaningStatus.Obstacle.diskFull : nil
@@ -54,6 +57,12 @@ extension Cleaner {
         let mustContinuePolicy = result.isPolicyUnfinished && result.carries.isEmpty && !result.isBlocked
         if mustContinuePolicy { wake(for: .progress) }
         if result.isPolicyUnfinished { term.policyCursor.isDue = true }
+    }
+
+    /// The writes of a degraded pair can fill the backup's reserve for carries. Once that backup is in sync again, no
+    /// carry fits. The pass then continues regardless, so the pair degrades until a snapshot frees the backup's disk.
+    private func checkBackupSpace(with estimate: GarbageEstimate) {
+        if lacksSpace, disk.mayOverfillBackup(toFree: estimate.garbageBytes) { term.overfillsBackup = true }
     }
 
     /// Proposes the carries in order, until one is rejected. The policy's cursor moves only if none is.

@@ -24,7 +24,7 @@ extension Cleaner {
         // Nonzero if a full disk needs a pass to get its reserve back.
         let recoveryTarget = term.recovery.nextTarget(for: state, appended: appended, on: disk)
         updatePass(recoveryTarget: recoveryTarget)
-        checkBackupSpace()
+        if term.overfillsBackup, pass == nil || disk.hasCarryReserve { term.overfillsBackup = false }
         let situation = observe(after: wakeups)
         // The next wakeup for growth counts the appended bytes from here.
         let hasReviewedGrowth = !wakeups.isDisjoint(with: [.tick, .growth])
@@ -124,17 +124,6 @@ extension Cleaner {
         let bound = 2 * (term.measurements.liveBytes ?? stored) + log.largestSegmentBytes * 3 / 2
         // Slowing down the clients would not help a pass that has an obstacle.
         term.pass = Pass(debt: pass?.debt ?? 0, isBehind: stored > bound && term.obstacle == nil)
-    }
-
-    /// The writes of a degraded pair can fill the backup's reserve for carries. Once that backup is in sync again, no
-    /// carry fits. The pass then continues regardless, so the pair degrades until a snapshot frees the backup's disk.
-    private func checkBackupSpace() {
-        guard !term.overfillsBackup else {
-            term.overfillsBackup = pass != nil && !disk.hasCarryReserve
-            return
-        }
-        guard lacksSpace, let liveBytes = term.measurements.liveBytes else { return }
-        term.overfillsBackup = disk.mayOverfillBackup(toFree: log.uncutBytes(of: broker) - liveBytes)
     }
 
     /// How much carries can still grow the log.
