@@ -64,8 +64,8 @@ final class LogWriterTests: XCTestCase {
     /// Without the file, a node whose disk fills up later could not store the snapshot that frees it.
     func testReserveFileReturnsWithFreeSpace() throws {
         let replica = try TestReplica(["a"])
+        try replica.disk.remove("reserve")
         replica.disk.setCapacity(replica.disk.usedBytes)
-        try replica.directory.recordJoined()
         let shell = Shell()
         var writer = LogWriter(directory: replica.directory)
         shell.now = try XCTUnwrap(writer.step(shell))

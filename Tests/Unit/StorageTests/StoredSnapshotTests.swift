@@ -233,6 +233,15 @@ final class StoredSnapshotTests: StorageTestCase {
         try check(directory, disk, model)
     }
 
+    func testSmallWriteOnFullDiskLeavesTheReserveForTheSnapshot() throws {
+        let disk = FaultyDisk(seed: 1)
+        let directory = try openFormed(disk)
+        disk.setCapacity(disk.usedBytes)
+        try directory.recordJoined()
+        XCTAssertTrue(directory.identity.hasFinishedJoining)
+        XCTAssertFalse(directory.lacksReserve)
+    }
+
     /// The reset record does not fit, so the snapshot file alone invalidates the old log until space is available.
     func testInstallIsDurableWhenResetRecordDoesNotFit() throws {
         let disk = FaultyDisk(seed: 1)

@@ -44,6 +44,17 @@ struct ReserveFile: Sendable {
             guard error.code == .diskFull, try disk.size(Self.path) != nil else { throw error }
         }
         try release()
-        return try body()
+        let result = try body()
+        try ignoring(\.isShortage, reclaim())
+        return result
+    }
+
+    /// Takes back what a write has left of the released space, before derived files or other programs take it.
+    private func reclaim() throws(StorageError) {
+        let size = min(bytes, try disk.freeBytes())
+        let file = try disk.open(Self.path, creating: true)
+        defer { file.close() }
+        try file.write([UInt8](repeating: 0, count: size), at: 0)
+        try file.sync()
     }
 }
