@@ -107,10 +107,11 @@ final class Oracle {
     /// copy of its directory.
     func exited(_ replica: SimulatedReplica, because reason: String) {
         let machine = replica.machine
+        let shortages: [FaultKind] = [.fullDisk, .crowdedDisk, .lackingFile]
         if let fault = replica.node.fault {
             violation(.nodeHalts, fault.description)
-        } else if replica.node.isPromoting, replica.world.scenario.has(.fullDisk) {
-            // The disk filled up after the new log was committed. The next start finishes the promotion.
+        } else if replica.node.isPromoting, shortages.contains(where: { replica.world.scenario.has($0) }) {
+            // Space or file descriptors ran out after the new log was committed. The next start finishes the promotion.
         } else if !machine.hasFailingDisk, !machine.isOutdated {
             violation(.healthyNodeExits, "\(machine.id): \(reason)")
         }
