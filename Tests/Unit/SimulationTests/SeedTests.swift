@@ -15,6 +15,16 @@ final class SeedTests: XCTestCase {
         return statistics
     }
 
+    func testInheritedRetryBeyondThePositionKeepsItsAttempts() throws {
+        try skipUnlessExhaustive()
+        XCTAssertEqual(World(Swarm.scenario(seed: 20_040_003_454)).run(), [])
+    }
+
+    func testTimeoutLimitsAnExtensionAfterTheClockWasSetBack() throws {
+        try skipUnlessExhaustive()
+        XCTAssertEqual(World(Swarm.scenario(seed: 20_040_007_664)).run(), [])
+    }
+
     func testSeedsPassWithOneNode() throws {
         try skipUnlessExhaustive()
         XCTAssertGreaterThan(try run("1", seeds: 1...6).acknowledged, 50)

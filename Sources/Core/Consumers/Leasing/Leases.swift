@@ -26,7 +26,6 @@ struct Leases {
         -> [LeasedMessage]
     {
         let name = consumer.name
-        let frontier = context.frontier(of: consumer)
         let stamp = context.environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
         // An older format can't store the worker's name.
@@ -38,9 +37,8 @@ struct Leases {
         let storedUntil = min(until, timeLimit ?? until)
         var deliveries: [LeasedMessage] = []
         let opened = messages.map { message in
-            let mayBeRetry = message.id <= frontier
             // A retry continues the attempts of its open message. An unread message has none.
-            let previous = mayBeRetry ? context.state.open[name]?[message.id] : nil
+            let previous = context.state.open[name]?[message.id]
             let lease = Lease(id: message.id, stamp: stamp)
             let attempt = (previous?.attempt ?? 0) + 1
             var delivery = LeasedMessage(lease: lease, attempt: attempt, until: until, message: message)
@@ -127,9 +125,11 @@ struct Leases {
             return resumption.admit(message, of: consumer, within: limits)
         }
         let extended = messages.map { message in
-            let end = min(message.timeLimit(under: timeout), until)
             // If an outage had ended the lease without counting an attempt, the attempt counts again.
-            return attempts.counted(message).entering(.leased, at: now, until: end)
+            var leased = attempts.counted(message).entering(.leased, at: now, until: until)
+            // If the clock was set back, `entering` has moved the start of the timeout.
+            leased.until = min(leased.timeLimit(under: timeout), until)
+            return leased
         }
         tracker.update(extended, of: consumer.name)
         // The response ignores the timeout. Otherwise a worker would extend ever more often as the end approaches.
