@@ -54,6 +54,23 @@ final class LogReadingTests: StorageTestCase {
         XCTAssertEqual(try directory.log.identity(at: 3).0, entries[2].id)
     }
 
+    func testLongRangeIsReadInSteps() throws {
+        let size = 1 << 20
+        let settings = settings(segmentBytes: size, firstSegmentBytes: size)
+        let directory = try openFormed(FaultyDisk(seed: 1), settings: settings)
+        let entries = entries(batches: [1000, 1500, 1500, 1000])
+        try directory.persist([Persist(token: PersistToken(1), entries: entries)])
+        let log = directory.log
+        XCTAssertEqual(try log.entries(from: 1, through: 5000, bytesMax: 4500 * 136), Array(entries[..<4000]))
+
+        var scanned: [Entry] = []
+        let last = try log.scan(1...5000, bytesMax: 1000) { scanned.append($0) }
+        XCTAssertLessThan(last, 20)
+        XCTAssertEqual(try log.scan(last.next...5000) { scanned.append($0) }, 5000)
+        XCTAssertEqual(scanned, entries, "the scan must not overwrite a payload that its caller keeps")
+        assertThrows("outOfRange", try log.scan(4999...5001) { _ in })
+    }
+
     func testReadNeverReturnsPartOfABatch() throws {
         let (directory, entries) = try makeLog(batches: [2, 3, 1, 4])
         func count(from first: LogIndex, bytesMax: Int, entriesMax: Int = .max) throws -> Int {

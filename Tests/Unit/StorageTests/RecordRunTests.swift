@@ -75,6 +75,23 @@ final class RecordRunTests: CorruptionTestCase {
         }
     }
 
+    func testScanSkipsTruncatedRecordsAndEndsBeforeCorruption() throws {
+        let disk = FaultyDisk(seed: 1)
+        let (intact, model) = try makeLog(batches: 13, on: disk)
+        var hashes: [Int] = []
+        try intact.log.scan(1...model.last.index) { hashes.append($0.hashValue) }
+        XCTAssertEqual(hashes, model.entries.map(\.hashValue))
+
+        let index = try XCTUnwrap(model.entries.dropFirst(10).first { !$0.payload.isEmpty }).index
+        let offset = try XCTUnwrap(intact.log.positions.withLock { $0.record(of: index) }).offset()
+        for byte in [0, RecordHeader.byteCount] {
+            let log = try open(flipped(disk, bit: 4, ofByte: offset + byte, in: first)).log
+            XCTAssertEqual(try log.scan(1...model.last.index) { XCTAssertLessThan($0.index, index) }, index.previous)
+            XCTAssertEqual(log.corruption, [.init(file: first, offset: offset, entries: index...index)])
+            assertThrows("damaged", try log.scan(index...model.last.index) { XCTFail("visited \($0.id)") })
+        }
+    }
+
     func testUnreadableSectorHidesNoOtherEntryOfItsRun() throws {
         let disk = FaultyDisk(seed: 1)
         let (_, model) = try makeLog(batches: 13, on: disk)

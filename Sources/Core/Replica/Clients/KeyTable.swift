@@ -126,18 +126,14 @@ extension KeyTable {
                     next = next.next
                     continue
                 }
-                guard let entries = try log.entriesLeft(from: next, through: stop.previous) else {
-                    next = log.summary.base.index.next
-                    continue
-                }
-                for entry in entries where !Carry.isCarry(entry.payload) {
+                next = try log.scanUntrimmed(next...stop.previous) { entry in
+                    guard !Carry.isCarry(entry.payload) else { return }
                     bytes += entry.payload.count
                     guard entry.kind.holdsClientData, !entry.payloadElsewhere,
                         let key = try Command.key(of: entry.payload)
-                    else { continue }
+                    else { return }
                     piece.append((key.key.fingerprint, Place(id: entry.index.rawValue, count: key.count)))
                 }
-                next = next.advanced(by: entries.count)
             }
             found += piece.reversed()
             end = start.previous
@@ -158,13 +154,17 @@ extension KeyTable {
 }
 
 extension SegmentedLog {
-    /// A prefix of the entries in the range; nil if `first` has been compacted.
-    fileprivate func entriesLeft(from first: LogIndex, through last: LogIndex) throws(StorageError) -> [Entry]? {
+    /// Visits a prefix of the range. Returns the index at which to continue, which is past any trimmed entries.
+    fileprivate func scanUntrimmed(_ range: ClosedRange<LogIndex>, visit: (Entry) throws -> Void) throws -> LogIndex {
+        var next = range.lowerBound
         do {
-            return try entries(from: first, through: last, bytesMax: 4 << 20)
-        } catch {
-            if error.code == .outOfRange, first <= summary.base.index { return nil }
-            throw error
+            try scan(range) { entry in
+                try visit(entry)
+                next = next.next
+            }
+            return next
+        } catch let error as StorageError where error.code == .outOfRange && next <= summary.base.index {
+            return summary.base.index.next
         }
     }
 }

@@ -33,12 +33,10 @@ extension SegmentedLog {
     package func scatteredEntry(at index: LogIndex) throws(StorageError) -> Entry {
         let (span, generation) = positions.withLock { ($0.spanWithPredecessor(of: index), $0.generation) }
         guard var span, span.count == 2, Int(span.offsets[span.offsets.count - 1]) - span.start <= 4096,
-            let (bytes, origin) = try read(&span)
+            let bytes = try read(&span)
         else { return try entry(at: index) }
-        let (start, offset) = (span.start, Int(span.offsets[1]))
-        guard let previous = RecordHeader.decode(bytes, at: start - origin, key: span.file.header.key, offset: start),
-            previous.id.index == index.previous,
-            let entry = Self.decode(bytes, from: origin, at: offset, of: index, span.file, after: previous.chain),
+        guard let previous = bytes.header(at: span.start), previous.id.index == index.previous,
+            let entry = bytes.entry(index, at: Int(span.offsets[1]), after: previous.chain),
             positions.withLock({ $0.generation }) == generation
             // The usual path finds and records the corruption.
         else { return try entry(at: index) }
@@ -91,6 +89,8 @@ extension SegmentedLog {
     }
 
     private static let readBytesMin = 64 << 10
+    /// A buffer of this size stays in the processor's cache, and the allocator reuses it without page faults.
+    static let readBytesMax = 256 << 10
 
     /// Returns nil if the log was truncated concurrently or corruption was found. The caller then retries.
     private func readUnlessChanged(
@@ -106,35 +106,35 @@ extension SegmentedLog {
         var whole = 0
         var next = first
         var chain: ChainValue?
-        while next <= last {
+        reading: while next <= last {
             let headroom = whole > 0 ? bytesMax - bytes : max(bytesMax - bytes, Self.readBytesMin)
             guard headroom > 0, whole == 0 || entries.count < entriesMax else { break }
+            let step = min(headroom, Self.readBytesMax)
             let span = try positions.withLock { positions throws(StorageError) -> RecordSpan? in
                 guard positions.generation == generation else { return nil }
-                return try Self.span(from: next, through: last, bytesMax: headroom, needed: whole == 0, in: positions)
+                return try Self.span(from: next, through: last, bytesMax: step, needed: whole == 0, in: positions)
             }
             guard let span else { return nil }
             guard span.count > 0 else { break }
             let previous = if let chain { chain } else { try identity(at: next.previous).1 }
-            guard let read = try decode(span, after: previous) else { return nil }
+            let known = entries.count
+            guard try decode(span, after: previous, noting: true, into: &entries) else { return nil }
             guard positions.withLock({ $0.generation }) == generation else { return nil }
-            for entry in read {
-                let size = RecordHeader.size(payloadLength: entry.payload.count)
-                if whole > 0, bytes + size > bytesMax || entries.count >= entriesMax {
-                    return Array(entries[..<whole])
-                }
-                entries.append(entry)
-                bytes += size
-                if !entry.continues || entry.index == last { whole = entries.count }
+            for place in known..<entries.count {
+                bytes += RecordHeader.size(payloadLength: entries[place].payload.count)
+                let exceedsLimit = bytes > bytesMax || place >= entriesMax
+                if whole > 0, exceedsLimit { break reading }
+                if !entries[place].continues || entries[place].id.index == last { whole = place + 1 }
             }
-            next = next.advanced(by: read.count)
+            next = first.advanced(by: entries.count)
             chain = entries.last?.chain
         }
-        return Array(entries[..<whole])
+        entries.removeSubrange(whole...)
+        return entries
     }
 
     /// The next span to read. If the next entry is unreadable, throws if `needed` and otherwise returns an empty span.
-    private static func span(
+    static func span(
         from next: LogIndex,
         through last: LogIndex,
         bytesMax: Int,
@@ -174,65 +174,44 @@ extension SegmentedLog {
         after chain: ChainValue,
         noting notes: Bool = true
     ) throws(StorageError) -> [Entry]? {
-        var span = span
-        guard let (bytes, start) = try read(&span) else { return nil }
         var entries: [Entry] = []
-        entries.reserveCapacity(span.offsets.count)
+        return try decode(span, after: chain, noting: notes, into: &entries) ? entries : nil
+    }
+
+    /// Appends the span's entries. Returns false if one is corrupt.
+    private func decode(
+        _ span: RecordSpan,
+        after chain: ChainValue,
+        noting notes: Bool,
+        into entries: inout [Entry]
+    ) throws(StorageError) -> Bool {
+        var span = span
+        guard let bytes = try read(&span) else { return false }
+        if entries.isEmpty { entries.reserveCapacity(span.offsets.count) }
         var chain = chain
-        for (place, offset) in span.offsets.enumerated() {
-            let index = span.first.advanced(by: place)
-            guard let entry = Self.decode(bytes, from: start, at: Int(offset), of: index, span.file, after: chain)
-            else {
+        var index = span.first
+        for offset in span.offsets {
+            guard let entry = bytes.entry(index, at: Int(offset), after: chain) else {
                 if notes { note(corruptionAt: Int(offset), of: index, in: span.file) }
-                return nil
+                return false
             }
-            entries.append(entry)
             chain = entry.chain
+            entries.append(entry)
+            index = index.next
         }
-        return entries
+        return true
     }
 
     /// Like `RecordSpan.read`. After an I/O error, marks the unreadable entries as corrupt and returns nil.
-    private func read(_ span: inout RecordSpan) throws(StorageError) -> (bytes: [UInt8], origin: Int)? {
-        if case (let bytes?, let origin) = try span.read() { return (bytes, origin) }
+    func read(_ span: inout RecordSpan) throws(StorageError) -> SegmentBytes? {
+        if case (let bytes?, let origin) = try span.read() {
+            return SegmentBytes(bytes: bytes, origin: origin, key: span.file.header.key)
+        }
         for (place, offset) in span.offsets.enumerated() {
             let end = place + 1 < span.offsets.count ? Int(span.offsets[place + 1]) : span.end
             let bytes = try ignoring(\.isLostData, span.file.file.read(at: Int(offset), count: end - Int(offset)))
             if bytes == nil { note(corruptionAt: Int(offset), of: span.first.advanced(by: place), in: span.file) }
         }
         return nil
-    }
-
-    /// Decodes the entry at segment offset `offset` from `bytes`, which begin at segment offset `start`. Returns nil if
-    /// the entry is corrupt.
-    private static func decode(
-        _ bytes: [UInt8],
-        from start: Int,
-        at offset: Int,
-        of index: LogIndex,
-        _ segment: SegmentFile,
-        after chain: ChainValue
-    ) -> Entry? {
-        let position = offset - start
-        guard let header = RecordHeader.decode(bytes, at: position, key: segment.header.key, offset: offset),
-            case .entry(let kind) = header.kind, header.id.index == index, position + header.size <= bytes.count
-        else { return nil }
-        let payloadStart = position + RecordHeader.byteCount
-        let payload = bytes[payloadStart..<payloadStart + header.payloadLength]
-        guard header.vouches(for: payload, of: kind, after: chain) else { return nil }
-        return Entry(header, kind, payload)
-    }
-}
-
-extension Entry {
-    fileprivate init(_ header: RecordHeader, _ kind: Kind, _ payload: ArraySlice<UInt8>) {
-        self.init(
-            id: header.id,
-            kind: kind,
-            continues: header.continues,
-            payload: Array(payload),
-            chain: header.chain
-        )
-        payloadElsewhere = header.payloadElsewhere
     }
 }

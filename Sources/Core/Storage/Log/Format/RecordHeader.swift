@@ -112,6 +112,7 @@ struct RecordHeader: Hashable, Sendable {
 
     /// Whether the payload matches this record's chain value, given the previous entry's. An entry with an omitted
     /// payload is protected only by the header checksum.
+    @inline(__always)
     func vouches(for payload: ArraySlice<UInt8>, of kind: Entry.Kind, after previous: ChainValue) -> Bool {
         if payloadElsewhere { return payload.isEmpty && kind.holdsClientData }
         return chain == previous.extended(id: id, kind: kind, continues: continues, payload: payload)
