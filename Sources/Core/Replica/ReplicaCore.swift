@@ -106,6 +106,12 @@ package final class ReplicaCore: ReplicaComponent {
     /// Campaigns immediately. Called after this node has bootstrapped its cluster.
     package func campaign() { context.step(.campaign) }
 
+    /// Whether this node has yet to apply entries that its primary committed a while ago.
+    private var isCatchingUp: Bool {
+        guard context.node.role == .follower, let primary = context.node.leader else { return false }
+        return applier.appliedIndex < receiver.primaryProgress.goal(under: primary).rawValue
+    }
+
     package var metrics: ReplicaMetrics {
         ReplicaMetrics(
             leaderChanges: leaderChanges,
@@ -178,7 +184,9 @@ package final class ReplicaCore: ReplicaComponent {
         if snapshotOffers.check(peers) { drainReady() }
         if members.check() { drainReady() }
         skipper.check()
-        if retention.check(isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
+        if retention.check(isInstallingSnapshot: applier.isInstallingSnapshot, isCatchingUp: isCatchingUp) {
+            drainReady()
+        }
         if retention.lacksSpace, let successor = disk.chooseSuccessorForCompaction() {
             requests.transfer(to: successor) { _ in }
             drainReady()

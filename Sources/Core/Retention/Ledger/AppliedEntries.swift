@@ -15,6 +15,8 @@ struct AppliedEntries {
     private static let bytesPerUpdateMax = 16 << 20
     /// Changing one tally is worth it for this many bytes of new entries.
     private static let bytesPerTally = 2 << 10
+    /// The limit during a catch-up. It is half of what a `LedgerAdvance` can take.
+    private static let bytesPerCatchUpMax = 128 << 20
 
     mutating func append(_ entries: [Entry]) {
         if !entries.isEmpty, bytes < Self.bufferedBytesMax { runs.append(entries) }
@@ -28,5 +30,12 @@ struct AppliedEntries {
     func isWorthEarlyUpdate(revisiting tallies: Int) -> Bool {
         let worthwhileBytes = max(tallies * Self.bytesPerTally, Self.bufferedBytesMax / 2)
         return bytes >= min(worthwhileBytes, Self.bytesPerUpdateMax)
+    }
+
+    /// Whether a node that is catching up should collect more entries first, because each update changes so many
+    /// tallies that the ledger would take more CPU time than the transfer of the log.
+    func isTooSmallForCatchUp(revisiting tallies: Int) -> Bool {
+        let worthwhileBytes = min(tallies * Self.bytesPerTally, Self.bytesPerCatchUpMax)
+        return worthwhileBytes > Self.bytesPerUpdateMax && bytes < worthwhileBytes
     }
 }

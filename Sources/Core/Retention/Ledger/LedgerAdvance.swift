@@ -37,8 +37,6 @@ struct LedgerAdvance {
     /// The last message that each recipient may have lost to a limit.
     private var losses: [ExactText: UInt64] = [:]
 
-    /// The most bytes that one read of new entries takes.
-    private static let readStep = 1 << 20
     /// An advance may read this many times `tuning.readBytes`.
     private static let readsMax = 16
     /// A reclassification may list messages for `bytesMax` divided by this number.
@@ -141,23 +139,22 @@ struct LedgerAdvance {
         while next <= last {
             // The entries before the next slice must be read from the log.
             let lastOnDisk = slices.first?.first?.index.previous ?? last
-            let isInMemory = next > lastOnDisk
-            let entries =
-                try isInMemory
-                ? slices.removeFirst() : log.entries(from: next, through: lastOnDisk, bytesMax: Self.readStep)
-            // A slice can begin with entries that the ledger already has.
-            var id = next.rawValue
-            for entry in entries.drop(while: { $0.index < next }) {
-                try read(entry, id: id)
-                id += 1
+            guard next > lastOnDisk else {
+                next = try log.scan(next...lastOnDisk) { try read($0) }.next
+                continue
             }
-            next = LogIndex(id)
+            // A slice can begin with entries that the ledger already has.
+            for entry in slices.removeFirst().drop(while: { $0.index < next }) {
+                assert(entry.index == next, "the new entries are consecutive")
+                try read(entry)
+                next = next.next
+            }
         }
     }
 
     /// Charges a message, passes a directive or a carry to `effects`, and does both for a consumer record.
-    private mutating func read(_ entry: Entry, id: UInt64) throws {
-        assert(entry.index.rawValue == id, "the new entries are consecutive")
+    private mutating func read(_ entry: Entry) throws {
+        let id = entry.id.index.rawValue
         // An entry with `payloadElsewhere` has no content, as on a witness.
         let isStoredMessage = if case .command = entry.kind { !entry.payloadElsewhere } else { false }
         // The fast path: most messages are charged without being decoded.

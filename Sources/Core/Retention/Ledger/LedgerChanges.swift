@@ -19,16 +19,23 @@ struct LedgerChanges {
     /// A cache of the slots whose charges are plain, by a hash of the recipient. With it, most messages
     /// of a batch need no decoding. See `ChargeRules.isPlain`. Empty until it has a slot.
     private var plainSlots: [Int32] = []
-
     /// `plainSlots` has `2^bucketBits` elements. A recipient replaces an earlier one in the same bucket.
-    private static let bucketBits = 16
+    private let bucketBits: Int
+
+    /// With this many buckets for each tally, about one message in ten misses the cache.
+    private static let bucketsPerTally = 8
+    private static let bucketBitsRange = 16...20
     /// Marks an unused element of `plainSlots`.
     private static let noSlot: Int32 = -1
 
     /// - Parameter expectedCount: about how many tallies will change.
     init(talliesMax: Int, expectedCount: Int = 0) {
         self.talliesMax = talliesMax
-        if expectedCount > 0 { slots.reserveCapacity(expectedCount) }
+        let wantedBits = Int.bitWidth - (expectedCount * Self.bucketsPerTally).leadingZeroBitCount
+        bucketBits = min(max(wantedBits, Self.bucketBitsRange.lowerBound), Self.bucketBitsRange.upperBound)
+        guard expectedCount > 0 else { return }
+        slots.reserveCapacity(expectedCount)
+        tallies.reserveCapacity(expectedCount)
     }
 
     var count: Int { tallies.count }
@@ -65,15 +72,15 @@ struct LedgerChanges {
 
     /// Lets `addIfPlain` count the next messages of this recipient in this slot.
     mutating func markPlain(_ slot: Int, of recipient: ExactText) {
-        if plainSlots.isEmpty { plainSlots = Array(repeating: Self.noSlot, count: 1 << Self.bucketBits) }
-        plainSlots[Self.bucket(of: recipient.text.utf8)] = Int32(slot)
+        if plainSlots.isEmpty { plainSlots = Array(repeating: Self.noSlot, count: 1 << bucketBits) }
+        plainSlots[bucket(of: recipient.text.utf8)] = Int32(slot)
     }
 
     /// Counts a message that is not deleted, if an earlier one of its recipient was plain. Returns whether it did.
     mutating func addIfPlain(_ payload: [UInt8]) throws -> Bool {
         guard !plainSlots.isEmpty, let range = try Command.recipientRange(ofLasting: payload) else { return false }
         let name = payload[range]
-        let slot = Int(plainSlots[Self.bucket(of: name)])
+        let slot = Int(plainSlots[bucket(of: name)])
         guard slot != Int(Self.noSlot), var recipient = tallies[slot].key.ownRecipient?.text else { return false }
         // Another recipient may have the same hash.
         guard recipient.withUTF8({ $0.elementsEqual(name) }) else { return false }
@@ -83,7 +90,7 @@ struct LedgerChanges {
     }
 
     /// A position in `plainSlots`: the top bits of a cheap multiplicative hash.
-    private static func bucket(of name: some Sequence<UInt8>) -> Int {
+    private func bucket(of name: some Sequence<UInt8>) -> Int {
         let hash = name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 }
         return Int(hash >> (64 - bucketBits))
     }

@@ -34,6 +34,8 @@ final class UsageTracker: RetentionComponent {
     private var isNextRequested = false
     /// Whether a quota waits for the update in flight.
     private var isCurrentRequested = false
+    /// When the last update arrived.
+    private var updatedAt = Instant.zero
     /// When the last requested update arrived.
     private var refreshedAt: Instant?
     /// When the ledger last became incomplete.
@@ -50,6 +52,8 @@ final class UsageTracker: RetentionComponent {
 
     /// Bounds the work of `overdue` in one turn.
     private static let overdueMax = 2000
+    /// The longest that a catch-up delays an update. A trim may wait for the update, and the catch-up for that trim.
+    private static let catchUpDelayMax = Duration.seconds(5)
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
     private static let recountWait = Duration.seconds(1)
     /// A recount pauses like a scan of its bytes divided by this number, so it may use ten times as much CPU.
@@ -140,10 +144,21 @@ final class UsageTracker: RetentionComponent {
     }
 
     /// Begins an update if one is due.
-    func check() {
+    ///
+    /// - Parameter isCatchingUp: whether this node is a backup that is too far behind to be ready.
+    func check(isCatchingUp: Bool = false) {
         guard !isUpdating else { return }
-        let isFarBehind = applied.isWorthEarlyUpdate(revisiting: revisitedTallies)
-        if isDue || isNextRequested || isFarBehind || lacksCarry { begin() }
+        if isNextRequested || lacksCarry { return begin() }
+        if isCatchingUp, shouldCollectMore { return }
+        if isDue || applied.isWorthEarlyUpdate(revisiting: revisitedTallies) { begin() }
+    }
+
+    /// Whether a later and larger update would speed up a catch-up.
+    private var shouldCollectMore: Bool {
+        guard now.since(updatedAt) < Self.catchUpDelayMax, let ledger else { return false }
+        // Messages with deadlines each need memory in an update, so larger updates would only need more of it.
+        let hasFewDeadlines = ledger.deadlines.count < revisitedTallies
+        return hasFewDeadlines && applied.isTooSmallForCatchUp(revisiting: revisitedTallies)
     }
 
     private func begin() {
@@ -195,6 +210,7 @@ final class UsageTracker: RetentionComponent {
         let wasIdle = snapshot?.ledger.recount.isIdle ?? true
         let ledger = result.snapshot.ledger
         snapshot = result.snapshot
+        updatedAt = now
         revisitedTallies = result.revisitedTallies
         if isCurrentRequested { refreshedAt = now }
         if wasIdle, !ledger.recount.isIdle { recountBegan = now }
