@@ -31,10 +31,9 @@ struct IndexRow {
     var expires: Int64 { postings.reduce(0) { max($0, $1.expires) } }
     var hasPlain: Bool { postings.contains { $0.isPlain } }
 
-    /// The encoded postings, newest first, as LEB128 numbers: twice the distance from the previous id, plus one if the
+    /// Encodes the postings, newest first, as LEB128 numbers: twice the distance from the previous id, plus one if the
     /// traits differ from the previous message's. In that case, the XOR of the two follows.
-    var steps: [UInt8] {
-        var bytes: [UInt8] = []
+    func appendSteps(to bytes: inout [UInt8]) {
         var previous = Posting(id: last)
         for posting in postings.reversed() {
             let change = posting.traits ^ previous.traits
@@ -42,7 +41,6 @@ struct IndexRow {
             if change != 0 { bytes.append(leb128: change) }
             previous = posting
         }
-        return bytes
     }
 
     init(postings: ArraySlice<Posting>) {

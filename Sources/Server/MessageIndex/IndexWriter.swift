@@ -58,7 +58,7 @@ final class IndexWriter {
     func checkpoint() throws { try database.checkpoint() }
 
     private func insertRows(of messages: RecentMessages) throws {
-        let parties = try messages.names.map(isEmpty ? addParty : party)
+        let parties = try isEmpty ? addFirstParties(messages.names) : PartyIDs(messages.names.map(party))
         isEmpty = false
         for table in [IndexTable.received, .sent] { try messages.insert(into: table, of: database, parties: parties) }
         try messages.blocks.insert(into: database, party: party)
@@ -73,6 +73,18 @@ final class IndexWriter {
         let (applied, chain) = (Int64(bitPattern: position.index.rawValue), Int64(position.chain.rawValue))
         let replacement = try database.prepared("REPLACE INTO position VALUES (1, ?, ?, NULL)")
         try database.run(replacement, [.number(applied), .number(chain)])
+    }
+
+    private func addFirstParties(_ names: [ExactText]) throws -> PartyIDs {
+        let parties = PartyIDs(numbering: names)
+        var rows = BulkInsert(into: "party", columnCount: 2, of: database)
+        for position in parties.order {
+            rows.add(parties.ids[position])
+            rows.add(names[position].text)
+            try rows.endRow()
+        }
+        try rows.finish()
+        return parties
     }
 
     private func addParty(_ name: ExactText) throws -> Int64 {

@@ -15,40 +15,6 @@ package import TandemStorage
 ///
 /// One thread writes, and any thread may read concurrently.
 package final class MessageIndexStore: Sendable {
-    private struct State: Sendable {
-        /// The shards, oldest first and contiguous. Empty if no file can be used.
-        var parts: [IndexShard] = []
-        /// The messages that are not in the files yet.
-        var recent = RecentMessages(after: .start)
-        /// Retention has deleted the messages up to this index.
-        var forgotten: LogIndex = .zero
-        /// Corrupt shards. They are closed before their paths are reused, so that their readers never open the new
-        /// files.
-        var discarded: [IndexShard] = []
-        /// The latest loss, until `takeLoss` returns it.
-        var loss: IndexLoss?
-        var corruptionCount: Int = 0
-
-        mutating func record(_ loss: IndexLoss) {
-            self.loss = loss
-            if loss.isCorruption { corruptionCount += 1 }
-        }
-
-        /// Throws unless every message in this range of ids is indexed.
-        func require(after: LogIndex, through: UInt64) throws(StorageError) {
-            guard let first = parts.first, first.start <= after, recent.position.index.rawValue >= through else {
-                throw MessageIndexStore.building
-            }
-        }
-
-        mutating func discardParts(after loss: IndexLoss) {
-            record(loss)
-            discarded += parts
-            parts = []
-            recent = RecentMessages(after: .start)
-        }
-    }
-
     private let files: IndexFiles
     private let state: Mutex<State>
 
@@ -151,7 +117,11 @@ package final class MessageIndexStore: Sendable {
         let isFull = state.withLock {
             $0.recent.isFull(for: $0.parts.last, of: Self.entriesPerPart($0), isBurst: isBurst)
         }
-        if isFull { try write() }
+        if isFull, state.withLock({ $0.recent.isEnoughForShard }) {
+            try startShard()
+        } else if isFull {
+            try write()
+        }
         let isMade = state.withLock { state in
             guard !state.parts.isEmpty else { return false }
             precondition(
@@ -226,7 +196,7 @@ package final class MessageIndexStore: Sendable {
         }
     }
 
-    private static let building = StorageError(.unavailable, "The index is being rebuilt.")
+    static let building = StorageError(.unavailable, "The index is being rebuilt.")
 
     /// If one file is corrupt, discards all of them, so that the index is rebuilt.
     private func discard(_ part: IndexShard, after error: any Error) {

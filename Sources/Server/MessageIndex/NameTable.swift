@@ -21,9 +21,20 @@ struct NameTable: Sendable {
     }
 
     /// Adds a name if it is new, and returns its position in `names`.
-    mutating func insert(_ name: ExactText) -> Int32 {
+    mutating func insert(_ name: ExactText) -> Int32 { insert(name, hash: Self.hash(name)) }
+
+    /// Like `insert` for each name. A large table exceeds the processor's cache, so each step is a short loop of its
+    /// own, in which the cache misses overlap.
+    mutating func insert(contentsOf added: [ExactText]) -> [Int32] {
+        let mask = slots.count - 1
+        let hashes = added.map(Self.hash)
+        let guesses = hashes.map { slots[Int($0) & mask].place }
+        let guessedNames = guesses.map { $0 < 0 ? nil : names[Int($0)] }
+        return added.indices.map { guessedNames[$0] == added[$0] ? guesses[$0] : insert(added[$0], hash: hashes[$0]) }
+    }
+
+    private mutating func insert(_ name: ExactText, hash: UInt32) -> Int32 {
         if 2 * names.count == slots.count { grow() }
-        let hash = Self.hash(name)
         let index = probe(hash) { names[$0] == name }
         if slots[index].isEmpty {
             slots[index] = Slot(hash: hash, place: Int32(names.count))

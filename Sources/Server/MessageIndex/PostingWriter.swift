@@ -1,13 +1,11 @@
-/// Writes lists of postings as the rows of one table.
+/// Writes lists of postings as the rows of one table. Call `finish` after the last list.
 struct PostingWriter {
-    private let database: SQLiteConnection
-    private let insertion: SQLiteConnection.Statement
+    private var rows: BulkInsert
     private var encoder: PartnerColumn.Encoder
 
     /// - Parameter partners: the database id for each `Posting.partner`.
-    init(into table: String, of database: SQLiteConnection, partners: [Int64]) throws {
-        self.database = database
-        insertion = try database.prepared("INSERT INTO \(table) VALUES (?, ?, ?, ?, ?, ?)")
+    init(into table: String, of database: SQLiteConnection, partners: [Int64]) {
+        rows = BulkInsert(into: table, columnCount: 6, of: database)
         encoder = PartnerColumn.Encoder(parties: partners)
     }
 
@@ -15,12 +13,15 @@ struct PostingWriter {
     mutating func write(_ postings: [Posting], of party: Int64) throws {
         for start in stride(from: 0, to: postings.count, by: IndexRow.idsMax) {
             let row = IndexRow(postings: postings[start..<min(postings.count, start + IndexRow.idsMax)])
-            let plain = SQLiteConnection.Value.number(row.hasPlain ? 1 : 0)
-            let column = SQLiteConnection.Value.bytes(encoder.encode(row.postings))
-            try database.run(
-                insertion,
-                [.number(party), .number(row.last), .number(row.expires), plain, .bytes(row.steps), column]
-            )
+            rows.add(party)
+            rows.add(row.last)
+            rows.add(row.expires)
+            rows.add(row.hasPlain ? 1 : 0)
+            rows.addBytes { row.appendSteps(to: &$0) }
+            rows.addBytes { encoder.encode(row.postings, into: &$0) }
+            try rows.endRow()
         }
     }
+
+    mutating func finish() throws { try rows.finish() }
 }

@@ -73,6 +73,8 @@ struct RecentMessages: Sendable {
     /// The memory that a batch may take during a burst.
     private static let burstBytesMax: Int = 40 << 20
     private static let bytesPerName: Int = 64
+    /// The number of messages whose names are looked up together.
+    private static let lookupCount: Int = 512
 
     /// The last entry in the files.
     let start: IndexPosition
@@ -95,6 +97,10 @@ struct RecentMessages: Sendable {
     var count: Int { messages.count + blocks.sliceCount }
     var names: [ExactText] { table.names }
 
+    /// Whether a shard should end after these messages, because another write would rewrite most of its pages to add
+    /// comparatively few.
+    var isEnoughForShard: Bool { count >= 8 * Self.countMax }
+
     /// Whether the messages must be written before any more are added.
     ///
     /// A write costs about one row for each of its names. So a burst collects as much as the shard has space for.
@@ -113,26 +119,37 @@ struct RecentMessages: Sendable {
     /// Adds messages in order, skipping those that are already indexed.
     mutating func append(_ records: [IndexedMessage], blocks: [IndexedBlock] = [], through end: IndexPosition) {
         for block in blocks where block.index > position.index.rawValue { self.blocks.append(block) }
-        for record in records where record.id > position.index.rawValue {
-            var message = Message(id: record.id, expires: record.expiresMilliseconds)
-            if !record.sender.text.isEmpty { message.sender = link(record.sender, as: .sender) }
-            message.recipient = link(record.recipient, as: .recipient)
-            if let lane = record.lane {
-                message.lane = link(lane.indexName, as: .lane)
-                summarize(record, in: lane, key: Int64(message.recipient.name) << 32 | Int64(message.lane.name))
-            }
-            messages.append(message)
+        let new = partitionPoint(records.count) { records[$0].id > position.index.rawValue }..<records.count
+        for start in stride(from: new.lowerBound, to: new.upperBound, by: Self.lookupCount) {
+            append(records[start...].prefix(Self.lookupCount))
         }
         position = end
     }
 
-    /// Adds the next message to the list of a name.
-    private mutating func link(_ name: ExactText, as role: Role) -> Link {
-        let place = table.insert(name)
-        let next = messages.count
-        if Int(place) == lists.count { lists.append((List(), List())) }
-        if role == .sender { return lists[Int(place)].sent.append(next, name: place) }
-        return lists[Int(place)].received.append(next, name: place)
+    private mutating func append(_ records: ArraySlice<IndexedMessage>) {
+        let offset = messages.count - records.startIndex
+        for index in records.indices {
+            messages.append(Message(id: records[index].id, expires: records[index].expiresMilliseconds))
+        }
+        let sent = records.indices.filter { !records[$0].sender.text.isEmpty }
+        for (index, name) in zip(sent, addNames(sent.map { records[$0].sender })) {
+            messages[offset + index].sender = lists[Int(name)].sent.append(offset + index, name: name)
+        }
+        for (index, name) in zip(records.indices, addNames(records.indices.map { records[$0].recipient })) {
+            messages[offset + index].recipient = lists[Int(name)].received.append(offset + index, name: name)
+        }
+        let lanes = records.indices.compactMap { index in records[index].lane.map { (index: index, key: $0) } }
+        for ((index, lane), name) in zip(lanes, addNames(lanes.map { $0.key.indexName })) {
+            messages[offset + index].lane = lists[Int(name)].received.append(offset + index, name: name)
+            summarize(records[index], in: lane, key: Int64(messages[offset + index].recipient.name) << 32 | Int64(name))
+        }
+    }
+
+    /// Returns the positions of these names in `names`, and gives each new name empty lists.
+    private mutating func addNames(_ added: [ExactText]) -> [Int32] {
+        let places = table.insert(contentsOf: added)
+        lists += repeatElement((received: List(), sent: List()), count: table.names.count - lists.count)
+        return places
     }
 
     private mutating func summarize(_ record: IndexedMessage, in lane: LaneKey, key: Int64) {
@@ -242,21 +259,44 @@ struct RecentMessages: Sendable {
     }
 
     /// Writes a table's lists. That of recipients also has the lanes.
-    ///
-    /// - Parameter parties: the database id for each element of `names`.
-    func insert(into table: IndexTable, of database: SQLiteConnection, parties: [Int64]) throws {
-        var writer = try PostingWriter(into: table.rawValue, of: database, partners: parties)
+    func insert(into table: IndexTable, of database: SQLiteConnection, parties: PartyIDs) throws {
+        let (positions, ends) = sortedPositions(in: table, order: parties.order)
+        var writer = PostingWriter(into: table.rawValue, of: database, partners: parties.ids)
         var postings: [Posting] = []
-        // In the order of the keys, so that SQLite visits each page once.
-        for name in parties.indices.sorted(by: { parties[$0] < parties[$1] }) {
-            let newest = table == .sent ? lists[name].sent.newest : lists[name].received.newest
-            guard newest >= 0 else { continue }
-            let isLane = messages[Int(newest)].lane.name == name
-            let role: Role = table == .sent ? .sender : isLane ? .lane : .recipient
+        var start = 0
+        for name in parties.order where ends[name] > start {
             postings.removeAll(keepingCapacity: true)
-            postings += ListIterator(messages: messages, role: role, position: newest)
-            postings.reverse()
-            try writer.write(postings, of: parties[name])
+            for index in start..<Int(ends[name]) {
+                let message = messages[Int(positions[index])]
+                let isLane = message.lane.name == name
+                postings.append(message.posting(as: table == .sent ? .sender : isLane ? .lane : .recipient))
+            }
+            try writer.write(postings, of: parties.ids[name])
+            start = Int(ends[name])
         }
+        try writer.finish()
+    }
+
+    /// Groups the positions of the messages by name, with a counting sort. Following the links instead would wait for
+    /// one cache miss after another.
+    ///
+    /// - Returns: the groups in the given order of names, and the index at which each name's group ends.
+    private func sortedPositions(in table: IndexTable, order: [Int]) -> (positions: [Int32], ends: [Int32]) {
+        let roles: [Role] = table == .sent ? [.sender] : [.recipient, .lane]
+        var ends = [Int32](repeating: 0, count: lists.count)
+        var total: Int32 = 0
+        for name in order {
+            ends[name] = total
+            total += list(of: Int32(name), as: roles[0]).count
+        }
+        var positions = [Int32](repeating: 0, count: Int(total))
+        for position in messages.indices {
+            for role in roles where messages[position][role].isSet {
+                let name = Int(messages[position][role].name)
+                positions[Int(ends[name])] = Int32(position)
+                ends[name] += 1
+            }
+        }
+        return (positions, ends)
     }
 }

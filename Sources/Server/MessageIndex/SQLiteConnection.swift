@@ -16,6 +16,13 @@ final class SQLiteConnection {
         case bytes([UInt8])
     }
 
+    /// A value whose bytes are a range of a shared buffer, so that neither Swift nor SQLite allocates memory for it.
+    enum BufferedValue {
+        case number(Int64)
+        case text(Range<Int>)
+        case bytes(Range<Int>)
+    }
+
     /// The current row of a statement. It and its bytes are valid only until the next row.
     struct Columns {
         fileprivate let statement: OpaquePointer?
@@ -85,6 +92,18 @@ final class SQLiteConnection {
         }
     }
 
+    /// Runs a statement that returns no rows.
+    func run(_ statement: Statement, _ arguments: ArraySlice<BufferedValue>, in buffer: [UInt8]) throws {
+        try buffer.withUnsafeBytes { buffer in
+            // SQLite must not keep pointers into the buffer.
+            defer { sqlite3_clear_bindings(statement.handle) }
+            for (position, argument) in zip(Int32(1)..., arguments) {
+                try check(bind(argument, in: buffer.assumingMemoryBound(to: CChar.self), to: statement, position))
+            }
+            try run(statement, EmptyCollection())
+        }
+    }
+
     func transaction<Result>(_ body: () throws -> Result) throws -> Result {
         try execute("BEGIN IMMEDIATE")
         do {
@@ -108,6 +127,21 @@ final class SQLiteConnection {
         case .number(let number): sqlite3_bind_int64(statement.handle, position, number)
         case .text(let text): sqlite3_bind_text(statement.handle, position, text, Int32(text.utf8.count), copy)
         case .bytes(let bytes): sqlite3_bind_blob(statement.handle, position, bytes, Int32(bytes.count), copy)
+        }
+    }
+
+    private func bind(
+        _ value: BufferedValue,
+        in buffer: UnsafeBufferPointer<CChar>,
+        to statement: Statement,
+        _ position: Int32
+    ) -> Int32 {
+        switch value {
+        case .number(let number): sqlite3_bind_int64(statement.handle, position, number)
+        case .text(let range):
+            sqlite3_bind_text(statement.handle, position, buffer.extracting(range).baseAddress, Int32(range.count), nil)
+        case .bytes(let range):
+            sqlite3_bind_blob(statement.handle, position, buffer.extracting(range).baseAddress, Int32(range.count), nil)
         }
     }
 

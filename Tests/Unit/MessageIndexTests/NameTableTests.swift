@@ -17,4 +17,13 @@ final class NameTableTests: XCTestCase {
         }
         XCTAssertEqual(table.names, names)
     }
+
+    func testBatchGetsTheSameIndexesAsSingleNames() {
+        var single = NameTable()
+        var batched = NameTable()
+        for batch in 1...10 {
+            let names = (0..<300).map { ExactText("recipient-\($0 * $0 % (97 * batch))") }
+            XCTAssertEqual(batched.insert(contentsOf: names), names.map { single.insert($0) })
+        }
+    }
 }

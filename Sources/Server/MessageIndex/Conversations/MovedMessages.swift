@@ -43,10 +43,11 @@ struct MovedMessages: Sendable {
         let recipients = try parties(of: received, as: .recipient)
         let senders = try parties(of: sent, as: .sender)
         for (lists, parties, partners) in [(received, recipients, senders), (sent, senders, recipients)] {
-            var writer = try PostingWriter(into: "moved", of: database, partners: partners)
+            var writer = PostingWriter(into: "moved", of: database, partners: partners)
             for (postings, party) in zip(lists, parties) {
                 try writer.write(postings.sorted { $0.id < $1.id }, of: party)
             }
+            try writer.finish()
         }
     }
 }

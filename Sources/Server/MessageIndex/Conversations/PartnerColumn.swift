@@ -32,28 +32,25 @@ struct PartnerColumn {
         /// With the same index, the partner's position in the current row; -1 if it is not in that row.
         private var positions: [Int16]
         private var distinct: [Int] = []
-        private var bytes: [UInt8] = []
 
         init(parties: [Int64]) {
             self.parties = [0] + parties
             positions = [Int16](repeating: -1, count: parties.count + 1)
         }
 
-        mutating func encode(_ postings: ArraySlice<Posting>) -> [UInt8] {
+        mutating func encode(_ postings: ArraySlice<Posting>, into bytes: inout [UInt8]) {
             assert(postings.count <= Int(UInt8.max) + 1, "a position takes one byte")
             distinct.removeAll(keepingCapacity: true)
             for posting in postings where positions[Int(posting.partner) + 1] < 0 {
                 positions[Int(posting.partner) + 1] = Int16(distinct.count)
                 distinct.append(Int(posting.partner) + 1)
             }
-            bytes.removeAll(keepingCapacity: true)
             bytes.append(leb128: UInt64(distinct.count))
             for partner in distinct { bytes.append(leb128: UInt64(parties[partner])) }
             if distinct.count > 1, distinct.count < postings.count {
                 for posting in postings { bytes.append(UInt8(positions[Int(posting.partner) + 1])) }
             }
             for partner in distinct { positions[partner] = -1 }
-            return bytes
         }
     }
 }

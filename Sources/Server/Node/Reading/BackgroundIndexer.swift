@@ -184,27 +184,25 @@ final class BackgroundIndexer: Sendable {
             waitForBatch(after: position)
             let from = max(position, log.summary.base.index).next
             let through = min(appliedIndex, from.advanced(by: Self.batchEntries - 1))
-            var entries = offered.take(from: from, through: through)
-            if entries.isEmpty { entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes) }
+            guard from <= through else { return }
+            let batch = try batch(of: from...through)
             // Start a new file at an erasure, because erasures delete whole files. Do the same after a snapshot, which
             // may have skipped an erasure.
-            if let first = entries.first, Self.beginsErasure(first) || (position > .zero && position.next < from) {
-                try view.startShard()
-            }
-            if let next = entries.dropFirst().firstIndex(where: Self.beginsErasure) { entries.removeSubrange(next...) }
-            guard let last = entries.last else { return }
-            var records: [IndexedMessage] = []
-            var blocks: [IndexedBlock] = []
-            records.reserveCapacity(entries.count)
-            for index in entries.indices {
-                if let record = try Self.record(entries[index]) {
-                    records.append(record)
-                } else if entries[index].kind == .record, Carry.isCarry(entries[index].payload) {
-                    blocks.append(try IndexedBlock(payload: entries[index].payload, at: entries[index].index.rawValue))
-                }
-            }
-            try view.feed(records, blocks: blocks, through: last.index, chain: last.chain, isBurst: isBurst)
+            let followsSnapshot = position > .zero && position.next < from
+            if batch.beginsErasure || followsSnapshot { try view.startShard() }
+            let end = batch.end
+            try view.feed(batch.messages, blocks: batch.blocks, through: end.index, chain: end.chain, isBurst: isBurst)
         }
+    }
+
+    /// Collects a prefix of the range, from memory if the replica has offered those entries.
+    private func batch(of range: ClosedRange<LogIndex>) throws -> IndexBatch {
+        var batch = IndexBatch(capacity: range.count)
+        let entries = offered.take(from: range.lowerBound, through: range.upperBound)
+        for index in entries.indices { try batch.add(entries[index]) }
+        if entries.isEmpty { try log.scan(range, bytesMax: Self.batchBytes) { try batch.add($0) } }
+        assert(range.contains(batch.end.index), "a batch has at least one entry")
+        return batch
     }
 
     /// Writes and syncs the index if that is due. Returns whether a burst of messages defers its next write.
@@ -215,7 +213,7 @@ final class BackgroundIndexer: Sendable {
         let isPausing = writeSchedule.withLock {
             $0.defersWrite(written: written, needsWrite: needsWrite, at: Clocks.monotonic())
         }
-        let isBurst = isPausing || log.isFar(from: position, to: appliedIndex)
+        let isBurst = isPausing || isCatchingUp.load(ordering: .relaxed) || log.isFar(from: position, to: appliedIndex)
         let firstAtRisk = view.unsyncedEntries?.lowerBound ?? written.next
         if firstAtRisk <= position, log.bytes(of: firstAtRisk...position) > Self.shardBytesMax {
             try view.startShard()
@@ -280,13 +278,5 @@ final class BackgroundIndexer: Sendable {
         isCatchingUp.store(lacksCatchUp, ordering: .relaxed)
         isRebuilding.store(lacksCatchUp || log.isFar(from: position, to: end), ordering: .relaxed)
         isFarBehind.store(log.isFar(from: position, to: applied), ordering: .relaxed)
-    }
-
-    private static func beginsErasure(_ entry: Entry) -> Bool {
-        entry.kind == .directive && Directive.beginsErasure(entry.payload)
-    }
-
-    @inline(__always) private static func record(_ entry: Entry) throws -> IndexedMessage? {
-        entry.kind == .command ? try IndexedMessage(payload: entry.payload, id: entry.index.rawValue) : nil
     }
 }

@@ -1,0 +1,34 @@
+import Messaging
+import TandemMessageIndex
+import TandemRaft
+
+/// What the message index needs from consecutive entries. Only the first entry of a batch may begin an erasure.
+struct IndexBatch {
+    private(set) var messages: [IndexedMessage] = []
+    private(set) var blocks: [IndexedBlock] = []
+    /// The last entry of the batch.
+    private(set) var end = IndexPosition.start
+    private(set) var beginsErasure = false
+    /// Whether an erasure follows, so that the remaining entries belong to the next batch.
+    private var isClosed = false
+
+    init(capacity: Int) { messages.reserveCapacity(capacity) }
+
+    @inline(__always) mutating func add(_ entry: Entry) throws {
+        guard !isClosed else { return }
+        let index = entry.id.index
+        switch entry.kind {
+        case .command:
+            guard let message = try IndexedMessage(payload: entry.payload, id: index.rawValue) else { break }
+            messages.append(message)
+        case .record where Carry.isCarry(entry.payload):
+            blocks.append(try IndexedBlock(payload: entry.payload, at: index.rawValue))
+        case .directive where Directive.beginsErasure(entry.payload):
+            isClosed = end != .start
+            guard !isClosed else { return }
+            beginsErasure = true
+        case .record, .directive, .membership, .noop: break
+        }
+        end = IndexPosition(index: index, chain: entry.chain)
+    }
+}
