@@ -2,6 +2,7 @@
 
 import collections
 import concurrent.futures
+import contextlib
 import dataclasses
 import operator
 import pathlib
@@ -25,6 +26,8 @@ LATEST_PAGE = "/messages?recipient=reader%d&order=desc&limit=10"
 # The page holds the first message and is searched from the end of the log, so it needs a nearly complete index.
 OLDEST_PAGE = "/messages?recipient=first&order=desc&consistency=stale"
 POLL_SECONDS = 0.02
+# Each poll costs the node CPU time, so a long recovery is polled at intervals of this share of its duration so far.
+POLL_PRECISION = 0.01
 # A page that the index can't serve scans the log. Such requests take at most this share of the time.
 PAGE_POLL_SHARE = 0.1
 STEADY_CONNECTIONS = 4
@@ -77,6 +80,14 @@ class Cluster(Tandem):
         missing = total - self.status(self.url)["messages"]
         data.in_parallel(self.url, round(missing / data.BATCH), send_batch, threads=3)
 
+    def warm(self, name: str) -> None:
+        """Reads a node's files into the page cache. Some virtual machines evict idle pages despite free memory."""
+        for path in (self.folder / name).rglob("*"):
+            # The node may replace a derived file meanwhile.
+            with contextlib.suppress(FileNotFoundError, IsADirectoryError), path.open("rb") as file:
+                while file.read(1 << 20):
+                    pass
+
     def kill_backup(self) -> None:
         self.processes[self.backup].kill()
         self.processes[self.backup].wait()
@@ -102,6 +113,7 @@ class Cluster(Tandem):
 
         def is_serving() -> bool:
             nonlocal log_seconds, memory_bytes, next_page
+            time.sleep(POLL_PRECISION * (time.monotonic() - start))
             memory_bytes = max(memory_bytes, anonymous_memory(self.processes[self.backup].pid))
             if log_seconds is None:
                 if self.status(url).get("lastIndex", 0) < last_index:
@@ -149,19 +161,19 @@ def send_steadily(url: str, due: float, is_done: threading.Event) -> list[float]
     return latencies
 
 
-def p99_during_replacement(cluster: Cluster) -> float:
-    """The 99th percentile of the latency of sends, in seconds."""
+def replace_under_load(cluster: Cluster) -> tuple[Recovery, float]:
+    """Also returns the 99th percentile of the latency of sends, in seconds."""
     cluster.erase_backup()
     is_done = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(STEADY_CONNECTIONS) as pool:
         starts = [time.monotonic() + number / STEADY_RATE for number in range(STEADY_CONNECTIONS)]
         senders = [pool.submit(send_steadily, cluster.url, start, is_done) for start in starts]
         try:
-            cluster.rejoin()
+            recovery = cluster.rejoin()
         finally:
             is_done.set()
     latencies = sorted(latency for sender in senders for latency in sender.result())
-    return latencies[len(latencies) * 99 // 100]
+    return recovery, latencies[len(latencies) * 99 // 100]
 
 
 def measure(cluster: Cluster, rounds: int, seconds: int) -> Figures:
@@ -169,24 +181,24 @@ def measure(cluster: Cluster, rounds: int, seconds: int) -> Figures:
     figures: Figures = collections.defaultdict(list)
     for _ in range(rounds):
         cluster.settle()
+        cluster.warm(cluster.primary)
         pages = loads.reads(cluster.url, LATEST_PAGE, 0, RECIPIENTS - 1, CLIENTS, seconds)
         figures["a recipient's latest 10, pages/s"].append(pages.rate)
     for _ in range(rounds):
         cluster.settle()
         gigabytes = cluster.status(cluster.url)["storage"]["bytes"] / 1e9
-        cluster.erase_backup()
-        replacement = cluster.rejoin()
+        cluster.warm(cluster.primary)
+        replacement, p99 = replace_under_load(cluster)
         figures["log with its preallocated space, GB"].append(gigabytes)
         figures["replacement, until it has the log: s"].append(replacement.log_seconds)
         figures["replacement, until it has the log: s/GB"].append(replacement.log_seconds / gigabytes)
         figures["replacement, until it serves a page: s"].append(replacement.page_seconds)
         figures["replacement, until it serves a page: s/GB"].append(replacement.page_seconds / gigabytes)
         figures["replacement: peak RssAnon, MB"].append(replacement.memory_bytes / 1e6)
+        figures[f"replacement: p99 of {STEADY_RATE} sends/s, ms"].append(p99 * 1000)
     for _ in range(rounds):
         cluster.settle()
-        figures[f"replacement under {STEADY_RATE} sends/s: p99, ms"].append(p99_during_replacement(cluster) * 1000)
-    for _ in range(rounds):
-        cluster.settle()
+        cluster.warm(cluster.backup)
         figures["single sends, messages/s"].append(loads.tandem(cluster.url, CLIENTS, seconds).rate)
         figures["restart after kill -9, until it serves a page: s"].append(cluster.restart_backup().page_seconds)
     return figures

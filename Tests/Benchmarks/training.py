@@ -6,17 +6,20 @@ Usage: training.py INSTRUMENTED_PROGRAM
 
 import json
 import pathlib
+import shutil
 import sys
 import tempfile
 
 import data
 import loads
+from history import is_ready
 from security import Plain, Secured
 from servers import Failure, Tandem, wait_until_idle
 
 # Apart from the benchmarks' ports, so that both can run.
 PORT = 14900
 STOP_SECONDS_MAX = 60
+CATCH_UP_SECONDS_MAX = 300
 STREAMS = 100
 GROUPS = 1000
 
@@ -27,11 +30,12 @@ class Patient(Plain):
     def launch(self, name: str, *flags: str) -> None:
         super().launch(name, "--election-timeout=3s", *flags)
 
-    def stop(self) -> None:
-        """A node writes its profile only if it exits normally."""
-        for process in self.processes.values():
+    def stop(self, *names: str) -> None:
+        """Stops these nodes, or all. A node writes its profile only if it exits normally."""
+        stopping = {name: self.processes[name] for name in names or self.processes}
+        for process in stopping.values():
             process.terminate()
-        for name, process in self.processes.items():
+        for name, process in stopping.items():
             if status := process.wait(STOP_SECONDS_MAX):
                 raise Failure(f"node {name} exited with status {status}")
 
@@ -45,6 +49,20 @@ def read_pages(cluster: Patient) -> None:
     wait_until_idle(cluster)
     loads.reads(cluster.url, data.LATEST_PAGE, 0, data.READERS - 1, clients=64, seconds=4)
     loads.reads(cluster.url, "/messages?limit=100&after=%d", 0, data.READER_MESSAGES, clients=8, seconds=1)
+
+
+def catch_up(cluster: Patient) -> None:
+    """Replaces a backup node, and then restarts it."""
+    name = next(name for name in cluster.urls if name != cluster.primary)
+    url = cluster.urls[name]
+    cluster.stop(name)
+    shutil.rmtree(cluster.folder / name)
+    cluster.members = [f"--join={cluster.url}"]
+    cluster.launch(name, "--rejoin")
+    cluster.wait(lambda: is_ready(url), CATCH_UP_SECONDS_MAX, pause=0.5)
+    cluster.stop(name)
+    cluster.launch(name)
+    cluster.wait(lambda: is_ready(url), CATCH_UP_SECONDS_MAX, pause=0.5)
 
 
 def send(cluster: Patient) -> None:
@@ -79,6 +97,7 @@ def work(cluster: Patient, programs: loads.Programs) -> None:
 def train(programs: loads.Programs) -> None:
     with Patient(port=PORT) as cluster:
         read_pages(cluster)
+        catch_up(cluster)
         send(cluster)
         stream(cluster, programs)
         work(cluster, programs)
