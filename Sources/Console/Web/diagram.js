@@ -2,6 +2,7 @@
 import { request } from "./api.js"
 import { h } from "./dom.js"
 import { age, compact, count, duration, offset } from "./format.js"
+import { LAG_MAX, isJoining } from "./monitor.js"
 import { may } from "./session.js"
 import { badge, button, confirmAndPerform, fact } from "./widgets.js"
 
@@ -15,18 +16,27 @@ const ROLES = { voter: "Backup", learner: "Learner", witness: "Witness" }
 export function diagram(monitor) {
   const primary = monitor.members.find(({ id }) => id === monitor.status?.leader?.id)
   const others = monitor.members.filter((member) => member !== primary)
-  const root = primary ? node(primary, monitor) : h("div", "node bad",
-    h("h3", "toned", "No primary"), h("p", "muted", "Writes resume when a majority of the voters elects one."))
+  const root = primary ? node(primary, monitor) : missingPrimary(monitor)
   if (!others.length) return h("div", "diagram single", root)
   return h("div", "diagram", root, h("div", "stem"), h("ol", "", ...others.map((member) =>
     h("li", { "data-key": member.id }, primary ? link(member) : h("div", "link neutral"), node(member, monitor)))))
+}
+
+/** @param {Monitor} monitor */
+function missingPrimary({ status }) {
+  if (status?.catchUp && isJoining(status)) {
+    return h("div", "node neutral", h("h3", "clip", `${status.node.id} is joining`), catchUp(status.catchUp),
+      h("p", "muted", "To see the current members, open the console of another node."))
+  }
+  return h("div", "node bad",
+    h("h3", "toned", "No primary"), h("p", "muted", "Writes resume when a majority of the voters elects one."))
 }
 
 /** @param {Member} member */
 function link({ reachable, stalled, lagEntries }) {
   const [tone, label] = reachable === false ? ["bad", "no contact"]
     : lagEntries === null ? ["neutral", "lag unknown"]
-    : [stalled || lagEntries > 1000 ? "warn" : "good", lagEntries ? `${compact(lagEntries)} behind` : "in sync"]
+    : [stalled || lagEntries > LAG_MAX ? "warn" : "good", lagEntries ? `${compact(lagEntries)} behind` : "in sync"]
   return h("div", `link ${tone}`, h("small", "", label))
 }
 
@@ -37,12 +47,14 @@ function node({ id, url, kind, reachable, stalled, matchIndex, roundTripMs, cloc
   const [isPrimary, isDown] = [id === leader?.id, reachable === false]
   const canLead = leader && kind === "voter" && !isPrimary && !isDown && !stalled && !monitor.isOffline
   const tone = isPrimary ? "accent" : "neutral"
+  const secondsToCopy = own ? null : monitor.secondsToCopy(id)
   return h("article", { class: `node ${isDown || stalled ? "bad" : tone}`, "data-key": id, "aria-label": `Node ${id}` },
     h("div", "row", h("h3", "clip", id), badge(tone, isPrimary ? "Primary" : ROLES[kind] ?? kind),
       (isDown || !!stalled) && badge("bad", stalled ? "Stalled" : "Unreachable"),
       canLead && may("admin") && button("Make primary", () => transfer(id), "small end")),
     h("small", { class: "clip", title: url }, url.replace(/^\w+:\/\//, ""), own && ` · v${own.node.version}`),
     own?.catchUp && catchUp(own.catchUp),
+    secondsToCopy !== null && h("small", "toned warn", `Catching up: copying, about ${age(secondsToCopy)} left`),
     h("dl", "",
       fact("Log index", count(matchIndex || own?.lastIndex)),
       fact("Round trip", duration(isDown ? null : roundTripMs)),

@@ -40,6 +40,11 @@ import { may } from "./session.js"
 /** @typedef {{url: string, status: Status, time: number}} Report */
 /** @typedef {{time: number, tone: import("./widgets.js").Tone, text: string}} ClusterEvent */
 
+/** A lag of more entries than this is not ordinary. */
+export const LAG_MAX = 1000
+/** How many milliseconds a lag must have been shrinking before it counts as a catch-up. */
+const CATCH_UP_MIN = 3000
+
 /** Nodes allow cross-origin requests from each other's pages, but not from a proxy's or a tunnel's. */
 const isDirect = document.documentElement.dataset.member === location.host
 
@@ -51,6 +56,14 @@ const isDirect = document.documentElement.dataset.member === location.host
 function byAuthority({ status: a }, { status: b }) {
   const rank = (/** @type {Status} */ status) => ["learner", "backup", "primary"].indexOf(status.role)
   return b.cluster.epoch - a.cluster.epoch || b.term - a.term || rank(b) - rank(a)
+}
+
+/**
+ * Whether the node follows a primary that its part of the log does not list yet.
+ * @param {Status} status
+ */
+export function isJoining({ leader, catchUp, problems }) {
+  return !leader && !!catchUp && !problems.some(({ name }) => name === "no-primary")
 }
 
 /** Dispatches `change` about once a second. */
@@ -71,6 +84,8 @@ export class Monitor extends EventTarget {
     this.status = undefined
     /** @type {Member[]} */
     this.members = []
+    /** @type {Map<string, {entries: number, time: number}>} By node ID: the peak of its current lag. */
+    this.peakLags = new Map()
     /** @type {ClusterEvent[]} Newest first. */
     this.events = []
     this.history = new History()
@@ -142,11 +157,34 @@ export class Monitor extends EventTarget {
     if (this.status) this.logMemberChanges(members)
     const primary = status.leader?.id
     if (!this.status || primary !== this.status.leader?.id) {
-      if (!primary) this.log("bad", "The cluster has no primary")
+      if (isJoining(status)) this.log("neutral", `Node ${status.node.id} is copying the log`)
+      else if (!primary) this.log("bad", "The cluster has no primary")
       else this.log("accent", `Node ${primary} ${this.status ? "became" : "is"} primary in term ${status.term}`)
     }
     this.status = status
     this.members = members
+    for (const member of members) this.recordLag(member)
+  }
+
+  /** @param {Member} member */
+  recordLag({ id, lagEntries, reachable, stalled }) {
+    const entries = reachable && !stalled ? lagEntries ?? 0 : 0
+    const peak = this.peakLags.get(id)?.entries ?? 0
+    if (entries <= LAG_MAX) this.peakLags.delete(id)
+    else if (entries > peak) this.peakLags.set(id, { entries, time: performance.now() })
+  }
+
+  /**
+   * The seconds until a member has the log, from the lag that the primary reports; null unless that lag is shrinking.
+   * The browser can't ask the member itself through a proxy, or before the member knows the node that served this page.
+   * @param {string} id
+   */
+  secondsToCopy(id) {
+    const peak = this.peakLags.get(id)
+    const lag = this.members.find((member) => member.id === id)?.lagEntries
+    if (!peak || !lag || lag >= peak.entries) return null
+    const elapsed = performance.now() - peak.time
+    return elapsed < CATCH_UP_MIN ? null : Math.ceil(elapsed / 1000 * lag / (peak.entries - lag))
   }
 
   /** @param {Member[]} members */

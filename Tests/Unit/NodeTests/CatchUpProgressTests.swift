@@ -57,6 +57,14 @@ final class CatchUpProgressTests: XCTestCase {
         XCTAssertEqual(goal(at: 9, primaryCommit: 950, isReady: false), 950)
     }
 
+    func testGoalOutlastsThePrimaryUntilAnotherOneSetsIt() {
+        XCTAssertEqual(goal(at: 0, primaryCommit: 900, isReady: false), 900)
+        XCTAssertEqual(goal(at: 1, primaryCommit: 0, isReady: false), 900)
+        XCTAssertEqual(goal(at: 2, primaryCommit: 800, isReady: false), 800)
+        status.role = .leader
+        XCTAssertNil(goal(at: 3, primaryCommit: 0, isReady: false))
+    }
+
     private func goal(at second: Int, primaryCommit: UInt64, isReady: Bool) -> UInt64? {
         status.isReady = isReady
         detector.update(&status, primaryCommit: primaryCommit, contact: Instant.zero + .seconds(second))

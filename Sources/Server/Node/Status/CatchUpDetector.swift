@@ -6,6 +6,8 @@ import TandemRaft
 struct CatchUpDetector {
     private var isCatchingUp = true
     private var lastContact: Instant?
+    /// The last commit index that a primary reported. It remains the goal while there is no primary.
+    private var lastPrimaryCommit: UInt64 = 0
 
     /// A failover is usually shorter than this.
     private static let absenceMin = Duration.seconds(3)
@@ -21,7 +23,8 @@ struct CatchUpDetector {
             lastContact = max(contact, lastContact ?? contact)
         }
         if status.isReady { isCatchingUp = false }
-        let goal = max(primaryCommit, status.commitIndex)
+        if primaryCommit > 0 || status.role == .leader { lastPrimaryCommit = primaryCommit }
+        let goal = max(lastPrimaryCommit, status.commitIndex)
         status.catchUpGoal = isCatchingUp && status.appliedIndex < goal ? goal : nil
     }
 }

@@ -38,6 +38,7 @@ extension ReplicaCore {
         published.leader = status.leader.flatMap { leader in
             context.node.membership[leader].map { Primary(id: leader, url: peers.address(of: $0)) }
         }
+        published.unlistedPrimary = published.leader == nil ? status.leader : nil
         published.members = context.node.membership.members.map { member(status, $0, leaderContact) }
         published.areMembersSettled = status.membershipIndex <= status.commit
         published.storageBytes = UInt64(context.directory.log.storedBytes)

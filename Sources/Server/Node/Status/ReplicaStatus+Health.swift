@@ -10,6 +10,7 @@ extension ReplicaStatus {
     ///   - reachesPrimary: false if this node can't forward requests.
     package func verdict(reported: HealthVerdict? = nil, reachesPrimary: Bool = true) -> HealthVerdict {
         if let outage = ownOutage { return addingProblems(to: HealthVerdict(.unavailable, outage)) }
+        if let joinOutage { return HealthVerdict(.unavailable, joinOutage) }
         guard let primary = leader?.id else {
             let needs = "\(quorumText), including one with the newest messages"
             return HealthVerdict(.unavailable, "no primary is known; an election needs \(needs)")
@@ -18,6 +19,12 @@ extension ReplicaStatus {
             return HealthVerdict(.unavailable, "\(nodeID) can't reach the primary, \(primary)")
         }
         return addingProblems(to: role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary))
+    }
+
+    /// Why a node that follows a primary can't forward requests to it yet.
+    package var joinOutage: String? {
+        guard let primary = unlistedPrimary, catchUpGoal != nil else { return nil }
+        return "\(nodeID) is still copying the log from the primary, \(primary); use another node"
     }
 
     /// What a primary reports to the other members. It omits `ok` only if they take its silence for that.

@@ -77,6 +77,8 @@ package struct ReplicaStatus: Sendable {
     package var isRestarting = false
     package var term: UInt64 = 0
     package var leader: Primary?
+    /// The primary, if this node follows it but has yet to copy the entry that made it a member. `leader` is nil then.
+    package var unlistedPrimary: NodeID?
     package var lastIndex: UInt64 = 0
     package var lastTerm: UInt64 = 0
     /// See `RaftNode.lastRecoverable`.

@@ -9,7 +9,7 @@ extension ReplicaStatus {
             .init(name: "formed", failure: startFailure),
             .init(name: "whole", failure: logFailure),
             .init(name: "indexed", failure: isIndexing ? "the message index is being rebuilt" : nil),
-            .init(name: "leader", failure: leader == nil ? "no primary is known" : linkFailure),
+            .init(name: "leader", failure: leader == nil ? joinOutage ?? "no primary is known" : linkFailure),
             .init(name: "caught-up", failure: lagFailure),
         ]
     }
