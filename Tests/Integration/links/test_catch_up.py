@@ -2,7 +2,7 @@
 
 import re
 
-from harness import TANDEM, wait_for_http, wait_until
+from harness import TANDEM, kill, wait_for_http, wait_until
 from slow_links import Network
 
 
@@ -34,3 +34,18 @@ def test_a_joining_node_reports_its_progress_until_it_is_up_to_date(sandbox):
     network.link("a", "b")
     wait_until("readiness", joining.is_ready)
     wait_until("the end of the catch-up", lambda: joining.status()["catchUp"] is None)
+
+
+def test_a_node_that_loses_its_primary_says_that_its_copy_is_incomplete(sandbox):
+    network = Network(sandbox, "ab", "--election-timeout=1s")
+    [primary] = network.start("a")
+    for _ in range(40):
+        primary.send(*["x" * 4000] * 250)
+    network.link("a", "b", bytes_per_second=2_000_000)
+    joining = network.launch("b", "--join", primary.url, "--learner")
+    wait_for_http(f"http://{joining.address}/livez")
+    wait_until("the first batch", lambda: joining.status()["lastIndex"] > 250)
+
+    kill(primary.process)
+    wait_until("the warning", lambda: "This node lacks at least" in str(joining.status()["problems"]))
+    assert joining.status()["catchUp"]["stage"] == "copying"

@@ -59,10 +59,29 @@ final class CatchUpProgressTests: XCTestCase {
 
     func testGoalOutlastsThePrimaryUntilAnotherOneSetsIt() {
         XCTAssertEqual(goal(at: 0, primaryCommit: 900, isReady: false), 900)
+        status.problems = [.init(name: .noPrimary, detail: "")]
         XCTAssertEqual(goal(at: 1, primaryCommit: 0, isReady: false), 900)
+        status.problems = []
         XCTAssertEqual(goal(at: 2, primaryCommit: 800, isReady: false), 800)
         status.role = .leader
         XCTAssertNil(goal(at: 3, primaryCommit: 0, isReady: false))
+    }
+
+    func testRemovedNodeIsNotCatchingUp() {
+        XCTAssertEqual(goal(at: 0, primaryCommit: 900, isReady: false), 900)
+        status.problems = [.init(name: .notAMember, detail: "")]
+        XCTAssertNil(goal(at: 1, primaryCommit: 0, isReady: false))
+    }
+
+    func testOnlyAnIncompleteNodeWarnsAgainstItsPromotion() {
+        status.problems = [.init(name: .noPrimary, detail: "")]
+        status.catchUpGoal = 900
+        status.lastIndex = 900
+        status.warnAgainstPromotionIfIncomplete()
+        XCTAssertEqual(status.problems[0].detail, "")
+        status.lastIndex = 250
+        status.warnAgainstPromotionIfIncomplete()
+        XCTAssertTrue(status.problems[0].detail.hasPrefix(" This node lacks at least 650 committed entries"))
     }
 
     private func goal(at second: Int, primaryCommit: UInt64, isReady: Bool) -> UInt64? {

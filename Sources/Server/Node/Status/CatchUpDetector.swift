@@ -1,3 +1,4 @@
+import TandemAPI
 import TandemRaft
 
 /// Distinguishes a catch-up from lag under write load.
@@ -6,7 +7,7 @@ import TandemRaft
 struct CatchUpDetector {
     private var isCatchingUp = true
     private var lastContact: Instant?
-    /// The last commit index that a primary reported. It remains the goal while there is no primary.
+    /// The last commit index that a primary reported. It remains the goal while the node waits for another primary.
     private var lastPrimaryCommit: UInt64 = 0
 
     /// A failover is usually shorter than this.
@@ -23,8 +24,21 @@ struct CatchUpDetector {
             lastContact = max(contact, lastContact ?? contact)
         }
         if status.isReady { isCatchingUp = false }
-        if primaryCommit > 0 || status.role == .leader { lastPrimaryCommit = primaryCommit }
+        // A removed or diverged node has no primary either, but it does not report that, and will never catch up.
+        let awaitsPrimary = status.problems.contains { $0.name == .noPrimary }
+        if !awaitsPrimary { lastPrimaryCommit = primaryCommit }
         let goal = max(lastPrimaryCommit, status.commitIndex)
         status.catchUpGoal = isCatchingUp && status.appliedIndex < goal ? goal : nil
+    }
+}
+
+extension ReplicaStatus {
+    /// Qualifies the advice of `no-primary` to promote a node, if this node's catch-up was interrupted.
+    mutating func warnAgainstPromotionIfIncomplete() {
+        guard kind != .witness, let goal = catchUpGoal, lastIndex < goal else { return }
+        guard let position = problems.firstIndex(where: { $0.name == .noPrimary }) else { return }
+        problems[position].detail +=
+            " This node lacks at least \(goal - lastIndex) committed entries, so promote it only if no other "
+            + "survivor is more up to date."
     }
 }

@@ -72,6 +72,7 @@ final class PublishedStatus: Sendable {
         alter { state in
             var status = status
             status.copiesMin = copiesMin
+            status.warnAgainstPromotionIfIncomplete()
             state.healthHeader = status.verdictForPeers?.fieldValue
             state.primarySince = status.role == .leader ? state.primarySince ?? Clocks.monotonic() : nil
             state.status = status
