@@ -168,6 +168,17 @@ extension CompactionTests {
         XCTAssertEqual(state["jobs"]?.counts, OpenCounts())
     }
 
+    func testCleanupOfARemovedQueueSparesJobsThatOnlyAnotherReaderHasHandled() throws {
+        try put("audit", for: "jobs", age: nil)
+        try put("jobs", for: "jobs", age: .seconds(30))
+        try send(60, to: "jobs")
+        try handle(57, of: "jobs")
+        try handle(60, of: "audit")
+        try remove("jobs")
+        try run(for: 120, step: 10)
+        XCTAssertEqual(try stored("jobs").count, 3)
+    }
+
     func testARemovedQueueIsForgottenInTimeForAnErasure() throws {
         try removeBusyQueue()
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 800_000)))
