@@ -35,4 +35,25 @@ final class BulkWriteTests: XCTestCase {
         }
         try index.close()
     }
+
+    func testLargeBurstEndsItsShardAndStaysSearchableAfterARestart() throws {
+        let burst: UInt64 = 1 << 19
+        let last = burst + 2
+        let rare = [1, burst, burst + 1]
+        let messages = (1...last).map { id in
+            IndexedMessage(id: id, sender: "alice", recipient: rare.contains(id) ? "rare" : "usual")
+        }
+        let query = IndexQuery(recipient: "rare", sender: nil, after: 0, through: last, limit: 10)
+        let index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        try index.feed(messages.dropLast(2), through: LogIndex(burst), chain: .empty, isBurst: true)
+        try index.feed(messages.suffix(2), through: LogIndex(last), chain: .empty)
+        XCTAssertEqual(index.shards.map(\.start), [.zero, LogIndex(burst)])
+        XCTAssertEqual(try index.search(query).ids, rare)
+        try index.write()
+        try index.close()
+
+        let reopened = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        XCTAssertEqual(try reopened.search(query).ids, rare)
+        try reopened.close()
+    }
 }
