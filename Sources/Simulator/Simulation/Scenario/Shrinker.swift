@@ -5,6 +5,9 @@ package struct Shrinker {
     private var best: Scenario
     private var runsLeft: Int
 
+    /// With the defaults of these, no cluster could free a small disk, so the scenario would fail for another reason.
+    private static let knobsOfSmallDisks = ["compaction", "segmentBytes", "firstSegmentBytes"]
+
     /// - Parameters:
     ///   - scenario: a scenario that violates `rule`.
     ///   - runsMax: the maximum number of scenarios to try.
@@ -66,7 +69,10 @@ package struct Shrinker {
     private mutating func resetKnobs() {
         while best.knobs.clients > 1, attempt({ $0.knobs.clients -= 1 }) {}
         let ordinary = Knobs()
-        for knob in Knobs.all where !["duration", "clients", "spares"].contains(knob.name) {
+        _ = attempt { $0.knobs.diskBytes = ordinary.diskBytes }
+        var kept = ["duration", "clients", "spares", "diskBytes"]
+        if best.knobs.diskBytes > 0 { kept += Self.knobsOfSmallDisks }
+        for knob in Knobs.all where !kept.contains(knob.name) {
             _ = attempt { $0.knobs[keyPath: knob.path] = ordinary[keyPath: knob.path] }
         }
     }
