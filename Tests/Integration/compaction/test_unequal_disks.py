@@ -141,6 +141,34 @@ def test_a_full_voter_recovers_in_an_idle_cluster(sandbox: Sandbox) -> None:
     assert [message["content"] for message in filtered] == ["old"]
 
 
+def test_a_full_voter_installs_a_snapshot_that_has_outgrown_its_reserve(sandbox: Sandbox) -> None:
+    primary, _, small = nodes = start(sandbox, [160, 160, 64])
+    client = sandbox.enter_context(contextlib.closing(Client(nodes)))
+    while not problem(small, "disk-full"):
+        assert send_jobs(client)
+    kill(small.process)
+
+    queues = ("/consumers/first", "/consumers/second", "/consumers/third")
+    for queue in queues:
+        primary.call("PUT", queue, {"recipient": "slow", "lease": "1h", "maxLeased": 100_000})
+    for _ in range(35):
+        client.send("slow", ["x"] * 1000)
+        for queue in queues:
+            primary.call("POST", f"{queue}/lease", {"max": 1000})
+    # Compaction must pass the leases to free these jobs.
+    for _ in range(40):
+        assert send_jobs(client)
+    drain([primary])
+    snapshot = sandbox.directory / "tandem-a" / "base"
+    wait_until("a large snapshot", lambda: snapshot.exists() and snapshot.stat().st_size > 3.5 * MIB)
+
+    small.launch()
+    wait_for_http(f"{small.url}/status")
+    wait_until("health", lambda: all(node.status()["health"] == "ok" for node in nodes))
+    expect_recovery(client, nodes, 3)
+    assert len(list(local_messages(small, "slow"))) == 35_000
+
+
 @pytest.mark.parametrize("remedy", ["rule", "drain"])
 def test_a_backup_in_sync_without_space_for_compaction_recovers(sandbox: Sandbox, remedy: str) -> None:
     primary, backup, _ = nodes = start(sandbox, [128, 64], witness=True)

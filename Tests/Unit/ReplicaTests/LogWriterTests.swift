@@ -61,6 +61,29 @@ final class LogWriterTests: XCTestCase {
         XCTAssertEqual(replica.directory.log.summary.base, last)
     }
 
+    /// A primary keeps sending newer snapshots to a full node, and each can take 80 MiB of memory.
+    func testOnlyTheLatestSnapshotWaitsForSpace() throws {
+        let replica = try TestReplica(["a", "b"])
+        let membership = replica.core.node.membership
+        let state = [UInt8](repeating: 1, count: 1 << 20)
+        replica.disk.setCapacity(replica.disk.usedBytes)
+        let shell = Shell()
+        var writer = LogWriter(directory: replica.directory)
+        for number: UInt64 in 1...3 {
+            let last = EntryID(term: 1, index: LogIndex(10 * number))
+            let snapshot = Snapshot(last: last, chain: .empty, membership: membership, state: state)
+            writer.batch.append(Persist(token: PersistToken(number), install: snapshot))
+            _ = try writer.step(shell)
+        }
+        XCTAssertEqual(writer.batch.compactMap { $0.install?.last.index }, [30])
+        XCTAssertEqual(shell.persisted, [])
+
+        replica.disk.setCapacity(nil)
+        _ = try writer.step(shell)
+        XCTAssertEqual(shell.persisted, [PersistToken(3)])
+        XCTAssertEqual(replica.directory.log.summary.base.index, 30)
+    }
+
     /// Without the file, a node whose disk fills up later could not store the snapshot that frees it.
     func testReserveFileReturnsWithFreeSpace() throws {
         let replica = try TestReplica(["a"])

@@ -21,8 +21,7 @@ package enum DiskWork: Sendable {
     case updateUsage(UsageUpdate)
     /// Compacts the log through this applied entry.
     case trim(to: LogIndex, of: ClusterID, Membership, ReplicatedState)
-    /// Deletes the applied entries that the primary's snapshot covers.
-    case trimToSnapshot(StoredSnapshot)
+    case trimFullLog(FullLogTrim)
     /// Reserves the disk space that a trim needs for its snapshot.
     case reserveSpace(stateBytes: Int)
     /// Replaces the log for a promotion that may lose messages, starting from the applied state.
@@ -95,7 +94,7 @@ extension DiskWork {
         switch self {
         case .clean: "compact the log"
         case .updateUsage: "count the stored messages"
-        case .trim, .trimToSnapshot: "trim the log"
+        case .trim, .trimFullLog: "trim the log"
         case .reserveSpace: "reserve disk space"
         case .findKey, .readKeys: "read idempotency keys"
         case .readEntries, .readBase, .persistBoot, .skipIDs: nil
@@ -134,9 +133,8 @@ extension DiskWork {
                 applied: directory.identity.format.allows(.syncedEndInSnapshots) ? applied : .zero
             )
             return .trimmed
-        case .trimToSnapshot(let snapshot):
-            let isInLog = try directory.log.identity(at: snapshot.entry.index) == (snapshot.entry, snapshot.chain)
-            if isInLog { try directory.trim(to: snapshot) }
+        case .trimFullLog(let trim):
+            try trim.run(in: directory)
             return .trimmed
         case .reserveSpace(let bytes):
             try directory.reserveSpace(forSnapshotOf: bytes)
@@ -201,7 +199,7 @@ extension DiskWork {
         case .updateUsage: return .usageUpdated(nil)
         case .findKey(let key, let id, _): return .key(key, id: id, storage?.code == .outOfRange ? .moved : .unreadable)
         // A non-fatal error means that a snapshot has replaced the log, or that the trim will be retried later.
-        case .trim, .trimToSnapshot: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
+        case .trim, .trimFullLog: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
         case .reserveSpace: return isFinal ? .failed("can't reserve disk space: \(error)") : .nothing
         case .skipIDs: return isFinal ? .failed("the promotion failed: \(error)") : .didNotSkipIDs(reason: "\(error)")
         }

@@ -209,18 +209,35 @@ package final class LogApplier: ReplicaComponent {
     /// Frees a full disk by deleting the applied entries that the primary's snapshot covers (Raft §7). As after an
     /// installed snapshot, the node serves no reads until it has the carries of their survivors.
     func trim(to snapshot: Snapshot) {
+        guard node.mayTrim else { return }
+        // The primary sends snapshots until one is durable.
+        if let installing { return unblockInstallation(of: installing.state) }
         let summary = log.summary
         let last = snapshot.last.index
         let isInLog = last > summary.base.index && summary.term(at: last) == snapshot.last.term
-        guard isInLog, last.rawValue <= appliedIndex, !isLogBeingReplaced, node.mayTrim else { return }
+        guard isInLog, last.rawValue <= appliedIndex else { return }
         // `RPCReceiver` reports a snapshot that can't be decoded.
         guard case .success(let theirs) = decoded(snapshot).state else { return }
-        // A node that has applied the carries trims its log by itself.
-        guard let carry = theirs.broker.awaitedCarry, carry.index > appliedIndex else { return }
-        let term = summary.term(at: LogIndex(appliedIndex)) ?? snapshot.last.term
-        applied.state.broker.awaitCarries(of: theirs.broker, term: term.rawValue)
+        guard let awaiting = state(awaitingCarriesOf: theirs) else { return }
+        applied.state = awaiting
         enforceRetention()
-        shell.begin(.trimToSnapshot(StoredSnapshot(snapshot, cluster: context.cluster)))
+        let stored = StoredSnapshot(snapshot, cluster: context.cluster)
+        shell.begin(.trimFullLog(FullLogTrim(goal: .adopt(stored), cluster: context.cluster, state: awaiting)))
+    }
+
+    /// Readers no longer use the old log, because `stage` has published the contents of the snapshot.
+    private func unblockInstallation(of snapshot: ReplicatedState) {
+        guard let awaiting = state(awaitingCarriesOf: snapshot) else { return }
+        shell.begin(.trimFullLog(FullLogTrim(goal: .unblockInstallation, cluster: context.cluster, state: awaiting)))
+    }
+
+    /// Nil if this node is already past the carries of the snapshot. It then trims its log by itself.
+    private func state(awaitingCarriesOf snapshot: ReplicatedState) -> ReplicatedState? {
+        guard let carry = snapshot.broker.awaitedCarry, let term = log.summary.term(at: LogIndex(appliedIndex))
+        else { return nil }
+        var awaiting = applied.state
+        awaiting.broker.awaitCarries(of: snapshot.broker, term: term.rawValue)
+        return awaiting.broker.awaitedCarry == carry ? awaiting : nil
     }
 
     /// Restores the staged snapshot once it is durable. Before that, readers would still see the old log, which may

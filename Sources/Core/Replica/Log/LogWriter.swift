@@ -40,7 +40,7 @@ package struct LogWriter {
             }
         } catch {
             guard error.isShortage else { throw error }
-            dropEntriesBeforeSnapshot()
+            dropWritesBeforeSnapshot()
             if reportedSpace?.acceptsProposals != false {
                 publish(directory.diskSpace.refusingProposals(because: error), shell)
             }
@@ -72,11 +72,12 @@ package struct LogWriter {
         }
     }
 
-    /// Entries that don't fit must not block a snapshot, which discards them anyway and frees the disk. None of them is
-    /// acknowledged before the snapshot is durable.
-    private mutating func dropEntriesBeforeSnapshot() {
+    /// Entries and snapshots that don't fit must not block a later snapshot, which discards them anyway and frees the
+    /// disk. None of them is acknowledged before that snapshot is durable.
+    private mutating func dropWritesBeforeSnapshot() {
         guard let snapshot = batch.lastIndex(where: { $0.install != nil }) else { return }
         for place in 0..<snapshot {
+            batch[place].install = nil
             batch[place].truncateAfter = nil
             batch[place].entries = []
         }

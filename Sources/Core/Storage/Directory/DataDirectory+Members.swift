@@ -64,6 +64,17 @@ extension DataDirectory {
         published.withLock { $0.memberships.newest?.coding ?? $0.base?.membership ?? $0.identity.bootstrap }
     }
 
+    /// The membership after this entry of the log.
+    package func membership(at index: LogIndex) throws(StorageError) -> Membership {
+        if let change = log.summary.membershipIndexes.last(where: { $0 <= index }) {
+            return try Self.membership(of: log.entry(at: change).payload)
+        }
+        guard let base, base.entry.index <= index else {
+            throw StorageError(.outOfRange, "The log has no membership at entry \(index).")
+        }
+        return try Self.membership(of: base.membership)
+    }
+
     /// The member's kind in each logged membership that lists it, oldest first. Only the last may be uncommitted.
     package func kinds(of member: MemberIdentity) throws(StorageError) -> [Membership.Member.Kind] {
         var kinds: [Membership.Member.Kind] = []
@@ -82,8 +93,12 @@ extension DataDirectory {
     }
 
     static func members(of coding: [UInt8]) throws(StorageError) -> [Membership.Member] {
+        try membership(of: coding).members
+    }
+
+    private static func membership(of coding: [UInt8]) throws(StorageError) -> Membership {
         do throws(ByteCodingError) {
-            return try MembershipCoding.decode(coding).membership.members
+            return try MembershipCoding.decode(coding).membership
         } catch {
             throw StorageError(.unsupported, "Can't read a membership entry: \(error).")
         }

@@ -97,6 +97,11 @@ extension LogPositions {
         return end
     }
 
+    /// The lowest result of `endOfWholeSegments`.
+    var endOfOldestSegment: LogIndex? {
+        segments.dropLast().lazy.map(\.next.previous).first { $0 > summary.base.index }
+    }
+
     /// Drops the `emptied` segment after its file was deleted.
     mutating func removeEmptied() {
         segments.removeFirst()

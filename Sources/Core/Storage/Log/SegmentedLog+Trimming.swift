@@ -9,6 +9,9 @@ extension SegmentedLog {
         positions.withLock { $0.endOfWholeSegments(through: index) }
     }
 
+    /// The first index where a trim would delete a whole segment, or nil if there is none.
+    package var endOfOldestSegment: LogIndex? { positions.withLock { $0.endOfOldestSegment } }
+
     /// The number of the last batch.
     var lastBatch: UInt64 { writer.withLock { $0.tip.batch } }
 

@@ -59,7 +59,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         case .readEntries, .readBase, .findKey: entriesQueue.async(run)
         case .persistBoot: startsQueue.async(run)
         case .updateUsage: usageQueue.async(run)
-        case .readKeys, .clean, .trim, .trimToSnapshot, .reserveSpace, .skipIDs: maintenanceQueue.async(run)
+        case .readKeys, .clean, .trim, .trimFullLog, .reserveSpace, .skipIDs: maintenanceQueue.async(run)
         }
     }
 

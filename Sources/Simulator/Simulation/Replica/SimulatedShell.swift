@@ -104,8 +104,8 @@ final class SimulatedShell: ReplicaShell {
             guard let base = directory.base, base.entry != beginning else { return }
             replica.oracle.trimmed(base, by: replica)
             if !lackedSpace { replica.oracle.checkTrim(of: state, by: replica) }
-        case (.trimToSnapshot(let base), .trimmed):
-            if directory.base == base, base.entry != beginning { replica.oracle.trimmed(base, by: replica) }
+        case (.trimFullLog, .trimmed):
+            if let base = directory.base, base.entry != beginning { replica.oracle.trimmed(base, by: replica) }
         case (_, .usageUpdated(let result?)): replica.oracle.checkUsage(result, of: replica)
         case (_, .interrupted(_, _, let outcome)): judge(work, outcome, by: replica, beginning, lackedSpace)
         default: break
