@@ -16,6 +16,7 @@ final class FullLogTrimTests: XCTestCase {
     private static let lastMessage: LogIndex = 13
     private static let record = lastMessage.next
     private static let carry = record.next
+    private static let reserveBytes = 2048
 
     private let told = Told<RPCDisposition>()
     private var snapshot: Snapshot!
@@ -51,6 +52,11 @@ final class FullLogTrimTests: XCTestCase {
 
         XCTAssertEqual(backup.directory.base?.state, snapshot.state)
         XCTAssertFalse(LogContents(backup.core.applier.broker).isComplete)
+    }
+
+    /// Otherwise a new segment or another program could take the space that the trim needs.
+    func testFailedInstallationKeepsTheReserve() throws {
+        XCTAssertEqual(try makeBlockedBackup().disk.size("reserve"), Self.reserveBytes)
     }
 
     /// A later primary may have replaced them, so they must not become a part of a snapshot.
@@ -125,7 +131,7 @@ final class FullLogTrimTests: XCTestCase {
     }
 
     private func fillDisk(of replica: inout TestReplica) {
-        replica.disk.plant([UInt8](repeating: 0, count: 2048), at: "reserve")
+        replica.disk.plant([UInt8](repeating: 0, count: Self.reserveBytes), at: "reserve")
         replica.disk.setCapacity(replica.disk.usedBytes)
         replica.turn(.diskSpace(replica.directory.diskSpace.exhausted))
         replica.shell.work = []

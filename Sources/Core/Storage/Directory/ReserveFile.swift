@@ -43,15 +43,22 @@ struct ReserveFile: Sendable {
         } catch {
             guard error.code == .diskFull, try disk.size(Self.path) != nil else { throw error }
         }
+        let releasedBytes = try disk.size(Self.path) ?? 0
         try release()
-        let result = try body()
-        try ignoring(\.isShortage, reclaim())
-        return result
+        do throws(StorageError) {
+            let result = try body()
+            try ignoring(\.isShortage, reclaim(bytes))
+            return result
+        } catch {
+            // A smaller write may still need all of the reserve to free the disk.
+            if error.isShortage { try ignoring(\.isShortage, reclaim(releasedBytes)) }
+            throw error
+        }
     }
 
     /// Takes back what a write has left of the released space, before derived files or other programs take it.
-    private func reclaim() throws(StorageError) {
-        let size = min(bytes, try disk.freeBytes())
+    private func reclaim(_ wanted: Int) throws(StorageError) {
+        let size = min(wanted, try disk.freeBytes())
         let file = try disk.open(Self.path, creating: true)
         defer { file.close() }
         try file.write([UInt8](repeating: 0, count: size), at: 0)
