@@ -172,8 +172,12 @@ extension CompactionTests {
         try put("audit", for: "jobs", age: nil)
         try put("jobs", for: "jobs", age: .seconds(30))
         try send(60, to: "jobs")
+        for name: ExactText in ["jobs", "audit"] { try handle(60, of: name) }
+        // The cleanup of the first removal extends beyond the position of the replay.
+        try remove("jobs")
+        try put("jobs", for: "jobs", age: .seconds(30))
+        try perform(.consumer("jobs", .seek(.after(0))))
         try handle(57, of: "jobs")
-        try handle(60, of: "audit")
         try remove("jobs")
         try run(for: 120, step: 10)
         XCTAssertEqual(try stored("jobs").count, 3)
