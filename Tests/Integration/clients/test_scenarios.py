@@ -1,15 +1,14 @@
 """Runs scenarios.yaml with the worker of each language."""
 
-import concurrent.futures
 import datetime
 import json
-import re
 import signal
 import time
 
 import pytest
 import requests
 import yaml
+from concurrent_cases import TABLE_TIMEOUT, run_selected_cases
 from harness import TIMEOUT, Sandbox, wait_until
 from proxy import Proxy
 from tandem_client import JobFailed, Tandem
@@ -151,14 +150,11 @@ def run(directory, url, language, row):
 
 
 @pytest.fixture(scope="module")
-def runs(request, plain, tmp_path_factory):
-    """The selected cases run side by side, because they mostly wait."""
-    selected = [item.callspec.params["case"] for item in request.session.items if item.originalname == "test_scenario"]
-    with concurrent.futures.ThreadPoolExecutor(6) as pool:
-        folders = {case: tmp_path_factory.mktemp(re.split(r"\W", case)[0]) for case in selected}
-        yield {case: pool.submit(run, folders[case], plain.url, *CASES[case]) for case in selected}
+def runs(request, plain):
+    return run_selected_cases(request, lambda directory, case: run(directory, plain.url, *CASES[case]), threads=6)
 
 
+@TABLE_TIMEOUT
 @pytest.mark.parametrize("case", CASES)
 def test_scenario(runs, case):
     runs[case].result()

@@ -1,13 +1,12 @@
 """Runs subscriptions.yaml with the subscriber of each language."""
 
-import concurrent.futures
-import re
 import signal
 import time
 from pathlib import Path
 
 import pytest
 import yaml
+from concurrent_cases import TABLE_TIMEOUT, run_selected_cases
 from harness import RELAXED, TANDEM, TIMEOUT, Node, Sandbox, kill, wait_for_http, wait_until
 from link import Link
 from tandem_client import Tandem
@@ -193,18 +192,14 @@ def run(directory, shared, secret, language, row):
 
 
 @pytest.fixture(scope="module")
-def runs(request, servers, plain, secret, tmp_path_factory):
-    """The selected cases run side by side, because they mostly wait."""
+def runs(request, servers, plain, secret):
     # With --proxy, tokens need no TLS, so the links can read the requests.
     [secured] = servers.cluster(1, "--data=secured", "--secret", secret.path, "--proxy=127.0.0.1")
     shared = {"plain": plain, "secured": secured}
-    items = [item for item in request.session.items if item.originalname == "test_subscription_scenario"]
-    selected = [item.callspec.params["case"] for item in items]
-    with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        folders = {case: tmp_path_factory.mktemp(re.split(r"\W", case)[0] + "-subscriber") for case in selected}
-        yield {case: pool.submit(run, folders[case], shared, secret, *CASES[case]) for case in selected}
+    return run_selected_cases(request, lambda directory, case: run(directory, shared, secret, *CASES[case]), threads=16)
 
 
+@TABLE_TIMEOUT
 @pytest.mark.parametrize("case", CASES)
 def test_subscription_scenario(runs, case):
     runs[case].result()
