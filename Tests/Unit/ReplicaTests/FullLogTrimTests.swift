@@ -59,6 +59,18 @@ final class FullLogTrimTests: XCTestCase {
         XCTAssertEqual(try makeBlockedBackup().disk.size("reserve"), Self.reserveBytes)
     }
 
+    /// The primary repeats its request until the snapshot is durable.
+    func testWaitingRequestsHoldNoCopyOfTheSnapshot() throws {
+        var pending = try makeBlockedBackup().core.receiver.pending
+        let requests = pending.takeAll().map(\.request)
+        XCTAssertEqual(requests.count, 2)
+        for waiting in requests {
+            guard case .installSnapshot(let install) = waiting.request else { return XCTFail("\(waiting.request)") }
+            XCTAssertTrue(install.snapshot.state.isEmpty)
+            XCTAssertNil(waiting.snapshot)
+        }
+    }
+
     /// A later primary may have replaced them, so they must not become a part of a snapshot.
     func testUncommittedEntriesStay() throws {
         let commit: LogIndex = 6

@@ -84,6 +84,31 @@ final class LogWriterTests: XCTestCase {
         XCTAssertEqual(replica.directory.log.summary.base.index, 30)
     }
 
+    func testSnapshotThatDoesNotFitIsRetriedRarelyUntilSpaceIsFreed() throws {
+        let replica = try TestReplica(["a", "b"])
+        let state = [UInt8](repeating: 1, count: 1 << 20)
+        let last = EntryID(term: 1, index: 10)
+        let snapshot = Snapshot(last: last, chain: .empty, membership: replica.core.node.membership, state: state)
+        replica.disk.plant(state, at: "reserve")
+        replica.disk.setCapacity(replica.disk.usedBytes)
+        let shell = Shell()
+        var writer = LogWriter(directory: replica.directory)
+        writer.batch = [Persist(token: PersistToken(1), install: snapshot)]
+        var attempts = 0
+        while shell.now < .zero + .seconds(25) {
+            let operations = replica.disk.operations
+            shell.now = try XCTUnwrap(writer.step(shell))
+            if replica.disk.operations > operations { attempts += 1 }
+        }
+        XCTAssertEqual(attempts, 3)
+        XCTAssertEqual(shell.acceptsProposals, [false])
+
+        // Both copies fit only together with the reserve.
+        replica.disk.setCapacity(replica.disk.usedBytes + state.count * 3 / 2)
+        _ = try writer.step(shell)
+        XCTAssertEqual(shell.persisted, [PersistToken(1)])
+    }
+
     /// Without the file, a node whose disk fills up later could not store the snapshot that frees it.
     func testReserveFileReturnsWithFreeSpace() throws {
         let replica = try TestReplica(["a"])

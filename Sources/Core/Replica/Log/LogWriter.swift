@@ -11,9 +11,14 @@ package struct LogWriter {
     private var sealAt: Instant?
     private var copyVoteAt: Instant?
     private var nextReserveCheck = Instant.zero
+    /// When the last attempt to persist the current batch failed.
+    private var failedAt: Instant?
 
     /// How often a full or nearly full disk is checked.
     private static let retryDelay = Duration.milliseconds(100)
+    /// How often a snapshot is retried although it seems not to fit. A file system can store more than it reports as
+    /// free, for example by compression.
+    private static let snapshotRetryDelay = Duration.seconds(10)
     /// The idle time before the log is sealed, which lets recovery tell a corrupt last batch from a torn write.
     private static let sealDelay = Duration.seconds(1)
     /// The delay after which a vote is copied to its second slot, if the log was too busy to be sealed.
@@ -31,6 +36,10 @@ package struct LogWriter {
     ///
     /// - Returns: when to step again if no write arrives first.
     package mutating func step(_ shell: some BackgroundShell) throws(StorageError) -> Instant? {
+        if shouldPostponeRetry(now: shell.now) {
+            dropWritesBeforeSnapshot()
+            return shell.now + Self.retryDelay
+        }
         do throws(StorageError) {
             if let token = batch.last?.token {
                 try persist(through: token, shell)
@@ -40,6 +49,7 @@ package struct LogWriter {
             }
         } catch {
             guard error.isShortage else { throw error }
+            if !batch.isEmpty { failedAt = shell.now }
             dropWritesBeforeSnapshot()
             if reportedSpace?.acceptsProposals != false {
                 publish(directory.diskSpace.refusingProposals(because: error), shell)
@@ -54,6 +64,13 @@ package struct LogWriter {
         return reportedSpace?.hasPlenty == true ? sealAt : shell.now + Self.retryDelay
     }
 
+    /// Each attempt to install a snapshot that does not fit overwrites all free space and the reserve file.
+    private func shouldPostponeRetry(now: Instant) -> Bool {
+        guard let failedAt, now < failedAt + Self.snapshotRetryDelay else { return false }
+        guard let snapshot = batch.compactMap(\.install).last else { return false }
+        return directory.lacksSpace(toInstall: snapshot)
+    }
+
     private mutating func persist(through token: PersistToken, _ shell: some BackgroundShell) throws(StorageError) {
         guard !directory.isDeleted else {
             throw StorageError(.notFound, "the data directory was deleted while the node was running")
@@ -62,6 +79,7 @@ package struct LogWriter {
         let now = shell.now
         if batch.contains(where: { $0.hardState != nil }) { copyVoteAt = now + Self.voteCopyDelay }
         batch.removeAll(keepingCapacity: true)
+        failedAt = nil
         sealAt = now + Self.sealDelay
         // Report the remaining space before the completion, because a nearly full node accepts only writes that fit.
         if reportedSpace?.acceptsProposals == false { publish(directory.diskSpace, shell) }

@@ -44,6 +44,22 @@ package struct InboundRPC: Sendable {
         self.respond = respond
         if case .installSnapshot(let install) = request { snapshot = DecodedSnapshot(install.snapshot) }
     }
+
+    /// A copy without the entries or the snapshot's state, which are large and which the reply does not need.
+    var withoutPayload: InboundRPC {
+        var copy = self
+        switch request {
+        case .appendEntries(var append):
+            append.entries = []
+            copy.request = .appendEntries(append)
+        case .installSnapshot(var install):
+            install.snapshot.state = []
+            copy.request = .installSnapshot(install)
+            copy.snapshot = nil
+        case .requestVote, .heartbeat, .readIndex, .timeoutNow: break
+        }
+        return copy
+    }
 }
 
 /// What this node does with an inbound RPC: reply to it or reject it.

@@ -27,13 +27,7 @@ struct PendingRPCs {
     mutating func wait(for request: InboundRPC, knowsBoot: Bool) -> ReplyToken {
         lastToken += 1
         let token = ReplyToken(lastToken)
-        var kept = request
-        // The reply does not need the entries, so free them.
-        if case .appendEntries(var append) = request.request {
-            append.entries = []
-            kept.request = .appendEntries(append)
-        }
-        waiting.append(Waiting(token: token, request: kept, knowsBoot: knowsBoot))
+        waiting.append(Waiting(token: token, request: request.withoutPayload, knowsBoot: knowsBoot))
         let line = waiting.indices.filter {
             waiting[$0].request.from.id == request.from.id && waiting[$0].request.request.lane == request.request.lane
         }

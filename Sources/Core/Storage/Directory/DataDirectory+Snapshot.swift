@@ -50,6 +50,13 @@ extension DataDirectory {
         try remakeReserve(state)
     }
 
+    /// Whether the snapshot is not installed, and its two copies exceed the reported free space plus the reserve.
+    package func lacksSpace(toInstall snapshot: Snapshot) -> Bool {
+        // A disk error is ignored, because the installation reports it.
+        guard log.summary.base != snapshot.last, let freeBytes = try? disk.freeBytes() else { return false }
+        return freeBytes + reserve.currentBytes < 2 * snapshot.state.count
+    }
+
     /// Whether to postpone a trim: a backup download still needs these entries, or they are too few to be worth a
     /// snapshot of this size. Always false while disk space is short.
     package func shouldDelayTrim(through index: LogIndex, stateBytes: Int = 0) -> Bool {

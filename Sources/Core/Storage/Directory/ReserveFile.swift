@@ -28,7 +28,10 @@ struct ReserveFile: Sendable {
     }
 
     /// Whether the file exists and has its full size.
-    var isMade: Bool { ((try? disk.size(Self.path)) ?? 0) >= bytes }
+    var isMade: Bool { currentBytes >= bytes }
+
+    /// Zero if the file is missing or its size is unknown.
+    var currentBytes: Int { (try? disk.size(Self.path)) ?? 0 }
 
     /// Deletes the file to free its space.
     func release() throws(StorageError) {
