@@ -182,6 +182,7 @@ package final class ReplicaCore: ReplicaComponent {
         if clock.check() { drainReady() }
         if slowDisk.check(disk: disk, clock: clock) { drainReady() }
         if snapshotOffers.check(peers) { drainReady() }
+        if mayTrimFullLog { applier.unblockInstallationIfDue() }
         if members.check() { drainReady() }
         skipper.check()
         if retention.check(isInstallingSnapshot: applier.isInstallingSnapshot, isCatchingUp: isCatchingUp) {
@@ -289,9 +290,13 @@ package final class ReplicaCore: ReplicaComponent {
     private func receive(_ request: InboundRPC) {
         if let snapshot = request.snapshot { applier.receivedSnapshots.append(snapshot) }
         receiver.receive(request, isLogSynced: promises.isDurable)
-        guard case .installSnapshot(let install) = request.request, !disk.diskSpace.acceptsProposals else { return }
+        guard case .installSnapshot(let install) = request.request, mayTrimFullLog else { return }
         let isFromPrimary = node.leader == request.from.id && install.term == node.term && request.epoch == node.epoch
-        if isFromPrimary, health.isIntact, node.historyDifference == nil { applier.trim(to: install.snapshot) }
+        if isFromPrimary { applier.trim(to: install.snapshot) }
+    }
+
+    private var mayTrimFullLog: Bool {
+        !disk.diskSpace.acceptsProposals && node.mayTrim && health.isIntact && node.historyDifference == nil
     }
 
     private func receive(_ outcome: DiskWork.Outcome) {
@@ -314,7 +319,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .trimmed:
             retention.logTrimmed()
             disk.renewReserve()
-            applier.updateLogStart()
+            applier.trimEnded()
         case .skippedIDs(let restored, let stamp): skipper.finish(with: restored, lastStamp: stamp)
         case .didNotSkipIDs(let reason): skipper.fail(because: reason)
         case .interrupted(let task, let error, let outcome):

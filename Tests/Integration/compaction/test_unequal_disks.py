@@ -141,7 +141,8 @@ def test_a_full_voter_recovers_in_an_idle_cluster(sandbox: Sandbox) -> None:
     assert [message["content"] for message in filtered] == ["old"]
 
 
-def test_a_full_voter_installs_a_snapshot_that_has_outgrown_its_reserve(sandbox: Sandbox) -> None:
+@pytest.mark.parametrize("election", [False, True])
+def test_a_full_voter_installs_a_snapshot_that_has_outgrown_its_reserve(sandbox: Sandbox, election: bool) -> None:
     primary, _, small = nodes = start(sandbox, [160, 160, 64])
     client = sandbox.enter_context(contextlib.closing(Client(nodes)))
     while not problem(small, "disk-full"):
@@ -164,6 +165,9 @@ def test_a_full_voter_installs_a_snapshot_that_has_outgrown_its_reserve(sandbox:
 
     small.launch()
     wait_for_http(f"{small.url}/status")
+    if election:
+        wait_until("the arrival of the snapshot", lambda: small.status()["lastIndex"] > 35_000)
+        wait_until("another primary", lambda: primary.request("POST", "/leader", json={"to": "b"}).ok)
     wait_until("health", lambda: all(node.status()["health"] == "ok" for node in nodes))
     expect_recovery(client, nodes, 3)
     assert len(list(local_messages(small, "slow"))) == 35_000

@@ -44,6 +44,23 @@ final class FullLogTrimTests: XCTestCase {
         XCTAssertEqual(backup.core.applier.state.encodedAsBase, snapshot.state)
     }
 
+    /// The next primary sends no snapshot, because the backup can't persist the new term, and so can't reply.
+    func testBackupRetriesAFailedTrimAfterAnElection() throws {
+        var backup = try makeBlockedBackup()
+        let vote = RequestVote(term: 3, isPreVote: false, lastEntry: snapshot.last, isTransfer: true)
+        backup.turn(after: .seconds(20), TestReplica.asked(.requestVote(vote), Told()))
+        XCTAssertEqual(backup.shell.work.count { if case .trimFullLog = $0 { true } else { false } }, 1)
+
+        backup.shell.work = []
+        backup.turn(.diskWork(.trimmed))
+        backup.turn(after: .seconds(10))
+        runDiskWork(of: &backup)
+        try backup.writeAll()
+
+        XCTAssertEqual(backup.directory.base?.state, snapshot.state)
+        XCTAssertEqual(backup.directory.hardState.term, 3)
+    }
+
     func testBackupDeletesItsSegmentsToAdoptASnapshotOfItsOwnLog() throws {
         var backup = try makeNode(through: Self.record)
         fillDisk(of: &backup)
@@ -61,7 +78,9 @@ final class FullLogTrimTests: XCTestCase {
 
     /// The primary repeats its request until the snapshot is durable.
     func testWaitingRequestsHoldNoCopyOfTheSnapshot() throws {
-        var pending = try makeBlockedBackup().core.receiver.pending
+        var backup = try makeBlockedBackup()
+        sendSnapshot(to: &backup)
+        var pending = backup.core.receiver.pending
         let requests = pending.takeAll().map(\.request)
         XCTAssertEqual(requests.count, 2)
         for waiting in requests {
@@ -103,13 +122,13 @@ final class FullLogTrimTests: XCTestCase {
         XCTAssertGreaterThan(starts.count, 3)
     }
 
-    /// The backup has failed to install the snapshot, and the primary has sent it again.
+    /// The backup has failed to install the snapshot, and has heard nothing from the primary since.
     private func makeBlockedBackup(commit: LogIndex = lastMessage) throws -> TestReplica {
         var backup = try makeNode(through: Self.lastMessage, commit: commit)
         fillDisk(of: &backup)
         sendSnapshot(to: &backup)
         XCTAssertThrowsError(try backup.directory.persist(backup.shell.written))
-        sendSnapshot(to: &backup)
+        backup.turn(after: .seconds(1))
         return backup
     }
 

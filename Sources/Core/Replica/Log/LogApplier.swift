@@ -22,11 +22,17 @@ package final class LogApplier: ReplicaComponent {
     private(set) var checkpoints: CheckpointSchedule
     /// A snapshot from the primary. It replaces the state once the write with this token is durable.
     private var installing: (token: PersistToken, last: LogIndex, state: ReplicatedState)?
+    /// When to free space for that snapshot if the disk is full. Nil while such a trim is running.
+    private var unblockAt: Instant?
     /// Whether the next entry is corrupt.
     private var awaitsRepair = false
     private var lastAppliedAt = Instant.zero
     /// The index of the log's snapshot, as last reported to the Raft node.
     private var logStart: LogIndex
+
+    /// Most snapshots fit into the reserve file, and are durable within this time.
+    private static let unblockDelay = Duration.milliseconds(500)
+    private static let unblockRetryDelay = Duration.seconds(10)
 
     init(_ applied: AppliedState, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
         context = clock.context
@@ -194,6 +200,7 @@ package final class LogApplier: ReplicaComponent {
         do {
             let state = try decoded(snapshot).state.get()
             installing = (token: token, last: snapshot.last.index, state: state)
+            unblockAt = now + Self.unblockDelay
             // Tell readers which messages are deleted before their entries disappear from the log.
             shell.publish(LogContents(state.broker), releasing: LogIndex(LogContents(broker).cutThrough))
             applicable = max(applicable, snapshot.last.index)
@@ -209,9 +216,7 @@ package final class LogApplier: ReplicaComponent {
     /// Frees a full disk by deleting the applied entries that the primary's snapshot covers (Raft §7). As after an
     /// installed snapshot, the node serves no reads until it has the carries of their survivors.
     func trim(to snapshot: Snapshot) {
-        guard node.mayTrim else { return }
-        // The primary sends snapshots until one is durable.
-        if let installing { return unblockInstallation(of: installing.state) }
+        guard installing == nil else { return }
         let summary = log.summary
         let last = snapshot.last.index
         let isInLog = last > summary.base.index && summary.term(at: last) == snapshot.last.term
@@ -225,10 +230,21 @@ package final class LogApplier: ReplicaComponent {
         shell.begin(.trimFullLog(FullLogTrim(goal: .adopt(stored), cluster: context.cluster, state: awaiting)))
     }
 
-    /// Readers no longer use the old log, because `stage` has published the contents of the snapshot.
-    private func unblockInstallation(of snapshot: ReplicatedState) {
-        guard let awaiting = state(awaitingCarriesOf: snapshot) else { return }
+    /// Frees a full disk for the staged snapshot. Readers no longer use the old log, because `stage` has published the
+    /// contents of that snapshot.
+    ///
+    /// The node can't wait for a primary to prompt it: after an election, all its replies wait behind the snapshot.
+    func unblockInstallationIfDue() {
+        guard let due = unblockAt, due <= now, let installing else { return }
+        unblockAt = nil
+        guard let awaiting = state(awaitingCarriesOf: installing.state) else { return }
         shell.begin(.trimFullLog(FullLogTrim(goal: .unblockInstallation, cluster: context.cluster, state: awaiting)))
+    }
+
+    /// Called after each trim, even one that has failed.
+    func trimEnded() {
+        if installing != nil, unblockAt == nil { unblockAt = now + Self.unblockRetryDelay }
+        updateLogStart()
     }
 
     /// Nil if this node is already past the carries of the snapshot. It then trims its log by itself.
