@@ -22,16 +22,7 @@ final class FullLogTrimTests: XCTestCase {
     private var snapshot: Snapshot!
 
     override func setUpWithError() throws {
-        let primary = try makeNode(through: Self.carry)
-        let stored = try StoredSnapshot(
-            at: Self.record,
-            in: primary.directory,
-            of: TestReplica.cluster,
-            membership: primary.core.node.membership,
-            applied: primary.core.applier.state
-        )
-        try primary.directory.trim(to: stored)
-        snapshot = try XCTUnwrap(Snapshot(directory: primary.directory))
+        snapshot = try makeSnapshot(at: Self.record)
     }
 
     func testBackupDeletesItsSegmentsToInstallTheSnapshot() throws {
@@ -69,6 +60,18 @@ final class FullLogTrimTests: XCTestCase {
 
         XCTAssertEqual(backup.directory.base?.state, snapshot.state)
         XCTAssertFalse(LogContents(backup.core.applier.broker).isComplete)
+    }
+
+    func testSpaceOfASmallTrimGoesToTheReserveFirst() throws {
+        var backup = try makeNode(through: Self.record)
+        let nextSnapshotBytes = snapshot.state.count
+        snapshot = try makeSnapshot(at: XCTUnwrap(backup.directory.log.endOfOldestSegment))
+        fillDisk(of: &backup)
+        sendSnapshot(to: &backup)
+        runDiskWork(of: &backup)
+
+        XCTAssertEqual(backup.directory.log.summary.base, snapshot.last)
+        XCTAssertGreaterThan(try XCTUnwrap(backup.disk.size("reserve")), 2 * nextSnapshotBytes)
     }
 
     /// Otherwise a new segment or another program could take the space that the trim needs.
@@ -120,6 +123,19 @@ final class FullLogTrimTests: XCTestCase {
             starts.insert(summary.base.index)
         }
         XCTAssertGreaterThan(starts.count, 3)
+    }
+
+    private func makeSnapshot(at index: LogIndex) throws -> Snapshot {
+        let primary = try makeNode(through: Self.carry)
+        let stored = try StoredSnapshot(
+            at: index,
+            in: primary.directory,
+            of: TestReplica.cluster,
+            membership: primary.core.node.membership,
+            applied: primary.core.applier.state
+        )
+        try primary.directory.trim(to: stored)
+        return try XCTUnwrap(Snapshot(directory: primary.directory))
     }
 
     /// The backup has failed to install the snapshot, and has heard nothing from the primary since.

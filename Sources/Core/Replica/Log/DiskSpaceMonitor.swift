@@ -83,9 +83,12 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     func update(for state: ReplicatedState) {
         ackHeadroom = state.consumers.hasKeepingConsumer ? Self.keepHeadroom : 0
         guard state.consumerBytes > max(reservedStateBytes, Self.smallStateBytes) else { return }
-        reservedStateBytes = state.consumerBytes / 4 * 5
+        reservedStateBytes = Self.bytesToReserve(for: state)
         renewReserve()
     }
+
+    /// The size of a snapshot of this state, with a margin for its growth.
+    static func bytesToReserve(for state: ReplicatedState) -> Int { state.consumerBytes / 4 * 5 }
 
     /// Called with each periodic retention check.
     func tick(keysWithoutStub: Int) {

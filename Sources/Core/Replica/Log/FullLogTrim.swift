@@ -24,7 +24,11 @@ package struct FullLogTrim: Sendable {
     func run(in directory: DataDirectory) throws {
         precondition(state.broker.awaitedCarry != nil, "a node that deletes live messages must await their carries")
         switch goal {
-        case .adopt(let snapshot): try adopt(snapshot, in: directory)
+        case .adopt(let snapshot):
+            try adopt(snapshot, in: directory)
+            // New entries would otherwise take the freed space, and the node may need another trim to catch up.
+            let stateBytes = DiskSpaceMonitor.bytesToReserve(for: state)
+            try directory.reserveSpace(forSnapshotOf: stateBytes, mayFillDisk: true)
         case .unblockInstallation:
             // The installation ends this loop, because the new log has no applied entry.
             while try deleteOldestSegment(through: LogIndex(state.broker.appliedIndex), in: directory) {}

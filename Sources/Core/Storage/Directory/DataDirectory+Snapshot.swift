@@ -77,9 +77,13 @@ extension DataDirectory {
 
     /// Grows the reserve to fit both copies of a snapshot, so that the log can be trimmed on a full disk. Releases the
     /// write lock between steps, so that appends can continue.
-    package func reserveSpace(forSnapshotOf bytes: Int) throws(StorageError) {
+    package func reserveSpace(forSnapshotOf bytes: Int, mayFillDisk: Bool = false) throws(StorageError) {
         var hasGrown = true
-        while hasGrown { try guarded { _ throws(StorageError) in hasGrown = try reserve.grow(towards: 2 * bytes) } }
+        while hasGrown {
+            try guarded { _ throws(StorageError) in
+                hasGrown = try reserve.grow(towards: 2 * bytes, mayFillDisk: mayFillDisk)
+            }
+        }
     }
 
     /// Recreates the reserve file after a shortage has used it up, if the disk has space again.

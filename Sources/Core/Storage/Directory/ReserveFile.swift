@@ -16,10 +16,13 @@ struct ReserveFile: Sendable {
     }
 
     /// Extends the file by a few MiB. Returns false if it is large enough, or the disk is too full.
-    func grow(towards wanted: Int) throws(StorageError) -> Bool {
+    ///
+    /// - Parameter mayFillDisk: whether the file may take the last free space.
+    func grow(towards wanted: Int, mayFillDisk: Bool) throws(StorageError) -> Bool {
         guard let size = try disk.size(Self.path), size < wanted else { return false }
-        let step = min(wanted - size, 4 << 20)
-        guard try disk.freeBytes() >= 2 * step else { return false }
+        let freeBytes = try disk.freeBytes()
+        let step = min(wanted - size, 4 << 20, freeBytes)
+        guard step > 0, mayFillDisk || freeBytes >= 2 * step else { return false }
         let file = try disk.open(Self.path, creating: false)
         defer { file.close() }
         try file.write([UInt8](repeating: 0, count: step), at: size)
