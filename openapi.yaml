@@ -688,7 +688,7 @@ paths:
         Scope: `read` or `sent:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
 
         ```
-        curl -s http://127.0.0.1:12345/scheduled/7
+        curl -s http://127.0.0.1:12345/scheduled/20
         ```
       parameters:
         - $ref: '#/components/parameters/scheduledNumber'
@@ -723,7 +723,7 @@ paths:
         Scope: `send:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
 
         ```
-        curl -i -X DELETE http://127.0.0.1:12345/scheduled/7
+        curl -i -X DELETE http://127.0.0.1:12345/scheduled/20
         ```
       parameters:
         - $ref: '#/components/parameters/scheduledNumber'
@@ -1506,7 +1506,8 @@ paths:
         If a job was deleted or skipped while it ran, its ack succeeds, but does not change its `outcome`.
 
         ```
-        curl -i http://127.0.0.1:12345/consumers/jobs/ack -d '{"leases":["3-019ab1f3c2580000"]}'
+        curl -i http://127.0.0.1:12345/consumers/jobs/ack \
+             -d '{"leases":["3-019ab1f3c2580000"],"next":{"max":1}}'
         ```
       parameters:
         - $ref: '#/components/parameters/consumerName'
@@ -1878,7 +1879,7 @@ paths:
         searches the queue's unhandled jobs, and responds with 503 if that takes more than 2 seconds.
 
         ```
-        curl -s 'http://127.0.0.1:12345/consumers/jobs/messages/1'
+        curl -s 'http://127.0.0.1:12345/consumers/jobs/messages/3'
         ```
       parameters:
         - $ref: '#/components/parameters/consumerName'
@@ -2947,7 +2948,7 @@ paths:
               x-gateway-schema: { $ref: '#/components/schemas/GatewayStatus' }
               example:
                 health: ok
-                summary: a is the primary; 2 of 2 copies are current
+                summary: a is the primary; 3 of 3 copies are current
                 node:
                   id: a
                   incarnation: 5d0c4b7a1e9f8360
@@ -2955,7 +2956,7 @@ paths:
                   kind: voter
                   version: 0.9.0
                   uptimeSeconds: 4711
-                cluster: { id: 3f9a1c0e5b7d42688a0f3e21c4d5b697, epoch: 0, format: 2 }
+                cluster: { id: 3f9a1c0e5b7d42688a0f3e21c4d5b697, epoch: 0, format: 8 }
                 role: primary
                 state: leader
                 term: 3
@@ -2982,6 +2983,11 @@ paths:
                     roundTripMs: null
                     reachable: true
                     stalled: false
+                  - { id: b, url: 'http://127.0.0.1:12346', kind: voter, matchIndex: 1050, lagEntries: 0,
+                      lastContactMs: 3, clockOffsetMs: 0.257, roundTripMs: 1.05, reachable: true, stalled: false }
+                  - { id: c, url: 'http://127.0.0.1:12347', kind: voter, matchIndex: 1050, lagEntries: 0,
+                      lastContactMs: 3, clockOffsetMs: 0.257, roundTripMs: 1.05, reachable: true, stalled: false }
+                consumers: { count: 1, scheduled: 0, stateBytes: 325, holdingRetention: null }
                 clock: { hlc: 019ab1f3c2580000, synchronized: true, offsetMs: 0.012, maxErrorMs: 3.5 }
                 storage: { bytes: 134217728, freeBytes: 53687091200, liveBytes: 98566144, cleaning: false,
                   oldestIndex: 1, fsyncMsP99: 0.41, scrubs: 3, damagedEntries: 0, repairedEntries: 0 }
@@ -3108,7 +3114,7 @@ paths:
                   value: |
                     # HELP tandem_node_info Node metadata as labels; always 1.
                     # TYPE tandem_node_info gauge
-                    tandem_node_info{node="a",kind="voter",version="0.8.0"} 1
+                    tandem_node_info{node="a",kind="voter",version="0.9.0"} 1
                     # HELP tandem_uptime_seconds Time since the process started.
                     # TYPE tandem_uptime_seconds gauge
                     tandem_uptime_seconds 16.231445455
