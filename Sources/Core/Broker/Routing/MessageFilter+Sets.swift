@@ -6,15 +6,15 @@ extension MessageFilter {
             match[name]?.allSatisfy { values.contains($0) } ?? false
         }
         guard allowsAttributes else { return self }
-        guard !recipientNames.isEmpty else {
-            let isCovered = other.recipientNames.isEmpty && other.includes(recipient: recipientPrefix?.text ?? "")
+        if let recipient { return other.includes(recipient: recipient.text) ? nil : self }
+        guard !recipients.isEmpty else {
+            let otherHasNames = other.recipient != nil || !other.recipients.isEmpty
+            let isCovered = !otherHasNames && other.includes(recipient: recipientPrefix?.text ?? "")
             return isCovered ? nil : self
         }
-        let names = recipientNames.filter { !other.includes(recipient: $0.text) }
-        guard !names.isEmpty else { return nil }
         var rest = self
-        if recipient == nil { rest.recipients = names }
-        return rest
+        rest.recipients.removeAll { other.includes(recipient: $0.text) }
+        return rest.recipients.isEmpty ? nil : rest
     }
 
     /// The recipients and the sender that both filters accept; nil if there are none.

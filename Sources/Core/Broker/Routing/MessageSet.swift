@@ -3,13 +3,19 @@ package import TandemCoding
 /// Stored messages that one filter can't describe, such as "all to `mail.*`, except those that a queue has handled".
 ///
 /// Unlike the set operations of `MessageFilter`, these are exact.
-package struct MessageSet: Hashable, Sendable {
+///
+/// It is an immutable class, because a takeover copies thousands of sets, and a filter is expensive to copy.
+package final class MessageSet: Sendable {
     /// Every message of the set matches this filter, which has neither periods nor exceptions.
     package let filter: MessageFilter
     /// If there is a position, it has passed every message of the set.
     package let position: QueuePosition?
     /// No message of the set is in one of these.
     package let exceptions: [MessageSet]
+    /// The number of levels of exceptions.
+    private let depth: Int
+    /// The number of sets, including this one and the exceptions of all levels.
+    private let size: Int
 
     /// Bounds the recursion, and the time to check a message.
     package static let depthMax: Int = 16
@@ -20,13 +26,13 @@ package struct MessageSet: Hashable, Sendable {
         self.filter = filter
         self.position = position
         exceptions = except
+        depth = except.reduce(0) { max($0, $1.depth + 1) }
+        size = except.reduce(1) { $0 + $1.size }
     }
 
     /// Only queues that continue each other many times without running their jobs have such sets.
-    var isTooComplex: Bool { !exceptions.isEmpty && (depth >= Self.depthMax || size > Self.sizeMax) }
+    var isTooComplex: Bool { depth >= Self.depthMax || size > Self.sizeMax }
 
-    private var depth: Int { exceptions.isEmpty ? 0 : exceptions.reduce(0) { max($0, $1.depth + 1) } }
-    private var size: Int { exceptions.isEmpty ? 1 : exceptions.reduce(1) { $0 + $1.size } }
     private var isOnlyFilter: Bool { position == nil && exceptions.isEmpty }
 
     package func contains(_ envelope: Envelope, id: UInt64) -> Bool {
@@ -86,14 +92,29 @@ package struct MessageSet: Hashable, Sendable {
     }
 }
 
+extension MessageSet: Hashable {
+    package static func == (left: MessageSet, right: MessageSet) -> Bool {
+        if left === right { return true }
+        return left.size == right.size && left.filter == right.filter && left.position == right.position
+            && left.exceptions == right.exceptions
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(filter)
+        hasher.combine(size)
+    }
+}
+
 extension [MessageSet] {
     func contain(_ envelope: Envelope, id: UInt64) -> Bool { contains { $0.contains(envelope, id: id) } }
 }
 
 /// How far a queue had come in each of its lanes.
-package struct QueuePosition: Hashable, Sendable {
+package struct QueuePosition: Equatable, Sendable {
     /// The position in the lanes without a cursor.
     package let frontier: UInt64
+    /// The sum of the ids below. Equality compares it before them, and so rarely needs to visit them.
+    private let checksum: UInt64
     /// The key is the `fingerprint` of a lane, so that an erasure need not remove the names of groups here.
     package let cursors: [Fingerprint: UInt64]
     /// The ids that the queue has not passed, wherever its cursors are.
@@ -103,6 +124,7 @@ package struct QueuePosition: Hashable, Sendable {
         self.frontier = frontier
         self.cursors = cursors
         self.pending = pending
+        checksum = cursors.values.reduce(0, &+) &+ pending.reduce(0, &+)
     }
 
     func hasPassed(_ id: UInt64, in lane: LaneKey) -> Bool {
@@ -110,8 +132,6 @@ package struct QueuePosition: Hashable, Sendable {
         return cursors.isEmpty || id <= cursors[lane.fingerprint] ?? frontier
     }
 
-    /// Filters are hashed often, and a position can have thousands of cursors.
-    package func hash(into hasher: inout Hasher) { hasher.combine(frontier) }
 }
 
 extension LaneKey {
