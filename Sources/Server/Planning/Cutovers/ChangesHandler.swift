@@ -20,6 +20,8 @@ struct ChangesHandler: RouteHandler {
             let body = try messages.fields(of: call, ["changes"], example: ChangeList.example)
             let list = try ChangeList(body, isAtomic: true, snapshot, step)
             let plan = try await CutoverPlan(list, step)
+            // Finding out that a transaction is too large takes long, and must not delay the replica's heartbeats.
+            try plan.rehearse()
             let done = try await step.commit(.setup(plan.transaction)) { error in
                 guard error == .outdatedRead else { throw Problem(error) }
                 guard attempt < Self.attemptsMax else {

@@ -84,6 +84,14 @@ struct CutoverPlan {
         others.append(.request(request))
     }
 
+    /// The consumers after the transaction. Throws if the replica would refuse it.
+    @discardableResult
+    func rehearse() throws -> ConsumerSnapshot {
+        let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, for: step)
+        try dispatcher.rehearse(steps)
+        return ConsumerSnapshot(dispatcher.state, log: snapshot.log)
+    }
+
     // MARK: The preview
 
     /// The queues that the list deletes without moving their messages to another one.
@@ -93,10 +101,8 @@ struct CutoverPlan {
     var idleDraining: Set<ExactText> { Set(draining.filter { snapshot[$0]?.route == nil }) }
 
     func difference() throws -> SetupDifference {
-        let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, for: step)
-        try dispatcher.rehearse(steps)
         var after = list.difference.after
-        after.consumers = ConsumerSnapshot(dispatcher.state, log: snapshot.log)
+        after.consumers = try rehearse()
         let queues = list.difference.queues.map { queue in
             let new = after.consumers[queue.name]
             return QueueChange(
