@@ -28,6 +28,14 @@ def dead_count(node: Node, name: str) -> int:
     return int(node.get(f"/consumers/{name}").json()["dead"])
 
 
+def creating(recipients: list[str], suffix: str = "") -> JSON:
+    changes = [
+        {"method": "PUT", "path": f"/consumers/{name}{suffix}", "body": {"recipient": name, "removeHandled": "1d"}}
+        for name in recipients
+    ]
+    return {"changes": changes}
+
+
 def test_many_queues_return_after_one_on_their_prefix_without_an_election(sandbox: Sandbox) -> None:
     node = find_primary(sandbox.cluster(3, tuning=["--segment-size=16MiB", "--election-timeout=2s"]))
     shops: JSON = {f"shop.{number}": {} for number in range(24)}
@@ -53,15 +61,35 @@ def test_too_many_takeovers_are_refused_and_pass_in_parts(node: Node) -> None:
     remove(node, "all")
     file: JSON = {name: {} for name in shops + others}
     assert "apply fewer queues at a time" in apply(node, file, status=1)
-    changes = [
-        {"method": "PUT", "path": f"/consumers/{name}", "body": {"recipient": name, "removeHandled": "1d"}}
-        for name in file
-    ]
-    assert "apply fewer queues at a time" in node.request("POST", "/changes", json={"changes": changes}).text
+    assert "apply fewer queues at a time" in node.request("POST", "/changes", json=creating(list(file))).text
     assert names(node) == []
-    for count in 60, 120:
+    for count in 40, 80, 120:
         apply(node, {name: {} for name in shops[:count]})
     assert work(node, shops[-1]) == backlog
+
+
+def test_one_change_renames_at_most_100_removed_queues(node: Node) -> None:
+    shops = [f"shop.{number}" for number in range(101)]
+    node.call("POST", "/changes", creating(shops))
+    backlog = send(node, shops[0])
+    remove(node, *shops)
+    assert "apply fewer queues at a time" in node.request("POST", "/changes", json=creating(shops, "-new")).text
+    assert names(node) == []
+    node.call("POST", "/changes", creating(shops[:100], "-new"))
+    assert work(node, "shop.0-new") == backlog
+
+
+def test_a_long_file_may_merge_and_rename_some_queues_and_restore_the_others(node: Node) -> None:
+    shops = [f"shop.{number}" for number in range(120)]
+    node.call("POST", "/changes", creating(shops))
+    backlog = []
+    for name in shops[:10]:
+        backlog += send(node, name)[1:]
+        finish_one(node, name)
+    remove(node, *shops)
+    file: JSON = {name: {} for name in shops[11:]}
+    apply(node, file | {"merged": {"recipients": shops[:10]}, "renamed": {"recipient": shops[10]}})
+    assert work(node, "merged") == backlog
 
 
 @pytest.mark.parametrize("tap_stays", [True, False])

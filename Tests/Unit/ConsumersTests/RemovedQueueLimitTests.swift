@@ -65,6 +65,7 @@ final class RemovedQueueLimitTests: XCTestCase {
                 direct.append(filter: filter, through: 7)
                 expected.append(consumer: Consumer(name: "", created: .zero, settings: settings, after: 7))
                 XCTAssertEqual(direct, expected)
+                XCTAssertEqual(filter.encodedSize, expected.count)
             }
         }
     }

@@ -20,9 +20,9 @@ struct PendingBatch {
     /// Each schedule is stored in a separate record.
     private var schedules: [(schedule: Schedule, isLogged: Bool, key: StoredKey?)] = []
     private var body: [UInt8] = []
-    /// The latest encoded `setPeriods` of each removed queue. A split rewrites those once for each successor, and the
+    /// The latest `setPeriods` of each removed queue. A split rewrites those once for each successor, and the
     /// record needs only the last version before any other change of that queue.
-    private var latestPeriods: [HybridTimestamp: [UInt8]] = [:]
+    private var latestPeriods: [HybridTimestamp: (change: ConsumerChange, size: Int)] = [:]
     /// Each detail is stored in a separate record, so that compaction can carry it alone.
     private(set) var details: [ConsumerChange] = []
     private var payloadBytes = 0
@@ -32,8 +32,7 @@ struct PendingBatch {
     var changesProtection: Bool = false
     /// Whether the batch has the change of `DispatchContext.requestErasure`.
     var requestsErasure = false
-    /// The sum of `Takeover.cost`.
-    var takeoverCost = 0
+    var takeoverCost = TakeoverCost()
     /// The messages that move tasks have added.
     var movedCopies: [[UInt8]] = []
 
@@ -48,16 +47,18 @@ struct PendingBatch {
     }
 
     mutating func add(_ change: ConsumerChange) {
-        guard case .removed(_, let ended, let kind) = change else { return ConsumerRecord.append(change, to: &body) }
-        let periods = latestPeriods.removeValue(forKey: ended) ?? []
-        payloadBytes -= periods.count
-        var bytes: [UInt8] = []
-        ConsumerRecord.append(change, to: &bytes)
-        if case .setPeriods = kind {
-            latestPeriods[ended] = bytes
-            payloadBytes += bytes.count
+        guard case .removed(let name, let ended, let kind) = change else {
+            return ConsumerRecord.append(change, to: &body)
+        }
+        let earlier = latestPeriods.removeValue(forKey: ended)
+        payloadBytes -= earlier?.size ?? 0
+        if case .setPeriods(let periods) = kind {
+            let size = 12 + name.text.utf8.count + periods.encodedSize
+            latestPeriods[ended] = (change, size)
+            payloadBytes += size
         } else {
-            body += periods + bytes
+            if let earlier { ConsumerRecord.append(earlier.change, to: &body) }
+            ConsumerRecord.append(change, to: &body)
         }
     }
 
@@ -99,7 +100,9 @@ struct PendingBatch {
             payloads.append(RecordPayload.unstamped(record.body, key: key))
         }
         var body = body
-        if !latestPeriods.isEmpty { body += latestPeriods.sorted { $0.key < $1.key }.flatMap(\.value) }
+        for (_, latest) in latestPeriods.sorted(by: { $0.key < $1.key }) {
+            ConsumerRecord.append(latest.change, to: &body)
+        }
         if !body.isEmpty { payloads.append(RecordPayload.unstamped(body)) }
         for detail in details { payloads.append(RecordPayload.unstamped(ConsumerRecord([detail]).body)) }
         let stamps = payloads.indices.map { _ in stamp() }

@@ -16,16 +16,15 @@ extension ConsumerDispatcher {
     }
 
     /// Like `perform` for all steps of a transaction, but fails as soon as their takeovers are too much for one turn.
-    /// The first takeover always passes, so a shorter list is always a remedy.
+    /// The first step with takeovers always passes, so a shorter list is always a remedy.
     package func performWithinLimit(_ steps: [SetupTransaction.Step]) throws(ConsumerError) {
-        let limit = ConsumerLimits.takeoverCostMax(steps: steps.count)
-        context.batch.takeoverCost = 0
+        context.batch.takeoverCost = TakeoverCost()
         for step in steps {
             let before = context.batch.takeoverCost
             try perform(step)
             let after = context.batch.takeoverCost
-            let isFurtherTakeover = 0 < before && before < after
-            guard isFurtherTakeover, after > limit else { continue }
+            let hasFurtherTakeover = 0 < before.takeovers && before.takeovers < after.takeovers
+            guard hasFurtherTakeover, after.exceedsLimit(steps: steps.count) else { continue }
             let cause = "has too many queues that continue removed ones, which would stall the primary"
             throw .invalid(field: "changes", rule: "\(cause); apply fewer queues at a time")
         }

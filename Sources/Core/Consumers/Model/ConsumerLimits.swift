@@ -57,9 +57,6 @@ package enum ConsumerLimits {
     static let removedQueueBytesMax = 16 << 20
     /// How many removed queues one queue can continue. The work of that one turn grows with the cube.
     static let continuedQueuesMax: Int = 25
-    /// The `Takeover.cost` that a transaction may have, so that its turn ends before an election timeout. Each step
-    /// uses some of that time too.
-    static func takeoverCostMax(steps: Int) -> Int { max(10_000, 50_000 - 100 * steps) }
     /// How many cursors and how many retries of a removed queue can become exceptions. One record stores them.
     static let rewoundMax: Int = 10_000
     /// Once a batch has this size, none of them can.

@@ -115,7 +115,7 @@ extension ConsumerAdmin {
         guard hasCleanup || wasDraining, let takeover = prepareTakeover(by: successor, formerly: earlier) else {
             return false
         }
-        context.batch.takeoverCost += takeover.cost
+        context.batch.takeoverCost.add(takeover.cost)
         setPeriodsWithinLimit(takeover.periods(now: context.lastIndex), of: name)
         let isNew = earlier == nil
         if isNew { limitCleanup(of: successor, to: takeover) }

@@ -8,7 +8,7 @@ struct RemovedQueueTable: Sendable {
     private var byName = SortedMap<ExactText, [HybridTimestamp]>()
     private var byRecipient = ConsumerIndex<HybridTimestamp>()
     private var withOpen = SortedMap<HybridTimestamp, Void>()
-    /// Measuring a queue encodes its periods, so each size is kept.
+    /// Measuring a queue visits all of its exceptions, so each size is kept.
     private var sizes = SortedMap<HybridTimestamp, Int>()
     private(set) var encodedSize = 0
 

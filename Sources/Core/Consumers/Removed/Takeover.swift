@@ -108,13 +108,16 @@ struct Takeover {
             && predecessor.formers.allSatisfy { $0.recipients.subtracting(messages.filter.recipientsOnly) == nil }
     }
 
-    /// The work in units of one exception. A takeover rewrites the periods of its predecessors, and compares each
-    /// pair of them in each range of ids.
-    var cost: Int {
+    /// A takeover rewrites the periods of its predecessors, and compares each pair of them in each range of ids.
+    var cost: TakeoverCost {
         let periods = predecessors.flatMap(\.queue.consumer.periods.stored)
         let ranges = Set(predecessors.flatMap(\.bounds)).count
-        let pairs = predecessors.count * (predecessors.count - 1)
-        return periods.reduce(2 * ranges * pairs) { $0 + ($1.messages?.cost ?? 0) }
+        let comparisons = ranges * predecessors.count * (predecessors.count - 1)
+        let comparisonsPerTakeover = 150
+        return TakeoverCost(
+            takeovers: 1 + comparisons / comparisonsPerTakeover,
+            exceptions: periods.reduce(0) { $0 + ($1.messages?.cost ?? 0) }
+        )
     }
 
     /// The successor's new periods. They end with a mark that shows what it has gained.

@@ -59,6 +59,19 @@ extension OpenMessage {
     }
 }
 
+extension MessageFilter {
+    /// The number of bytes that `append(filter:through:)` writes. Inlining it saves a copy of the filter.
+    @inline(__always) var encodedSize: Int {
+        func size(ofTagged name: ExactText?) -> Int { name.map { 3 + $0.text.utf8.count } ?? 0 }
+        func size(ofList names: [ExactText]) -> Int { names.reduce(4) { $0 + 2 + $1.text.utf8.count } }
+        var total = 20 + size(ofTagged: recipient) + size(ofTagged: recipientPrefix) + size(ofTagged: sender)
+        if !recipients.isEmpty { total += 1 + size(ofList: recipients) }
+        guard !match.isEmpty else { return total }
+        for (name, values) in match { total += size(ofTagged: name) + size(ofList: values) }
+        return total
+    }
+}
+
 extension [UInt8] {
     mutating func append(name: ExactText) { append(name.text, lengthBytes: 2) }
     mutating func append(time: Timestamp?) { append(littleEndian: time?.millisecondsSinceEpoch ?? 0, bytes: 6) }
@@ -133,11 +146,17 @@ extension [UInt8] {
             var settings = ConsumerSettings.omitted
             settings.filter = filter
             for setting in ConsumerSetting.ofFilter { append(setting, of: settings) }
-        } else if let name = filter.recipient ?? filter.recipientPrefix {
-            append(filter.recipient == nil ? ConsumerSetting.recipientPrefixTag : ConsumerSetting.recipientTag)
-            append(name: name)
+        } else {
+            append(filter.recipient, tag: ConsumerSetting.recipientTag)
+            append(filter.recipientPrefix, tag: ConsumerSetting.recipientPrefixTag)
         }
         append(ConsumerSetting.endTag)
+    }
+
+    private mutating func append(_ name: ExactText?, tag: UInt8) {
+        guard let name else { return }
+        append(tag)
+        append(name: name)
     }
 
     private mutating func append(_ setting: ConsumerSetting, of settings: ConsumerSettings) {

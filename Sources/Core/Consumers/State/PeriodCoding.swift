@@ -18,6 +18,7 @@ private enum PeriodKind: UInt8 {
 
 extension [UInt8] {
     mutating func append(periods: [MessageFilter.Period]) {
+        let start = count
         var positions: [QueuePosition] = []
         append(list: periods) { bytes, period in
             let hasExceptions = !period.exceptions.isEmpty
@@ -26,6 +27,7 @@ extension [UInt8] {
             bytes.append(filter: period.filter ?? MessageFilter(), through: period.through)
             if hasExceptions { bytes.append(exceptions: period.exceptions, &positions) }
         }
+        assert(count - start == periods.encodedSize, "the computed size is that of the encoding")
     }
 
     private mutating func append(exceptions: [MessageSet], _ positions: inout [QueuePosition]) {
@@ -92,9 +94,27 @@ extension ByteReader {
 }
 
 extension [MessageFilter.Period] {
+    /// A split measures the periods of its predecessor after each takeover, and encoding them would take too long.
     var encodedSize: Int {
-        var bytes: [UInt8] = []
-        bytes.append(periods: self)
-        return bytes.count
+        var positions: [QueuePosition] = []
+        var size = 4
+        for period in self {
+            size += 1 + (period.filter ?? MessageFilter()).encodedSize
+            if !period.exceptions.isEmpty { size += period.exceptions.encodedSize(&positions) }
+        }
+        return size
+    }
+}
+
+extension [MessageSet] {
+    fileprivate func encodedSize(_ known: inout [QueuePosition]) -> Int {
+        var size = 4
+        for exception in self {
+            size += exception.filter.encodedSize + 4 + exception.exceptions.encodedSize(&known)
+            guard let position = exception.position, !known.contains(position) else { continue }
+            known.append(position)
+            size += 16 + 24 * position.cursors.count + 8 * position.pending.count
+        }
+        return size
     }
 }

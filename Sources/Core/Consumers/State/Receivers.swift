@@ -30,21 +30,25 @@ struct Receivers: Sendable {
             limits.set(new.name, new.settings.sizeLimits)
             limited.insert(new.name, for: new.filter)
         }
-        let hasSameFilter = old?.filter == new?.filter
-        guard !hasSameFilter || old?.settings.keep != new?.settings.keep || old?.cleanup != new?.cleanup else { return }
+        let hasNewFilter = old?.filter != new?.filter
+        if hasNewFilter || old?.settings.keep != new?.settings.keep { replaceFilter(of: old, with: new) }
+        guard hasNewFilter || old?.cleanup != new?.cleanup else { return }
+        if let old, let cleanup = old.cleanup { cleanups.remove(cleanup, for: old.filter.recipientsOnly) }
+        if let new, let cleanup = new.cleanup { cleanups.insert(cleanup, for: new.filter.recipientsOnly) }
+    }
+
+    private mutating func replaceFilter(of old: Consumer?, with new: Consumer?) {
         if let old {
             let filter = old.filter
             if old.settings.keep { keeping.remove(old.name, for: filter) }
             for recipients in old.selectivelyKept { selective.remove(old.name, for: recipients) }
             if !old.settings.keep, !old.isMailbox { others.remove(old.name, for: filter) }
-            if let cleanup = old.cleanup { cleanups.remove(cleanup, for: filter.recipientsOnly) }
         }
         if let new {
             let filter = new.filter
             if new.settings.keep { keeping.insert(new.name, for: filter) }
             for recipients in new.selectivelyKept { selective.insert(new.name, for: recipients) }
             if !new.settings.keep, !new.isMailbox { others.insert(new.name, for: filter) }
-            if let cleanup = new.cleanup { cleanups.insert(cleanup, for: filter.recipientsOnly) }
         }
     }
 
