@@ -1463,7 +1463,7 @@ paths:
             example: { max: 10 }
       responses:
         '200':
-          description: The leased messages, lowest IDs first. The list can be empty.
+          description: The leased messages. The list can be empty.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
             Durability: { $ref: '#/components/headers/Durability' }
