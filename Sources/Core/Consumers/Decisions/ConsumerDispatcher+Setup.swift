@@ -1,18 +1,25 @@
 extension ConsumerDispatcher {
-    /// Tries all steps on a copy of the state first, because a step that was decided can't be undone.
+    /// A step that was decided can't be undone, so all steps must have passed a rehearsal or a trial.
     func commit(_ transaction: SetupTransaction) throws(ConsumerError) {
         assert(context.batch.byteCount == 0, "a transaction is alone in its batch")
         guard transaction.isCurrent(ConsumerSnapshot(state, log: context.log)) else { throw .outdatedRead }
+        if !transaction.isRehearsed { try runTrial(of: transaction.steps) }
+        do {
+            for step in transaction.steps { try perform(step) }
+        } catch {
+            precondition(transaction.isRehearsed, "a step fails after it has passed its trial")
+            hasPartialTransaction = true
+            throw error
+        }
+    }
+
+    /// Decides the steps on a copy of the state.
+    private func runTrial(of steps: [SetupTransaction.Step]) throws(ConsumerError) {
         let trial = ConsumerDispatcher(state, environment: context.environment)
         trial.format = format
         trial.setTime(context.now, trusted: context.trustedNow, latest: context.latestNow, isAvailable: true)
         trial.begin(log: context.log, lastIndex: context.lastIndex)
-        try trial.performWithinLimit(transaction.steps)
-        do {
-            for step in transaction.steps { try perform(step) }
-        } catch {
-            preconditionFailure("a step fails after it has passed its trial")
-        }
+        try trial.performWithinLimit(steps)
     }
 
     /// Like `perform` for all steps of a transaction, but fails as soon as their takeovers are too much for one turn.

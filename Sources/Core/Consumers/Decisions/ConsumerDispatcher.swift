@@ -32,6 +32,8 @@ package final class ConsumerDispatcher {
     private let mover: MoveTaskRunner
     private var server: QueueServer
     let early: EarlyLeases
+    /// Whether a rehearsed transaction has failed halfway. The owner must then discard the dispatcher and its batch.
+    package internal(set) var hasPartialTransaction: Bool = false
 
     package init(_ state: ConsumerState, environment: Environment) {
         context = DispatchContext(state, environment: environment)
@@ -157,6 +159,7 @@ package final class ConsumerDispatcher {
 
     /// The decisions since the last call, to be appended directly after `lastIndex`.
     package func takeBatch() -> ConsumerBatch? {
+        precondition(!hasPartialTransaction, "a part of a transaction is never proposed")
         guard !context.batch.isEmpty else { return nil }
         let pending = context.batch
         context.batch = PendingBatch()

@@ -27,6 +27,9 @@ package struct SetupTransaction: Sendable {
     package var retentionBasis: UInt64?
     /// Whether the plan still holds in this state. It must be quick.
     package var isCurrent: @Sendable (ConsumerSnapshot) -> Bool = { _ in true }
+    /// Whether all steps have passed on the caller's snapshot. The replica then skips its own trial, which halves its
+    /// turn. A step can still fail, for example if another request has just reached the limit of consumers.
+    package var isRehearsed: Bool = false
 
     package init(_ steps: [Step] = []) { self.steps = steps }
 }

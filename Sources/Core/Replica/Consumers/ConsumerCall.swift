@@ -32,7 +32,7 @@ package struct NextLease: Sendable {
 package struct ConsumerCall: Sendable {
     /// Unique in this process. Waiting lease requests are served in this order.
     let id: UInt64
-    let request: ConsumerRequest
+    private(set) var request: ConsumerRequest
     /// Set only if the request stores messages.
     let key: IdempotencyKey?
     let copies: Int
@@ -100,6 +100,15 @@ package struct ConsumerCall: Sendable {
             .release
         default: .record
         }
+    }
+
+    /// The same call, whose transaction the replica must try before it decides it.
+    var requiringTrial: ConsumerCall {
+        guard case .setup(var transaction) = request else { preconditionFailure("only a transaction has a trial") }
+        transaction.isRehearsed = false
+        var call = self
+        call.request = .setup(transaction)
+        return call
     }
 
     /// Renews the hold deadline, so that a long poll that outlived it still waits for the next primary.

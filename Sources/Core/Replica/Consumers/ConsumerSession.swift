@@ -228,7 +228,13 @@ final class ConsumerSession: ReplicaComponent {
             return nil
         }
         decidedCount += 1
-        guard decide(call, check(call, mayWait: false)) else { return nil }
+        let isAccepted = decide(call, check(call, mayWait: false))
+        if dispatcher.hasPartialTransaction {
+            // Nothing was proposed. The next session decides all open calls again.
+            calls[call.id] = call.requiringTrial
+            abandon([])
+        }
+        guard isAccepted else { return nil }
         let directives = transaction.directives.map { directive in
             guard case .configure(let policy, let options) = directive else { return directive }
             return requests.retention.directive(setting: policy, options)

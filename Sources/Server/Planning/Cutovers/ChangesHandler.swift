@@ -20,16 +20,15 @@ struct ChangesHandler: RouteHandler {
             let body = try messages.fields(of: call, ["changes"], example: ChangeList.example)
             let list = try ChangeList(body, isAtomic: true, snapshot, step)
             let plan = try await CutoverPlan(list, step)
-            // Finding out that a transaction is too large takes long, and must not delay the replica's heartbeats.
-            try plan.rehearse()
-            let done = try await step.commit(.setup(plan.transaction)) { error in
+            let transaction = try plan.rehearsedTransaction()
+            let done = try await step.commit(.setup(transaction)) { error in
                 guard error == .outdatedRead else { throw Problem(error) }
                 guard attempt < Self.attemptsMax else {
                     throw Problem(.overloaded, "Other requests keep changing the same definitions. Retry.")
                 }
                 commit(call, step, attempt: attempt + 1)
             }
-            node.activity.record(plan.transaction, after: list.difference.before.consumers, at: step.now)
+            node.activity.record(transaction, after: list.difference.before.consumers, at: step.now)
             step.node.logSkippedJobs(of: plan.created, createdAfter: snapshot.log.applied)
             return .object { $0.add("draining", plan.draining.map(\.text)) }.stored(copies: done.copies)
         }

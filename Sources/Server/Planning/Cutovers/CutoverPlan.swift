@@ -22,7 +22,6 @@ struct CutoverPlan {
     /// The cutovers go first, so that no draining queue takes back messages that are about to get a queue.
     /// A queue that the list deletes drains in the end, even if another step has resumed it.
     private var steps: [SetupTransaction.Step] { cutovers + others + draining.map { .drain($0) } }
-    var transaction: SetupTransaction { list.transaction(of: steps, drained: drained) }
     /// The queues that the list creates without a cutover.
     var created: [ExactText] {
         list.difference.queues.filter { $0.old == nil }.map(\.name).filter { !cutOver.contains($0) }
@@ -84,9 +83,16 @@ struct CutoverPlan {
         others.append(.request(request))
     }
 
-    /// The consumers after the transaction. Throws if the replica would refuse it.
-    @discardableResult
-    func rehearse() throws -> ConsumerSnapshot {
+    /// Throws if the replica would refuse the transaction. Finding that out takes long, and must not delay heartbeats.
+    func rehearsedTransaction() throws -> SetupTransaction {
+        _ = try rehearse()
+        var transaction = list.transaction(of: steps, drained: drained)
+        transaction.isRehearsed = true
+        return transaction
+    }
+
+    /// The consumers after the transaction.
+    private func rehearse() throws -> ConsumerSnapshot {
         let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, for: step)
         try dispatcher.rehearse(steps)
         return ConsumerSnapshot(dispatcher.state, log: snapshot.log)
