@@ -37,7 +37,7 @@ extension ReplicaCore {
             found.append(.init(name: .degraded, detail: degraded(without: peer), member: peer.id))
         }
         if let problem = formatReport.mixedVersions { found.append(problem) }
-        if status.role == .leader, lacksBackup { found.append(.init(name: .degraded, detail: withoutBackup(status))) }
+        if lacksBackup(status) { found.append(.init(name: .degraded, detail: withoutBackup(status))) }
         for peer in status.peers where !peer.isAvailable {
             found.append(.init(name: .memberUnreachable, detail: unreachable(peer.id), member: peer.id))
         }
@@ -189,13 +189,16 @@ extension ReplicaCore {
         return " Compaction has moved older messages, so until then they may have only one copy too."
     }
 
-    /// Whether a pair with a witness has lost one of its two data voters, and no replacement has been promoted yet.
-    var lacksBackup: Bool {
-        let membership = context.node.membership
-        return membership.members.contains { $0.kind == .witness } && membership.voters.count == 2
+    /// Whether this node leads a pair with a witness that has lost a data voter, and has no committed replacement.
+    func lacksBackup(_ status: RaftStatus) -> Bool {
+        guard status.role == .leader else { return false }
+        return context.node.membership.lacksBackup || formerMembership(status)?.lacksBackup == true
     }
 
     private func withoutBackup(_ status: RaftStatus) -> String {
+        guard context.node.membership.lacksBackup else {
+            return "No node can replace this primary yet. Wait until the current membership change is committed."
+        }
         let only = "The cluster has only one voter and a witness, so messages are acknowledged with copies=1. "
         // Only a learner that asks for the vote gets it. An off-site copy never asks.
         if let applicant = status.peers.first(where: { $0.voterRefusal != nil }) {
@@ -219,4 +222,8 @@ extension ReplicaCore {
     private func whyUnreachable(_ member: NodeID) -> String? {
         peers.channels[member]?.route.failure.map { "\($0.url): \($0.reason)" }
     }
+}
+
+extension Membership {
+    fileprivate var lacksBackup: Bool { members.contains { $0.kind == .witness } && voters.count == 2 }
 }

@@ -42,11 +42,12 @@ extension ReplicaCore {
         published.unlistedPrimary = published.leader == nil ? status.leader : nil
         published.members = context.node.membership.members.map { member(status, $0, leaderContact) }
         published.areMembersSettled = status.membershipIndex <= status.commit
+        published.formerMembership = formerMembership(status)
         published.storageBytes = UInt64(context.directory.log.storedBytes)
         published.uncutBytes = UInt64(clamping: context.directory.log.uncutBytes(of: applier.broker))
         published.freeBytes = disk.diskSpace.freeBytes.map(UInt64.init)
         published.diskFull = !disk.hasSpaceForClients
-        published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)
+        published.degraded = status.isDegraded || lacksBackup(status)
         if case .tooFewCopies(let available) = context.node.rejection(copies: .max, bytes: 0) {
             published.availableCopies = available
         }
@@ -64,6 +65,13 @@ extension ReplicaCore {
         published.memberNotices = published.members.compactMap(distanceNotice) + status.peers.compactMap(learnerNotice)
         published.formatNotice = formatReport.holdNotice
         return published
+    }
+
+    /// The committed membership, if this primary has a newer one. The other members may know only the committed one, so
+    /// a new voter adds no fault tolerance yet.
+    func formerMembership(_ status: RaftStatus) -> Membership? {
+        guard status.role == .leader, status.membershipIndex > status.commit else { return nil }
+        return context.node.membership(at: status.commit)
     }
 
     /// Sets the fields that change with every write.

@@ -40,10 +40,13 @@ extension ReplicaStatus {
     /// Set on the voters of a pair without a witness. A single node's summary says that it has the only copy, and a
     /// voter that has only a witness reports `degraded`.
     var faultToleranceNotice: Problem? {
-        let isPair = voters.count == 2 && voters.allSatisfy { $0.kind == .voter }
-        guard isPair, kind == .voter else { return nil }
+        func isPair(_ voters: [Membership.Member]) -> Bool {
+            voters.count == 2 && voters.allSatisfy { $0.kind == .voter }
+        }
+        let possibleVoters = [voters.map(\.member), formerMembership?.voters ?? []]
+        guard kind == .voter, let pair = possibleVoters.first(where: isPair) else { return nil }
         let detail =
-            "A write needs both voters, \(voters[0].id) and \(voters[1].id), so writes stop if either fails. Add a "
+            "A write needs both voters, \(pair[0].id) and \(pair[1].id), so writes stop if either fails. Add a "
             + "third voter or a witness with tandem serve --join."
         return Problem(name: .noFaultTolerance, detail: detail)
     }

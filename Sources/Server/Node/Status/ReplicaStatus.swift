@@ -37,6 +37,10 @@ package struct ReplicaStatus: Sendable {
         package var lacksOlderCommits = false
         /// Whether another member reports a slow disk. Only the primary knows.
         package var hasSlowDisk = false
+
+        package var member: Membership.Member {
+            Membership.Member(id: id, kind: kind, incarnation: incarnation, url: url)
+        }
     }
 
     /// A period in which this node applies nothing, so that clients would wait for it in vain.
@@ -119,6 +123,8 @@ package struct ReplicaStatus: Sendable {
     package var members: [Member] = []
     /// Whether the membership is known to be committed. If not, a change is in progress and may still fail.
     package var areMembersSettled = true
+    /// On a primary, the members before a change that is not committed yet.
+    var formerMembership: Membership?
     /// How many idempotency keys are known.
     package var keyCount = 0
     /// The node remembers at least this many of the most recent keys.

@@ -81,7 +81,3 @@ extension Membership.Member {
         return ClusterMember(id: id.rawValue, kind: kind.name, url: url, incarnation: incarnation.rawValue.hexadecimal)
     }
 }
-
-extension ReplicaStatus.Member {
-    var member: Membership.Member { Membership.Member(id: id, kind: kind, incarnation: incarnation, url: url) }
-}

@@ -43,7 +43,10 @@ final class ReturnTests: ChaosTestCase {
         try await cluster.waitUntil("a") { $0.leader == nil }
         try promote("a", of: cluster)
         try await cluster.join("c")
-        try await cluster.waitUntil("a") { $0.members.map(\.kind) == ["voter", "learner", "voter"] }
+        // Node a lists the new voter before that node knows of the change.
+        try await cluster.waitUntil("c") { status in
+            status.members.map(\.kind) == ["voter", "learner", "voter"] && status.commitIndex == status.lastIndex
+        }
         try await cluster.waitUntilServing(["c"])
         try await cluster.kill("a")
         try await cluster.waitUntil("c") { $0.leader == nil }
