@@ -62,13 +62,16 @@ extension NodeRuntime {
     /// Reports that a connection from or to `peer` has closed. If the peer is the leader and its host refuses new
     /// connections, an election starts immediately instead of after a timeout.
     package func connectionEnded(with peer: NodeID) {
-        guard let leader = published.leader, leader.id == peer else { return }
-        DispatchQueue.global().async { [self] in
-            let address = addresses[leader.url].known.address
-            let timeout = configuration.settings.electionTimeout
-            if PortProbe.probe(url: leader.url, at: address, timeout: timeout) == .refused {
-                connectionRefused(by: peer)
-            }
+        guard published.leader?.id == peer else { return }
+        leaderProbes.start { [weak self] in self?.probeLeader() }
+    }
+
+    private func probeLeader() {
+        guard let leader = published.leader, leader.id != own.id else { return }
+        let address = addresses[leader.url].known.address
+        let timeout = configuration.settings.electionTimeout
+        if PortProbe.probe(url: leader.url, at: address, timeout: timeout) == .refused {
+            connectionRefused(by: leader.id)
         }
     }
 

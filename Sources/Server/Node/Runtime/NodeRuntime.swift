@@ -19,6 +19,7 @@ package final class NodeRuntime: Sendable {
     let controlClient: HTTPClient
     let deliveries = DeliveryReporter()
     let addresses = PeerDNSCache()
+    let leaderProbes = ProbeSchedule()
     let view: BackgroundIndexer?
     let scrubber: ScrubberThread
     let own: MemberIdentity
