@@ -103,8 +103,12 @@ package final class ReplicaCore: ReplicaComponent {
         peers.updateChannels(to: context.node.peers)
     }
 
-    /// Campaigns immediately. Called after this node has bootstrapped its cluster.
-    package func campaign() { context.step(.campaign) }
+    /// Skips the first election timeout if no other primary can exist: this node has just bootstrapped the cluster, or
+    /// is its only voter.
+    package func start(in cluster: FormedCluster) {
+        let isSoleVoter = context.node.membership.voters.map(\.identity) == [context.identity]
+        if cluster.campaignsAtOnce || isSoleVoter { context.step(.campaign) }
+    }
 
     /// Whether this node has yet to apply entries that its primary committed a while ago.
     private var isBehindPrimary: Bool {

@@ -40,6 +40,14 @@ final class NodeRuntimeTests: XCTestCase {
         XCTAssertEqual(try cluster.primary().id, "a")
     }
 
+    func testASoleVoterBecomesPrimaryAgainWithoutAnElectionTimeout() throws {
+        let cluster = try makeCluster(1, RaftSettings(electionTimeout: .seconds(300)))
+        let node = try cluster.primary()
+        try cluster.stop(node)
+        try cluster.start(node)
+        XCTAssertEqual(try cluster.primary().id, node.id)
+    }
+
     func testAWriteIsOnEveryNodeOfAPairBeforeItIsAcknowledged() throws {
         let cluster = try makeCluster(2)
         let primary = try cluster.primary()

@@ -37,7 +37,7 @@ final class AppliedEntriesTests: XCTestCase {
     /// A read that follows the acknowledgement must see the messages.
     func testWriteIsAcknowledgedOnlyOnceFullyApplied() throws {
         var replica = try slowReplica(["a"])
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         let told = Told<WriteOutcome>()
@@ -59,7 +59,7 @@ final class AppliedEntriesTests: XCTestCase {
         var tuning = ReplicaSettings.Tuning()
         tuning.appliedPerTurnMax = 1
         var replica = try TestReplica(["a"], format: .third, tuning: tuning, hasMessage: true)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn(.diskWork(.keys(KeyTable())))
         try replica.writeAll()
         let termStart = try XCTUnwrap(replica.core.node.leadingSince)
@@ -137,7 +137,7 @@ final class AppliedEntriesTests: XCTestCase {
 
     func testTrimNeverRemovesRetainedMessages() throws {
         var replica = try TestReplica(["a"], format: .second, segmentBytes: 4096)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         for _ in 1...40 {
@@ -168,7 +168,7 @@ final class AppliedEntriesTests: XCTestCase {
 
     func testRevocationIsEnforcedBeforeLaterMessagesAreVisible() throws {
         var replica = try TestReplica(["a"], format: .third)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         let revocation = Revocation(issuer: "shop", subject: "bob", through: 1)

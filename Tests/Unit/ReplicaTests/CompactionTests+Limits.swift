@@ -130,7 +130,7 @@ extension CompactionTests {
     func testUsageOmitsAgedMessagesWhileTheClockIsNotTrusted() throws {
         replica = try TestReplica(["a"], format: .latest, isNewCluster: false)
         replica.shell.isClockSynchronized = false
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         try run(for: 1)
         try addBallast()
         try setRule("codes") { $0.limits.maxAge = 20_000 }

@@ -193,7 +193,7 @@ extension CompactionTests {
         let storage = StorageSettings(preparesInBackground: false)
         let directory = try DataDirectory.open(on: old.disk, node: "a", incarnation: Incarnation(1), settings: storage)
         replica = try TestReplica(directory, on: old.disk, settings: old.core.settings, now: old.now)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         var updates: [DiskWork] = []
         for second in 0..<12 {
             if second == 3 { propose([Draft(sender: "alice", recipient: "jobs", content: "third")]) }

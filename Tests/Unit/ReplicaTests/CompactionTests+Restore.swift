@@ -60,6 +60,6 @@ extension CompactionTests {
 
         let disk = target.restartProcess()
         replica = try TestReplica(open(disk), on: disk, settings: replica.core.settings, now: replica.now)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
     }
 }

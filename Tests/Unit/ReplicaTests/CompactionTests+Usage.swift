@@ -180,7 +180,7 @@ extension CompactionTests {
         tuning.retention.sampleCount = 4
         replica = try TestReplica(["a"], format: .latest, tuning: tuning, isNewCluster: false)
         replica.shell.isClockSynchronized = false
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         try run(for: 1)
         try send(20, to: "audit")
         try run(for: 200, step: 20)

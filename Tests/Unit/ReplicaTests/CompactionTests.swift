@@ -30,7 +30,7 @@ final class CompactionTests: XCTestCase {
         tuning.retention.sampleCount = 32
         configure(&tuning.retention)
         replica = try TestReplica(["a"], format: format, tuning: tuning, segmentBytes: segmentBytes)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         try run(for: 1)
     }
 

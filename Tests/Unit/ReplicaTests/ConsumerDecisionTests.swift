@@ -259,7 +259,7 @@ final class ConsumerDecisionTests: XCTestCase {
     func testNewPrimaryServesNoConsumerRequestUntilItsFirstEntryIsApplied() throws {
         let queue = try ConsumerFixture()
         queue.replica = try TestReplica(["a"], format: .third, hasMessage: true)
-        queue.replica.core.campaign()
+        queue.replica.core.context.step(.campaign)
         let told = queue.start(.put(.init(), start: .latest))
         try queue.settle()
         XCTAssertEqual(told.results.count, 1)

@@ -25,7 +25,7 @@ final class ConsumerFixture {
         _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws {
         replica = try TestReplica(["a"], format: format, tuning: tuning, raft: raft, retention: retention)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         try settle()
         var settings = ConsumerSettings(recipient: "q")
         configure(&settings)

@@ -9,7 +9,7 @@ import XCTest
 final class GroupFormatTests: XCTestCase {
     func testGroupAndPriorityAreRefusedOnEveryPathInFormat3() throws {
         var replica = try TestReplica(["a"], format: .third)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         for _ in 0..<3 {
             replica.turn()
             try replica.writeAll()

@@ -178,7 +178,7 @@ final class PairTrimTests: XCTestCase {
     /// Elects the first member, and stores a message for `audit` and then some for `chat`.
     private func start(_ members: [NodeID], copiesMin: Int = 1, chatMessages: Int = 30) throws {
         replica = try TestReplica(members, format: .latest, segmentBytes: 8192, copiesMin: copiesMin)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         try run(until: broker.appliedIndex > 1)
         try send(to: ["audit"] + Array(repeating: "chat", count: chatMessages))
     }

@@ -21,7 +21,7 @@ final class RecordStorageTests: XCTestCase {
 
     private func primary(format: Format = .third) throws -> TestReplica {
         var replica = try TestReplica(["a"], format: format, segmentBytes: 4096)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         try replica.settle()
         return replica
     }

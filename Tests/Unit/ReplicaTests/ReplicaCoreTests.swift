@@ -25,7 +25,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     func testWriteIsAcknowledgedOnceDurable() throws {
         var replica = try TestReplica(["a"])
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         XCTAssertEqual(replica.core.node.role, .leader)
@@ -41,7 +41,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     func testShutdownDoesNotRejectAProposedChange() throws {
         var replica = try TestReplica(["a"])
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         let told = Told<MembershipOutcome>()
@@ -80,7 +80,7 @@ final class ReplicaCoreTests: XCTestCase {
     /// The disk is full only until the oldest messages are deleted.
     func testWriteWaitsWhileRetentionFreesSpace() throws {
         var replica = try TestReplica(["a"], format: .second)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         let plenty = replica.directory.diskSpace
@@ -110,7 +110,7 @@ final class ReplicaCoreTests: XCTestCase {
     /// Otherwise a node that crashes and restarts alone would not know which of its messages are committed.
     func testCheckpointIsSavedWhenIdle() throws {
         var replica = try TestReplica(["a"])
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         replica.turn(write(replica, Told()))
@@ -122,7 +122,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     func testExpiredMessageIsAcceptedOnlyIfItRetriesAStoredWrite() throws {
         var replica = try TestReplica(["a"], format: .second)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
         replica.turn(.diskWork(.keys(KeyTable())))
@@ -153,7 +153,7 @@ final class ReplicaCoreTests: XCTestCase {
     func testRetentionOptionsThatDifferFromTheClusterPolicyWarnOnce() throws {
         let own = RetentionPolicy(maxMessages: 10)
         var replica = try TestReplica(["a"], format: .second, retention: own)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         for _ in 1...3 {
             replica.turn()
             try replica.writeAll()
@@ -173,7 +173,7 @@ final class ReplicaCoreTests: XCTestCase {
     func testEmptyClusterAdoptsRetentionOptionsAfterRestart() throws {
         let own = RetentionPolicy(maxMessages: 10)
         var replica = try TestReplica(["a"], format: .second, retention: own, isNewCluster: false)
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         for _ in 1...3 {
             replica.turn(after: .seconds(2))
             try replica.writeAll()
@@ -191,7 +191,7 @@ final class ReplicaCoreTests: XCTestCase {
             isNewCluster: false,
             hasMessage: true
         )
-        replica.core.campaign()
+        replica.core.context.step(.campaign)
         for _ in 1...3 {
             replica.turn(after: .seconds(2))
             try replica.writeAll()

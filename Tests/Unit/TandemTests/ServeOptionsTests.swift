@@ -222,8 +222,11 @@ final class ServeOptionsTests: XCTestCase {
         let usual = try serve().behaviour
         XCTAssertEqual(
             [usual.heartbeat, usual.electionTimeout, usual.degradeAfter, usual.hold, usual.requestTimeout].map(\.text),
-            ["50ms", "150ms", "1s", "2s", "5s"]
+            ["50ms", "500ms", "1s", "2s", "5s"]
         )
+        for (degradeAfter, timeout) in [("150ms", "150ms"), ("300ms", "300ms"), ("5s", "500ms")] {
+            XCTAssertEqual(try serve("--degrade-after", degradeAfter).behaviour.electionTimeout.text, timeout)
+        }
         XCTAssertEqual(try serve("--election-timeout", "5s").behaviour.degradeAfter, .seconds(10))
         XCTAssertEqual(try serve("--election-timeout", "60ms").behaviour.heartbeat, .milliseconds(20))
         XCTAssertEqual(try serve("--heartbeat", "1s").behaviour.electionTimeout, .seconds(3))

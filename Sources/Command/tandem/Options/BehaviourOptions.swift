@@ -29,7 +29,7 @@ struct BehaviourOptions: ParsableArguments {
         Time without a heartbeat before a backup node starts an election, randomized up to twice this value. Must be \
         at least twice --heartbeat.
         """,
-        default: "150ms, or 3 x --heartbeat if longer"
+        default: "500ms, or --degrade-after if shorter, but at least 150ms and 3 x --heartbeat"
     )
     var givenElectionTimeout: Duration?
 
@@ -112,7 +112,12 @@ struct BehaviourOptions: ParsableArguments {
 
     var idleHeartbeat: Duration { givenIdleHeartbeat ?? max(heartbeat, min(heartbeat * 4, .milliseconds(200))) }
 
-    var electionTimeout: Duration { givenElectionTimeout ?? max(.milliseconds(150), heartbeat * 3) }
+    var electionTimeout: Duration {
+        if let givenElectionTimeout { return givenElectionTimeout }
+        let usual = Duration.milliseconds(500)
+        // Released versions accept a --degrade-after from 150ms on, and the timeout must not exceed it.
+        return max(.milliseconds(150), heartbeat * 3, min(usual, givenDegradeAfter ?? usual))
+    }
 
     var degradeAfter: Duration { givenDegradeAfter ?? max(.seconds(1), electionTimeout * 2) }
 

@@ -188,7 +188,7 @@ package final class NodeRuntime: Sendable {
             wall: wall
         )
         if configuration.checksTokens { try published.revocations.load(from: core) }
-        if formed.campaignsAtOnce { core.campaign() }
+        core.start(in: formed)
         return ReplicaLoop(core: core, shell: shell, node: self)
     }
 

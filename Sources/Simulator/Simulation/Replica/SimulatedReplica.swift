@@ -27,7 +27,8 @@ final class SimulatedReplica {
     private var isTurnDue = false
     /// The earliest scheduled wake-up, by the machine's clock.
     private var wakeAt: Instant?
-    private var campaignsAtOnce: Bool
+    /// Nil after the first turn.
+    private var clusterToStart: FormedCluster?
     /// The last entry that was trimmed, or is about to be.
     var lastTrim: UInt64
 
@@ -45,7 +46,7 @@ final class SimulatedReplica {
         let directory = process.directory
         (world, machine) = (process.world, process.machine)
         boot = machine.boot
-        campaignsAtOnce = formed.campaignsAtOnce
+        clusterToStart = formed
         shell = SimulatedShell(process)
         lastTrim = directory.log.summary.base.index.rawValue
         var settings = ReplicaSettings(world, machine)
@@ -113,10 +114,7 @@ final class SimulatedReplica {
         isTurnDue = false
         let now = machine.clock.read(at: world.now)
         core.beginTurn(now: now, wall: machine.clock.wallMicroseconds(at: world.now))
-        if campaignsAtOnce {
-            campaignsAtOnce = false
-            core.campaign()
-        }
+        if let cluster = clusterToStart.take() { core.start(in: cluster) }
         var inputs: [Input] = []
         swap(&inputs, &inbox)
         for input in inputs {
