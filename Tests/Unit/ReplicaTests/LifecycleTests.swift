@@ -52,7 +52,7 @@ final class LifecycleTests: XCTestCase {
     }
 
     func testJoiningNodeTriesEachAddress() throws {
-        let failures: [MemberReply] = [.unreachable("refused"), .unavailable("503"), .refused("404", isFinal: true)]
+        let failures: [MemberReply] = [.unreachable("refused"), .unavailable("503"), .refused("404")]
         for failure in failures {
             for node in [try joiner(), try restarted(after: [.learner])] {
                 node.joining = JoinRequest(urls: ["http://x", "http://a", "http://y"], kind: .voter)
@@ -86,9 +86,18 @@ final class LifecycleTests: XCTestCase {
 
     func testRemovedMemberNeverAddsItselfAgain() throws {
         let node = try restarted(after: [.learner], isApplied: true)
-        node.onUpdate = { _ in .refused("not found", isFinal: true) }
+        node.onUpdate = { _ in .refused("not found") }
         try node.run()
-        XCTAssertEqual(node.updates.map(\.url), [nil])
+        XCTAssertEqual(Set(node.updates.map(\.url)), [nil])
+    }
+
+    func testLearnerAsksAgainAfterAFormerPrimaryRefusesIt() throws {
+        let node = try restarted(after: [.learner], isApplied: true)
+        var refusals: [MemberReply] = [.refused("url is required to add member d")]
+        node.onUpdate = { [cluster] _ in refusals.popLast() ?? .member(of: cluster, .voter) }
+        try node.run()
+        XCTAssertEqual(node.updates.map(\.kind), [.voter, .voter])
+        XCTAssertTrue(node.directory.identity.hasFinishedJoining)
     }
 
     func testNodeDoesNotAddItselfToASecondCluster() throws {

@@ -88,13 +88,11 @@ final class ClusterJoin {
         node.retry(after: node.settings.tuning.joinRetry, because: .joinFailures(failures))
     }
 
-    /// Continues without the current address. Returns false, and schedules nothing, if that is the last one.
-    @discardableResult
-    private func dropTarget() -> Bool {
-        guard targets.count > 1 else { return false }
+    /// Continues without the current address. Schedules nothing if that is the last one.
+    private func dropTarget() {
+        guard targets.count > 1 else { return }
         targets.removeFirst()
         retry()
-        return true
     }
 
     private func retry(because reason: String) { retry(.joining(url: target, reason: reason)) }
@@ -125,7 +123,7 @@ final class ClusterJoin {
                 switch reply {
                 case .member: requestAdmission()
                 case .unreachable(let reason): retry(.joinTargetUnreachable(url: target, reason: reason))
-                case .unavailable(let reason), .refused(let reason, _):
+                case .unavailable(let reason), .refused(let reason):
                     let remedy = "If the cluster has lost quorum, promote a surviving node first."
                     retry(because: "Can't remove the existing member with this node's name: \(reason) \(remedy)")
                 }
@@ -151,13 +149,13 @@ final class ClusterJoin {
             case (.unreachable, nil, let cluster?), (.unavailable, nil, let cluster?):
                 try enter(cluster, as: update.kind ?? .learner)
             case (.unreachable(let reason), _, _): retry(.joinTargetUnreachable(url: target, reason: reason))
-            case (.unavailable(let reason), _, _), (.refused(let reason, _), nil, _): retry(because: reason)
-            case (.refused(let reason, isFinal: true), _, _): if !dropTarget() { stop(because: reason) }
-            case (.refused(let reason, _), _, _):
+            case (.unavailable(let reason), _, _), (.refused(let reason), nil, _): retry(because: reason)
+            // No refusal is final, because it can come from a former primary that has never heard of this node.
+            case (.refused(let reason), _, _):
                 let text = "this node remains a learner until the cluster promotes it"
                 if !hasLoggedRefusal { node.shell.log(.notice, text, ["wished": request.kind.name, "reason": reason]) }
                 hasLoggedRefusal = true
-                retry()
+                retry(because: reason)
             }
         }
     }

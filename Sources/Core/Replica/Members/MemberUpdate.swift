@@ -80,6 +80,6 @@ package enum MemberReply: Sendable {
     case unreachable(String)
     /// No primary was available. The request can be retried.
     case unavailable(String)
-    /// The update was rejected. Unless `isFinal` is set, it may succeed after other membership changes.
-    case refused(String, isFinal: Bool)
+    /// The update was rejected. It may succeed after other membership changes, or on a newer primary.
+    case refused(String)
 }

@@ -15,7 +15,6 @@ final class ServerLifecycleShell: LifecycleShell, ReplicaReporter {
         var cluster: String?
         var member: BootstrapRequest.Member?
         var members: [BootstrapRequest.Member]?
-        var type: String?
         var detail: String?
     }
 
@@ -89,7 +88,7 @@ final class ServerLifecycleShell: LifecycleShell, ReplicaReporter {
         let detail = body?.detail ?? "status \(status.code)"
         // Retry, because a backup that does not redirect may become the primary later.
         if status.kind == .serverError || status == .misdirectedRequest { return .unavailable(detail) }
-        return .refused(detail, isFinal: body?.type != "/problems/membership-refused")
+        return .refused(detail)
     }
 
     func listMembers(at url: String, then: @escaping Handler<(cluster: ClusterID?, members: [Membership.Member])>) {

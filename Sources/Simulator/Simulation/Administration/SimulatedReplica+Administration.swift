@@ -10,7 +10,7 @@ extension SimulatedReplica {
         case .unsettled: call.respond(.unavailable("a change is in progress"))
         case .rejected(let rejection):
             if call.update.isRemoval { oracle.reached(call.update, at: node.commit, by: self) }
-            call.respond(.refused("\(rejection)", isFinal: true))
+            call.respond(.refused("\(rejection)"))
         case .done(let member):
             oracle.reached(call.update, at: node.commit, by: self)
             call.respond(.member(of: node.cluster, member.kind))
@@ -37,7 +37,7 @@ extension SimulatedReplica {
             return call.respond(.member(of: node.cluster, kind))
         case .refused(.unsettled), .refused(.lagging), .notAccepted: call.respond(.unavailable("retry"))
         case .refused(let refusal):
-            call.respond(.refused("\(refusal)", isFinal: refusal == .unknownMember || refusal == .duplicateMember))
+            call.respond(.refused("\(refusal)"))
         }
         oracle.refused(call)
     }
