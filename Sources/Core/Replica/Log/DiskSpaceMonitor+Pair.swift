@@ -25,7 +25,7 @@ extension DiskSpaceMonitor {
 
     /// The carried messages then have one copy until the backup has caught up, but writes would otherwise stop.
     package var mustCompactWithoutBackup: Bool {
-        settings.copiesMin < 2 && node.status.isDegraded && !fitsLocally(headroom + segmentBytes)
+        settings.copiesMin < 2 && node.status.isDegraded && isShortOfSpaceLocally
     }
 
     /// Whether this member is a pair's backup that has no space for what it needs next. The primary sends it no

@@ -102,7 +102,7 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
         reviewRefusedWrite()
         measureLog()
         // An idle log writer does not watch a disk with plenty of space, but a large log reserves more than that.
-        if diskSpace.hasPlenty, !fitsLocally(headroom + segmentBytes) { update(context.directory.diskSpace) }
+        if diskSpace.hasPlenty, isShortOfSpaceLocally { update(context.directory.diskSpace) }
     }
 
     /// Updates `ReplicaContext.missedErasure`. While the shortage lasts, another erasure would fail too.
@@ -133,6 +133,9 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
 
     /// Whether fewer than two segments are free for messages.
     package var isShortOfSpace: Bool { !fitsOnQuorum(headroom + segmentBytes) }
+
+    /// Like `isShortOfSpace`, for this node's disk alone.
+    package var isShortOfSpaceLocally: Bool { !fitsLocally(headroom + segmentBytes) }
 
     /// Whether a quarter of the space for records is used.
     package var isReserveLow: Bool { !fitsOnQuorum(carryHeadroom + recordHeadroom / 4 * 3) }

@@ -84,8 +84,8 @@ extension StatusProblemName {
         case .diskFilling:
             ProblemPage(
                 title: "Disk space is low",
-                meaning: "The log has used 90% of the available space, or only a few megabytes remain. When the disk "
-                    + "is full, writes fail with 507.",
+                meaning: "The log has used 90% of the available space, or fewer than two segments remain for "
+                    + "messages. When the disk is full, writes fail with 507.",
                 remedy:
                     "Free disk space, or reduce retention with `tandem retention set`, even on a full disk."
             )

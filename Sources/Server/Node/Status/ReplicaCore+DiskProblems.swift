@@ -33,9 +33,14 @@ extension ReplicaCore {
             if canDegrade { detail += " To write with one copy meanwhile, stop \(others)." }
             return .init(name: .diskFull, detail: detail)
         }
-        guard disk.diskSpace.isNearlyUsed(by: context.directory.log.storedBytes) else { return nil }
         let left = (disk.diskSpace.freeBytes ?? 0) >> 20
-        return .init(name: .diskFilling, detail: "The disk is almost full: \(left) MiB left. \(remedy)")
+        if disk.diskSpace.isNearlyUsed(by: context.directory.log.storedBytes) {
+            return .init(name: .diskFilling, detail: "The disk is almost full: \(left) MiB left. \(remedy)")
+        }
+        // A witness stores no messages, so no write needs a reserve on its disk.
+        guard disk.isShortOfSpaceLocally, !context.isWitness else { return nil }
+        let detail = "The disk is almost full: \(left) MiB left, including the reserve for compaction. \(remedy)"
+        return .init(name: .diskFilling, detail: detail, isEarlyWarning: true)
     }
 
     /// The primary says how much space is missing on a voter that stops writes, or that is the backup of its pair.

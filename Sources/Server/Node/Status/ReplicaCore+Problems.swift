@@ -147,9 +147,10 @@ extension ReplicaCore {
 
     private var quorumAdvice: String {
         let membership = context.node.membership
-        return "An election requires \(membership.quorum) of \(membership.voters.count) voters, including one with the "
-            + "latest messages. If their addresses changed, restart this node with --voter ID=URL for each. If quorum "
-            + "is permanently lost, run tandem promote on one voter or learner."
+        return "Start the stopped nodes, or make them reachable. An election requires \(membership.quorum) of "
+            + "\(membership.voters.count) voters, including one with the latest messages. If their addresses changed, "
+            + "restart this node with --voter ID=URL for each. Only if quorum is permanently lost, run tandem promote "
+            + "on one voter or learner, which can lose messages."
     }
 
     private func promotedApart(_ divergence: Divergence, _ status: RaftStatus) -> String {

@@ -57,11 +57,14 @@ package struct ReplicaStatus: Sendable {
         package var detail: String
         /// The member that the problem is about; some problems can exist once for each member.
         package var member: NodeID?
+        /// Whether it only informs the operator, and must not yet restrict any client.
+        package var isEarlyWarning: Bool
 
-        package init(name: StatusProblemName, detail: String, member: NodeID? = nil) {
+        package init(name: StatusProblemName, detail: String, member: NodeID? = nil, isEarlyWarning: Bool = false) {
             self.name = name
             self.detail = detail
             self.member = member
+            self.isEarlyWarning = isEarlyWarning
         }
     }
 

@@ -43,9 +43,8 @@ final class Scarcity: Sendable {
         state.measuredAt = second
         state.scarce = []
         if total - state.keys[0].total >= Self.recentKeysMax { state.scarce.insert(.keys) }
-        if status.problems.contains(where: { $0.name == .diskFilling || $0.name == .diskFull }) {
-            state.scarce.insert(.stored)
-        }
+        let diskProblems = status.problems.filter { $0.name == .diskFilling || $0.name == .diskFull }
+        if diskProblems.contains(where: { !$0.isEarlyWarning }) { state.scarce.insert(.stored) }
         if replica.recentConsumers.state.encodedSize >= ConsumerLimits.stateBytesMax / 2 {
             state.scarce.formUnion([.schedules, .deletions])
         }
