@@ -30,7 +30,16 @@ extension ConsumerCommand {
         )
         var widened: [Condition] = []
 
+        /// Nil if the command names a setting.
+        private var missingSettingWarning: String? {
+            guard !options.hasSettings, widened.isEmpty else { return nil }
+            let warning = "Warning: this command names no setting."
+            guard target.cluster.givenTimeout != nil else { return "\(warning) See tandem queue set --help." }
+            return "\(warning) --timeout limits only its requests. To limit the duration of a job, use --job-timeout."
+        }
+
         func run() async throws {
+            if let missingSettingWarning { StandardError.write(missingSettingWarning) }
             options.selection.warnAboutPatterns()
             try await target.withConsumer(check: check) { consumer in
                 if options.needsExistingPush, try await !isPushing(consumer) {

@@ -14,12 +14,14 @@ package struct ClientOptions: ParsableArguments {
     )
     var url: [BaseURL] = []
 
-    @Option("Timeout for each request, including the wait for a primary.", default: "15s")
-    package var timeout = Duration.seconds(15)
+    @Option(name: .customLong("timeout"), "Timeout for each request, including the wait for a primary.", default: "15s")
+    var givenTimeout: Duration?
 
     @OptionGroup package var credentials: CredentialOptions
 
     package init() {}
+
+    package var timeout: Duration { givenTimeout ?? .seconds(15) }
 
     func urls() throws -> [String] {
         try (url.isEmpty ? Self.usualAddresses.map(BaseURL.init(parsing:)) : url).map(credentials.url(for:))

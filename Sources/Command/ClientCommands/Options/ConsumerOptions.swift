@@ -24,19 +24,28 @@ struct ConsumerOptions: ParsableArguments {
     @Option("Where a new queue starts: an id, or latest.")
     var after: Receive.Place?
 
-    @Option("Duration of a lease.")
+    @Option("Duration of a lease.", default: "30s for a new queue")
     var lease: Duration?
 
-    @Option("Failed attempts until a message is dead; 0 means no limit.", valueName: "count")
+    @Option(
+        "Failed attempts until a message is dead; 0 means no limit. (default: 10 for a new queue)",
+        valueName: "count"
+    )
     var attempts: Int?
 
     @Option(
-        help: ArgumentHelp("Comma-separated delays before retries. The last one repeats.", valueName: "durations"),
+        help: ArgumentHelp(
+            "Comma-separated delays before retries. The last one repeats. (default: 1s,10s,1m,10m,1h for a new queue)",
+            valueName: "durations"
+        ),
         transform: { try $0.split(separator: ",").map { try Duration(parsing: String($0)) } }
     )
     var backoff: [Duration]?
 
-    @Option("Maximum leases of all workers together.", valueName: "count")
+    @Option(
+        "Maximum leases of all workers together. (default: 1000 for a new queue, or 8 with --push)",
+        valueName: "count"
+    )
     var maxLeased: Int?
 
     @Option("Maximum leases for one group; 0 means no limit.", valueName: "count")
@@ -118,6 +127,15 @@ struct ConsumerOptions: ParsableArguments {
     }
 
     var start: TandemConsumer.Position { after?.position ?? .after(0) }
+
+    /// Whether any setting is given. `--after` is a position, not a setting.
+    var hasSettings: Bool {
+        let values: [Any?] = [
+            lease, attempts, backoff, maxLeased, maxLeasedPerGroup, ordered, maxBatchPerGroup, jobTimeout, delay,
+            collapse, rate, ratePerGroup, label.first, keep, removeHandled, maxMessages, maxBytes, paused, deadTo, push,
+        ]
+        return values.contains { $0 != nil } || !selection.isEmpty || needsExistingPush
+    }
 
     /// Whether the options change a webhook without giving its URL.
     var needsExistingPush: Bool {
