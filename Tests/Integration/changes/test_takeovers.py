@@ -133,6 +133,20 @@ def test_a_queue_that_continues_removed_ones_starts_at_an_earlier_id(node: Node,
     assert work(node, name) == stored[1:]
 
 
+@pytest.mark.parametrize("name", ["mail", "new"])
+@pytest.mark.parametrize("skipped", [1, 3])
+def test_a_queue_with_a_chosen_start_says_where_it_starts(node: Node, name: str, skipped: int) -> None:
+    create(node, "mail", recipient="mail")
+    stored = send(node, "mail", 4)
+    for _ in range(2):
+        finish_one(node, "mail")
+    remove(node, "mail")
+    after = stored[skipped - 1]
+    warnings = warnings_of_create(node, name, "--to=mail", f"--after={after}")
+    assert f"{name} starts after the ID {after}." in warnings and "has stopped" not in warnings
+    assert work(node, name) == stored[skipped:]
+
+
 @pytest.mark.parametrize("command", ["create", "apply"])
 @pytest.mark.parametrize("removed", ["tap", "audit", "narrower"])
 def test_a_new_queue_says_which_stored_jobs_it_skips(
@@ -152,7 +166,7 @@ def test_a_new_queue_says_which_stored_jobs_it_skips(
     warnings = warnings_of_create(node, "mail") if command == "create" else apply(node, {"mail": {}})
     assert f"continues {removed}, and skips 10 stored jobs" in warnings
     wait_until("the node's warning", lambda: "skips 10 stored jobs; to run them" in capfd.readouterr().err)
-    for position in re.findall(r"tandem queue seek NAME (\w+)", warnings):
+    for position in re.findall(r"tandem queue seek mail (\w+)", warnings):
         queue(node, "seek", "mail", position)
     assert work(node, "mail") == stored
 

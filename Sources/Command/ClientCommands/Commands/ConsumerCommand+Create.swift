@@ -1,6 +1,7 @@
 import ArgumentParser
 import TandemClient
 import TandemCommandSupport
+import TandemHTTPAPI
 
 extension ConsumerCommand {
     /// `tandem queue create`
@@ -52,7 +53,7 @@ extension ConsumerCommand {
                 let isUnsupported = ["not-supported-yet", "not-on-this-engine"].contains(error.problem?.name)
                 // An older release or data format rejects the field.
                 guard isUnsupported || error.problem?.field == "removeHandled" else { throw error }
-                let word = PlainText.shellWord(target.name)
+                let word = target.name.shellWord
                 let advice = "For a queue that frees no space, run: tandem queue set \(word) --to \(word)"
                 throw CommandFailure(status: .refused, message: "\(error.message)\n\(advice)")
             }
@@ -77,7 +78,7 @@ extension ConsumerCommand {
                 .filter { $0.value != $1.value }.map { "  --\($0.name) is \($0.value), not \($1.value)" }
             let notice = "\(PlainText.line(target.name)) already exists, and was not changed."
             guard !differences.isEmpty else { return notice }
-            let advice = "To change it, use: tandem queue set \(PlainText.shellWord(target.name))"
+            let advice = "To change it, use: tandem queue set \(target.name.shellWord)"
             return (["Warning: \(notice) Its settings differ:"] + differences + [advice]).joined(separator: "\n")
         }
     }

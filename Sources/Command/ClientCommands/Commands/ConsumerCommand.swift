@@ -2,6 +2,7 @@ import ArgumentParser
 import TandemBroker
 package import TandemClient
 import TandemCommandSupport
+import TandemHTTPAPI
 
 /// `tandem queue`, or `tandem consumer`
 struct ConsumerCommand: AsyncParsableCommand {
@@ -28,7 +29,7 @@ struct ConsumerCommand: AsyncParsableCommand {
         }
 
         func withConsumer(check: ChangeCheck? = nil, _ body: (TandemConsumer) async throws -> Void) async throws {
-            let word = PlainText.shellWord(name)
+            let word = name.shellWord
             try await cluster.withClient(look: "tandem queue show \(word)", check: check) { client in
                 do {
                     try await body(client.consumer(name))

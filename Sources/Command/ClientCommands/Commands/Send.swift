@@ -2,6 +2,7 @@ import ArgumentParser
 import TandemBroker
 import TandemClient
 import TandemCommandSupport
+import TandemHTTPAPI
 
 /// `tandem send`
 struct Send: AsyncParsableCommand {
@@ -150,7 +151,7 @@ struct Send: AsyncParsableCommand {
     }
 
     func failure(_ error: TandemError, sending message: OutgoingMessage, count: Int = 1) -> CommandFailure {
-        let look = "tandem receive --last \(max(10, count)) --to \(PlainText.shellWord(message.recipient))"
+        let look = "tandem receive --last \(max(10, count)) --to \(message.recipient.shellWord)"
         return CommandFailure(error, look: message.deliver == nil ? look : "GET /scheduled and \(look)")
     }
 

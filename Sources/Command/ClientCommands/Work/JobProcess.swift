@@ -5,6 +5,7 @@ import Glibc
 import Synchronization
 import TandemClient
 import TandemCommandSupport
+import TandemHTTPAPI
 import TandemThreads
 
 /// Runs the command of `tandem work` as a child process.
@@ -62,7 +63,7 @@ struct JobProcess {
         guard let path = candidates.first(where: { access($0, X_OK) == 0 && access("\($0)/.", F_OK) != 0 }) else {
             throw CommandFailure(
                 status: .refused,
-                message: "can't find an executable named \(PlainText.shellWord(name)). Check its path and "
+                message: "can't find an executable named \(name.shellWord). Check its path and "
                     + "permissions. For shell syntax, use: sh -c 'COMMAND'"
             )
         }

@@ -17,12 +17,6 @@ package enum PlainText {
         return line
     }
 
-    /// The text for a shell, in quotes if it needs them.
-    package static func shellWord(_ text: String) -> String {
-        let isPlain = text.wholeMatch(of: /[A-Za-z0-9@%+=:,.\/_][A-Za-z0-9@%+=:,.\/_-]*/) != nil
-        return isPlain ? text : "'\(text.replacing("'", with: "'\\''"))'"
-    }
-
     /// Escapes the remaining unsafe characters in compact JSON, where they can only occur inside strings.
     package static func json(_ json: String) -> String {
         guard json.unicodeScalars.contains(where: needsEscaping) else { return json }

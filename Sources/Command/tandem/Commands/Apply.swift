@@ -5,6 +5,7 @@ import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
 import TandemFormat
+import TandemHTTPAPI
 import TandemNodeAPI
 
 /// `tandem apply`
@@ -181,7 +182,7 @@ struct Apply: AsyncParsableCommand {
             let unpaused = Set(ending.map { ExactText($0.name) })
             for name in current.paused[kind] ?? [] where !unpaused.contains(name) {
                 guard kind == .rule || listed.contains(name) else { continue }
-                let remedy = "tandem \(command) \(PlainText.shellWord(name.text))\(options)"
+                let remedy = "tandem \(command) \(name.text.shellWord)\(options)"
                 StandardError.write("Warning: \(kind.title(name.text)) is paused. To resume it, run: \(remedy)")
             }
         }

@@ -1,4 +1,5 @@
 import TandemCommandSupport
+import TandemHTTPAPI
 import TandemNodeAPI
 
 extension SetupChange {
@@ -12,10 +13,10 @@ extension SetupChange {
         let settings = entry.settings
         guard [.rule, .policy].contains(entry.kind), recipients.contains(where: covers) else { return nil }
         guard ["maxAge", "maxMessages", "maxBytes"].contains(where: { settings[$0] != nil }) else { return nil }
-        var words = entry.kind == .rule ? ["rule", "set", PlainText.shellWord(entry.name)] : ["set"]
+        var words = entry.kind == .rule ? ["rule", "set", entry.name.shellWord] : ["set"]
         for (field, option) in Self.limitOptions {
             guard let value = settings[field]?.text ?? settings[field]?.literal else { continue }
-            words += [option, PlainText.shellWord(value)]
+            words += [option, value.shellWord]
         }
         if settings["untilHandled"]?.literal == "true" { words.append("--until-handled") }
         return "tandem retention " + words.joined(separator: " ")

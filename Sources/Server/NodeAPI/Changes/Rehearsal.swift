@@ -23,6 +23,7 @@ final class Rehearsal {
     private var changed: Set<ExactText> = []
     /// The consumers that were removed or moved to another position.
     private var reset: Set<ExactText> = []
+    private var withChosenStart: Set<ExactText> = []
 
     init(from setup: Setup, isAtomic: Bool, _ step: ConsumerAttempt) {
         self.isAtomic = isAtomic
@@ -40,7 +41,13 @@ final class Rehearsal {
         for change in changes { try change.reportingPosition { try apply(change) } }
         after.consumers = snapshot
         let queues = changed.sorted().map {
-            QueueChange(name: $0, old: before.consumers[$0], new: after.consumers[$0], isReset: reset.contains($0))
+            QueueChange(
+                name: $0,
+                old: before.consumers[$0],
+                new: after.consumers[$0],
+                isReset: reset.contains($0),
+                hasChosenStart: withChosenStart.contains($0)
+            )
         }
         return SetupDifference(before: before, after: after, queues: queues)
     }
@@ -118,6 +125,7 @@ final class Rehearsal {
         // An atomic list states the whole change, so a queue that it creates always gets jobs.
         let isSingleCreation = !isAtomic && snapshot[listed.name] == nil
         let retired = isSingleCreation ? RetiredQueue(listed.name, createdBy: change, in: snapshot) : nil
+        if snapshot[listed.name] == nil, change.start != .after(0) { withChosenStart.insert(listed.name) }
         let start = retired?.start ?? change.start
         let request = step.access.updateRequest(for: listed.name, start: start, skipping: skipped) {
             try change.applied(to: $0)

@@ -53,12 +53,22 @@ package struct QueueChange: Sendable {
     package let isReset: Bool
     /// Whether its new filter applies only to later messages.
     package let isCutover: Bool
+    /// Whether the request that creates it has an `after`, which overrides the position of a removed queue.
+    package let hasChosenStart: Bool
 
-    package init(name: ExactText, old: Consumer?, new: Consumer?, isReset: Bool, isCutover: Bool = false) {
+    package init(
+        name: ExactText,
+        old: Consumer?,
+        new: Consumer?,
+        isReset: Bool,
+        isCutover: Bool = false,
+        hasChosenStart: Bool = false
+    ) {
         self.name = name
         self.old = old
         self.new = new
         self.isReset = isReset
         self.isCutover = isCutover
+        self.hasChosenStart = hasChosenStart
     }
 }

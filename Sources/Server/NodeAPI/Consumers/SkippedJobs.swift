@@ -1,6 +1,7 @@
 import Logging
 package import TandemBroker
 package import TandemConsumers
+import TandemHTTPAPI
 import TandemMessageQueries
 import TandemNode
 
@@ -8,6 +9,7 @@ import TandemNode
 /// after a rename, but not after a tap or an audit queue, and only the operator can tell those apart.
 package struct SkippedJobs {
     package let predecessors: [ExactText]
+    private let name: ExactText
     /// Nil if the node could not count them.
     private let count: Int?
     private let needsTwoSeeks: Bool
@@ -28,6 +30,7 @@ package struct SkippedJobs {
         let whole = replayed.filter.segments(through: last).filter { queue.route?.subtracting($0.filter) == nil }
         let replayedIDs: UInt64 = whole.reduce(0) { $0 + ($1.through - $1.after) }
         predecessors = names
+        name = queue.name
         count = skipped
         needsTwoSeeks = replayedIDs < last
     }
@@ -38,7 +41,8 @@ package struct SkippedJobs {
     }
 
     package var remedy: String {
-        (needsTwoSeeks ? "tandem queue seek NAME latest, and then " : "") + "tandem queue seek NAME 0"
+        let seek = "tandem queue seek \(name.text.shellWord)"
+        return needsTwoSeeks ? "\(seek) latest, and then \(seek) 0" : "\(seek) 0"
     }
 
     private static func countSkipped(by queue: Consumer, _ reader: BacklogReader) async throws -> Int? {

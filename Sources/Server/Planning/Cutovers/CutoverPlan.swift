@@ -116,7 +116,8 @@ struct CutoverPlan {
                 old: queue.old ?? restored[queue.name],
                 new: new,
                 isReset: new == nil,
-                isCutover: cutOver.contains(queue.name)
+                isCutover: cutOver.contains(queue.name),
+                hasChosenStart: queue.hasChosenStart
             )
         }
         return SetupDifference(before: list.difference.before, after: after, queues: queues)

@@ -39,7 +39,9 @@ struct RouteNotices {
             // Several removed queues can have the same name.
             var names: Set<ExactText> = []
             let latest = continued.filter { names.insert($0.consumer.name).inserted }
-            notices += latest.prefix(Self.queuesMax).compactMap { notice(about: $0, continuedBy: new) }
+            notices += latest.prefix(Self.queuesMax).compactMap {
+                notice(about: $0, continuedBy: new, hasChosenStart: isCreated && queue.hasChosenStart)
+            }
             if isCreated, let notice = try await skippedJobs(of: new, reader) { notices.append(notice) }
             guard isCreated, continued.isEmpty, after.mayHaveUnread(new) else { continue }
             if let notice = try await storedMessages(of: new, reader) { notices.append(notice) }
@@ -69,9 +71,17 @@ struct RouteNotices {
         }
     }
 
-    private func notice(about removed: RemovedQueue, continuedBy queue: Consumer) -> SetupPreview.Notice? {
+    private func notice(about removed: RemovedQueue, continuedBy queue: Consumer, hasChosenStart: Bool) -> SetupPreview
+        .Notice?
+    {
         let name = removed.consumer.name
         guard let route = queue.route, step.caller.mayUse(name: name) else { return nil }
+        if hasChosenStart {
+            let detail =
+                "The queue \(queue.name.text) starts after the ID \(queue.after). It gets each later job, even if the "
+                + "removed queue \(name.text) has handled it, and no earlier job."
+            return SetupPreview.Notice("continued", detail, consumer: queue.name.text)
+        }
         var detail = "The queue \(queue.name.text) continues where the removed queue \(name.text) has stopped."
         let left = after.state.removedQueue(ended: removed.ended)
         if name != queue.name, left?.mayHaveJobs(matching: route) == true {
