@@ -3879,7 +3879,8 @@ components:
     Cache-Control:
       description: |
         A single message is `private, no-cache`: it can expire or be deleted, so caches must revalidate it. This
-        specification, the problem pages and the console's files are `no-cache`. Other responses are `no-store`.
+        specification, the problem pages and the console's files are `no-cache`. Streams are `no-store, no-transform`,
+        so that a compressing proxy does not hold their events back. Other responses are `no-store`.
       schema: { type: string }
       example: no-store
     Content-Security-Policy:

@@ -61,6 +61,7 @@ final class FollowTests: APITestCase {
         for (prefer, seconds) in cases {
             for accept in ["text/event-stream", "application/x-ndjson"] {
                 let exchange = try exchange(.get, "/messages?follow=true", [.accept: accept, .prefer: prefer])
+                XCTAssertEqual(exchange.response?.headers[.cacheControl], "no-store, no-transform")
                 XCTAssertEqual(exchange.stream?.heartbeatInterval, .seconds(seconds ?? 15), prefer)
                 XCTAssertEqual(exchange.response?.headers[.preferenceApplied], seconds.map { "keep-alive=\($0)" })
             }

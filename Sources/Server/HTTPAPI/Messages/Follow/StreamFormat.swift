@@ -45,7 +45,9 @@ package enum StreamFormat: String, Sendable {
     private func head(at id: EventID?, followedBy text: [UInt8]) -> Response {
         var headers: HTTPFields = [
             .contentType: self == .events ? MediaType.eventsInUTF8 : mediaType,
-            .cacheControl: "no-store", .vary: "Accept", .consistency: "prefix",
+            .vary: "Accept", .consistency: "prefix",
+            // Without no-transform, a compressing proxy would hold events back.
+            .cacheControl: "no-store, no-transform",
             // Disable buffering in nginx, which would hold events back until it has 4 KiB.
             .accelBuffering: "no",
         ]
