@@ -21,6 +21,7 @@ extension TandemClient {
     ///     nil, the client generates a key when the cluster supports keys.
     /// - Returns: The stored message, with its id and timestamp.
     /// - Throws: `.outcomeUnknown` if the message may have been stored. Any other code means that it was not.
+    @discardableResult
     public func send(
         from sender: String,
         to recipient: String,
@@ -38,6 +39,7 @@ extension TandemClient {
     /// let code = OutgoingMessage(sender: "door", recipient: "bob", content: "4711", expires: .after(.seconds(600)))
     /// let message = try await client.send(code)
     /// ```
+    @discardableResult
     public func send(
         _ message: OutgoingMessage,
         copies: Int? = nil,
@@ -60,6 +62,7 @@ extension TandemClient {
     /// - Returns: The stored messages, in the same order.
     /// - Throws: `.outcomeUnknown` if the batch may have been stored. Any other code means that it was not.
     ///   `problem.position` identifies an invalid message.
+    @discardableResult
     public func send(
         _ messages: [OutgoingMessage],
         copies: Int? = nil,

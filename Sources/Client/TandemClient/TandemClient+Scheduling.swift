@@ -28,6 +28,7 @@ extension TandemClient {
     /// ```
     ///
     /// `deliver` is at most 365 days ahead. The other parameters and the errors are those of `send`.
+    @discardableResult
     public func schedule(
         _ messages: [OutgoingMessage],
         deliver: DeliveryTime,

@@ -53,7 +53,7 @@ public final class TandemClient: Sendable {
     ///
     /// - Parameters:
     ///   - urls: One or more node URLs of the same cluster, such as `http://127.0.0.1:12345`. The client tries them in
-    ///     order, then prefers the node that responded.
+    ///     order, then prefers the node that responded. It ignores empty URLs. If none remains, each call throws.
     ///   - configuration: The client's limits and credentials.
     public convenience init(urls: [String], configuration: Configuration = Configuration()) {
         self.init(urls: urls, configuration: configuration, onProgress: nil)
@@ -67,7 +67,6 @@ public final class TandemClient: Sendable {
         writeCheck: (any WriteCheck)? = nil,
         onProgress: (@Sendable (CallProgress) -> Void)?
     ) {
-        precondition(!urls.isEmpty, "a TandemClient needs the URL of at least one node")
         self.configuration = configuration
         self.onProgress = onProgress
         self.writeCheck = writeCheck
@@ -99,6 +98,9 @@ public final class TandemClient: Sendable {
 
     /// Like `perform`, but also returns the node that responded.
     func performAtAnyNode(_ call: Call) async throws(TandemError) -> (response: HTTPClientResponse, node: String) {
+        guard !nodes.listed.isEmpty else {
+            throw TandemError(.rejected, "the client has no URL; pass that of a node, such as http://127.0.0.1:12345")
+        }
         if let writeCheck, call.isWrite {
             try await writeCheck.check(PlannedWrite(call.method, call.target, body: call.body), using: self)
         }

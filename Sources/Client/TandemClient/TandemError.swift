@@ -2,7 +2,7 @@
 ///
 /// ```swift
 /// do {
-///     _ = try await client.send(from: "alice", to: "bob", content: text)
+///     try await client.send(from: "alice", to: "bob", content: text)
 /// } catch {
 ///     switch error.code {
 ///     case .unavailable: retryLater(text)                       // nothing was stored

@@ -25,7 +25,7 @@ public final class TokenProvider: Hashable, Sendable {
     private let state = Mutex(State())
 
     /// Creates a provider. If `fetch` throws or exceeds the call's timeout, the call fails with `.unavailable`.
-    /// Workers and subscriptions try again, after pauses that grow to about 30 seconds. To end them too, as after a
+    /// Workers and subscriptions try again, after pauses that grow to about 5 seconds. To end them too, as after a
     /// logout, throw a `TandemError` with the code `.rejected`.
     public init(_ fetch: @escaping @Sendable () async throws -> String) { self.fetch = fetch }
 

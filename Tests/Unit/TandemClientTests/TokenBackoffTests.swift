@@ -7,10 +7,10 @@ import XCTest
 final class TokenBackoffTests: TandemClientTestCase {
     private struct NoToken: Error {}
 
-    func testPausesDoubleUpToThirtySeconds() throws {
+    func testPausesDoubleUpToFiveSeconds() throws {
         var backoff = TokenBackoff()
         var now = ContinuousClock.now
-        for seconds in [0.5, 1, 2, 4, 8, 16, 30, 30] {
+        for seconds in [0.5, 1, 2, 4, 5, 5] {
             // Further failures within a pause don't count.
             for _ in 1...3 { backoff.recordFailure(at: now) }
             let end = try XCTUnwrap(backoff.end)

@@ -8,6 +8,7 @@ final class Nodes: Sendable {
         return name
     }()
 
+    /// If it is empty, the client refuses each call before it chooses a node.
     let listed: [String]
     private let preferred: Mutex<String>
     /// The cluster id from the first response that had one.
@@ -16,8 +17,8 @@ final class Nodes: Sendable {
     private let keylessUntil = Mutex<ContinuousClock.Instant?>(nil)
 
     init(_ urls: [String]) {
-        listed = urls.map(Self.tidied)
-        preferred = Mutex(listed[0])
+        listed = urls.filter { !$0.allSatisfy(\.isWhitespace) }.map(Self.tidied)
+        preferred = Mutex(listed.first ?? "")
     }
 
     /// The preferred node, followed by the listed nodes in round-robin order.

@@ -1,7 +1,7 @@
 /// Spaces out the fetches of a token after failures, so that many clients don't overload a token server.
 struct TokenBackoff {
     private static let firstPause = Duration.milliseconds(500)
-    private static let lastPause = Duration.seconds(30)
+    private static let lastPause = Duration.seconds(5)
 
     /// When the next retry is due. Nil if no fetch has failed.
     private(set) var end: ContinuousClock.Instant?
