@@ -118,9 +118,11 @@ package final class FakeReplica: ReplicaService {
             return message
         }
         let news = NewMessages([message], through: message.id)
-        for (filter, receive) in read(\.subscribers).values where filter.matches(message) {
-            receive(.messages(news))
+        var index = FilterIndex<@Sendable (FeedEvent) -> Void>()
+        for (filter, receive) in read(\.subscribers).values {
+            index.insert({ event in receive(filter.since.map(event.droppingMessages) ?? event) }, for: filter)
         }
+        index.forEach(matching: message.envelope, id: message.id) { receive in receive(.messages(news)) }
         update { $0.notified = message.id }
     }
 
@@ -319,23 +321,29 @@ package final class FakeReplica: ReplicaService {
 
     package func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
     {
+        let now = query.time ?? time
         let result = state.withLock { state -> Result<QueryResult, ReadFailure> in
             state.pageReadings.append(query)
             if let failure = state.readFailure { return .failure(failure) }
             if let page = state.page { return .success(page) }
-            let matching = state.messages.filter { message in
-                message.id > query.after && message.id <= query.through
-                    && query.filter.matches(message)
-            }
-            let isAscending = query.order == .ascending
-            let messages = Array((isAscending ? matching : matching.reversed()).prefix(query.limit))
-            let more = matching.count > messages.count
-            let end = isAscending ? max(query.after, query.through) : query.after + 1
-            return .success(
-                QueryResult(messages: messages, more: more, scannedThrough: more ? messages.last?.id ?? end : end)
-            )
+            return Result { try Self.page(query, of: state.messages, at: now) }.mapError { .storage("\($0)") }
         }
         completion(result)
+    }
+
+    /// Offers encoded payloads as a node does, so that the tests take the same shortcuts in matching.
+    private static func page(_ query: MessageQuery, of messages: [Message], at now: Timestamp) throws -> QueryResult {
+        var page = PageBuilder(query: query, now: now)
+        let isAscending = query.order == .ascending
+        for message in isAscending ? messages : messages.reversed() {
+            guard !page.isDone, page.remaining?.contains(message.id) == true else { continue }
+            var draft = Draft(copying: message)
+            draft.extras = message.extras
+            let payload = Command.message(draft, hlc: message.hlc).payload
+            _ = try page.offer(payload, id: message.id)
+        }
+        if !page.isDone { page.skip(to: isAscending ? query.through : query.after) }
+        return page.page
     }
 
     /// The only conversation is that of the latest matching message.

@@ -93,6 +93,10 @@ package struct MessageFilter: Hashable, Sendable {
         return match.isEmpty || envelope.attributes.count { match[$0.name]?.contains($0.value) == true } == match.count
     }
 
+    /// Most reads take a shortcut around this function, so a new condition must also reach these:
+    /// - `PageBuilder.offer` and the message index check only the names, if `needsOnlyNames` is true.
+    /// - `MessageFeed` finds subscribers with a `FilterIndex`, which matches an `Envelope`. So do consumers, and reads
+    ///   of carried messages.
     package func matches(_ message: Message) -> Bool {
         if let since, message.timestamp < since { return false }
         // An envelope sorts the attributes, so make one only if they may matter.

@@ -245,3 +245,13 @@ final class MessageFeed: Sendable {
         }
     }
 }
+
+extension FeedEvent {
+    /// Applies a filter's `since`, which a `FilterIndex` ignores. Timestamps never decrease, so this drops a prefix.
+    func droppingMessages(before since: Timestamp) -> FeedEvent {
+        guard case .messages(let batch) = self,
+            let early = batch.messages.prefix(while: { $0.timestamp < since }).last
+        else { return self }
+        return batch.after(early.id).map(FeedEvent.messages) ?? .passed(through: batch.through)
+    }
+}

@@ -118,15 +118,10 @@ extension NodeRuntime {
         _ receive: @escaping @Sendable (FeedEvent) -> Void
     ) -> MessageSubscription {
         guard let since = filter.since else { return feed.subscribe(filter, receive) }
-        // Subscribe by names only, and apply `since` here. Timestamps never decrease, so it only drops a prefix.
+        // Subscribe by names only, and apply `since` here.
         var names = filter
         names.since = nil
-        return feed.subscribe(names) { event in
-            guard case .messages(let batch) = event,
-                let early = batch.messages.prefix(while: { $0.timestamp < since }).last
-            else { return receive(event) }
-            receive(batch.after(early.id).map(FeedEvent.messages) ?? .passed(through: batch.through))
-        }
+        return feed.subscribe(names) { event in receive(event.droppingMessages(before: since)) }
     }
 
     /// Completes with true once this node has applied `index`, or with false on timeout.
