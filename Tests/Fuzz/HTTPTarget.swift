@@ -66,7 +66,7 @@ struct HTTPTarget: FuzzTarget {
         if request.method == .get {
             _ = try MessageSelection(query, limitMax: 1000, now: Timestamp(millisecondsSinceEpoch: 1_800_000_000_000))
         } else {
-            _ = try MessageBody(request.body, format: BodyFormat(request, query), limits.bodyLimits).drafts()
+            _ = try MessageBody(request.body, format: BodyFormat(request, query), limits.messageLimits).drafts()
         }
     }
 

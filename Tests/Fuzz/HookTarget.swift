@@ -2,6 +2,7 @@ import FoundationEssentials
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
+import TandemHTTPAPI
 import TandemHTTPServer
 import TandemSecurity
 
@@ -76,6 +77,7 @@ struct HookTarget: FuzzTarget {
         let secret: String =
             provider == .standard ? "whsec_" + Data(key).base64EncodedString() : String(decoding: key, as: UTF8.self)
         let hook = Hook(name: "h", recipient: "jobs", provider: provider, secrets: [secret])
-        return try? HookEvent(verifying: request, for: hook, now: Self.now, contentBytesMax: 1 << 16)
+        let limits = MessageLimits(batchMax: 1, contentBytesMax: 1 << 16)
+        return try? HookEvent(verifying: request, for: hook, now: Self.now, limits: limits)
     }
 }

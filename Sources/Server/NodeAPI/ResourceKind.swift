@@ -94,7 +94,9 @@ package enum ResourceKind: CaseIterable, Sendable {
     }
 
     private static func recurringSettings(_ name: ExactText, _ fields: JSONFields) throws(Problem) -> [UInt8] {
-        let body = try RecurringBody(fields, isPatch: false, contentBytesMax: RecurringLimits.contentBytesMax)
+        // A file is checked without a node, whose own limits apply later.
+        let limits = MessageLimits(batchMax: .max, contentBytesMax: .max)
+        let body = try RecurringBody(fields, isPatch: false, limits: limits)
         var definition = try body.definition(changing: nil)
         _ = try RecurringUpdate.loadZone(of: &definition.timetable)
         do { try RecurringRequest(name, .set(definition)).validate() } catch { throw Problem(error) }

@@ -22,7 +22,7 @@ extension SQSCall {
         call.settings(of: name) { settings in
             let queue = try queue(name, settings)
             if queue.isFIFO { for message in messages.values { try message.requireFIFOFields(for: queue) } }
-            let results = messages.map { try $0.prepared(for: queue, bytesMax: call.contentBytesMax) }
+            let results = messages.map { try $0.prepared(for: queue, limits: call.messageLimits) }
             guard !results.values.isEmpty else { return call.respond { results.response() } }
             try store(results.values, in: queue) { ids in
                 guard ids.count == results.values.count else {
@@ -90,8 +90,8 @@ private struct OutgoingMessage: Sendable {
         }
     }
 
-    func prepared(for queue: Queue, bytesMax: Int) throws(SQSError) -> PreparedMessage {
-        let sizeMax = min(queue[.size], bytesMax)
+    func prepared(for queue: Queue, limits: MessageLimits) throws(SQSError) -> PreparedMessage {
+        let sizeMax = min(queue[.size], limits.contentBytesMax)
         guard size <= sizeMax else {
             let limit = sizeMax == queue[.size] ? "MaximumMessageSize" : "the nodes' --max-message"
             throw SQSError(.invalidParameterValue, "The message exceeds \(limit), \(sizeMax) bytes.")
@@ -111,7 +111,7 @@ private struct OutgoingMessage: Sendable {
         if let group { draft.group = group }
         if !queue.isFIFO, case let delay = delay ?? queue[.delay], delay > 0 { draft.deliver = .after(.seconds(delay)) }
         // The size is checked above. Base64 can make the stored form of binary attributes a third larger.
-        if let violation = draft.violation(contentBytesMax: .max) {
+        if let violation = limits.ignoringContentSize.violation(of: draft) {
             throw SQSError(.invalidParameterValue, "MessageAttributes \(violation.rule).")
         }
         return PreparedMessage(message: self, draft: draft, deduplicationID: parts.deduplicationID(in: queue))

@@ -162,6 +162,7 @@ class SendTests: APITestCase {
         try assertProblem(tooLarge, 413, "message-too-large", outcome: "not-accepted")
         XCTAssertEqual(try tooLarge.object()["limit"] as? Int, 10)
         XCTAssertEqual(try tooLarge.object()["field"] as? String, "content")
+        XCTAssertEqual(try (tooLarge.object()["detail"] as? String)?.contains("--max-message"), true)
     }
 
     func testEmptyContentIsAccepted() async throws {
@@ -179,6 +180,7 @@ final class LiveSendTests: SendTests {
         let reply = try await ask(.post, "/messages", Self.json, String(repeating: " ", count: 20_000))
         try assertProblem(reply, 413, "body-too-large", outcome: "not-accepted")
         XCTAssertEqual(try reply.object()["limit"] as? Int, 60 + 16 * 1024)
+        XCTAssertEqual(try (reply.object()["detail"] as? String)?.contains("--max-message"), true)
         XCTAssertEqual(replica.read(\.proposals), [])
     }
 

@@ -4,7 +4,7 @@ package import TandemMessageQueries
 /// Serves `/messages` from any `MessageLog`.
 package final class MessageHandler: Sendable {
     package let configuration: APIConfiguration
-    package let bodyLimits: MessageBody.Limits
+    package let limits: MessageLimits
     let log: any MessageLog
     let source: any MessageSource
     package let origins: OriginPolicy
@@ -18,7 +18,8 @@ package final class MessageHandler: Sendable {
         authorizer: Authorizer?,
         logger: Logger
     ) {
-        (self.configuration, bodyLimits) = (configuration, configuration.bodyLimits)
+        self.configuration = configuration
+        limits = configuration.messageLimits
         self.log = log
         source = log.source
         self.origins = origins

@@ -12,7 +12,8 @@ extension Problem {
         case .urlTooLong:
             self.init(.urlTooLong, "The URL exceeds the length limit. Shorten it.")
         case .bodyTooLarge(let limit):
-            self.init(.bodyTooLarge, "The body exceeds \(limit) bytes.", Members(limit: limit))
+            let detail = "The body exceeds \(limit) bytes. \(MessageLimits.sizeRemedy)"
+            self.init(.bodyTooLarge, detail, Members(limit: limit))
         case .unsupportedTransferEncoding:
             self.init(.unsupportedTransferEncoding, "The only supported Transfer-Encoding is chunked.")
         case .unsupportedVersion:

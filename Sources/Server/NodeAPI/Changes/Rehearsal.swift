@@ -106,11 +106,7 @@ final class Rehearsal {
 
     private func setRecurring(_ change: ListedChange) throws {
         let fields = try change.body(RecurringBody.names, ignoring: RecurringBody.readOnlyNames)
-        let body = try RecurringBody(
-            fields,
-            isPatch: change.isPatch,
-            contentBytesMax: step.node.configuration.contentBytesMax
-        )
+        let body = try RecurringBody(fields, isPatch: change.isPatch, limits: step.messageLimits)
         if let draft = body.draft, let denial = caller.denial(of: draft, isRecurring: true) { throw denial }
         let update = try RecurringUpdate(change.name, body, by: caller, in: snapshot, node: step.node)
         if case .request(let request) = update.effect { try decide(request.untyped) }

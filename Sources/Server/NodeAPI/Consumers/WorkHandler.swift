@@ -59,7 +59,7 @@ struct WorkHandler: RouteHandler {
                 }
             }
         }
-        let body = try MessageBody(nested: source, messages.bodyLimits)
+        let body = try MessageBody(nested: source, messages.limits)
         try acknowledge(handled, in: call, sending: body, key: key, next: next)
     }
 

@@ -14,9 +14,11 @@ struct HookEvent: Sendable {
     /// The text with which to answer Slack's check of the URL. Such a request is not stored.
     let challenge: String?
 
-    init(verifying request: Request, for hook: Hook, now: Timestamp, contentBytesMax: Int) throws(Problem) {
+    init(verifying request: Request, for hook: Hook, now: Timestamp, limits: MessageLimits) throws(Problem) {
         // Check the size first, which limits the work for an unverified request.
-        guard request.body.count <= contentBytesMax else { throw .webhookTooLarge(limit: contentBytesMax) }
+        guard request.body.count <= limits.contentBytesMax else {
+            throw .webhookTooLarge(limit: limits.contentBytesMax)
+        }
         try HookSignature.verify(request, for: hook, now: now)
         guard let content = String(validating: request.body, as: UTF8.self) else {
             throw Problem(.invalidBody, "The body is not UTF-8. Make the provider send uncompressed text.")
@@ -25,7 +27,7 @@ struct HookEvent: Sendable {
         draft.attributes = KeptHeaders.attributes(["content-type"] + hook.headers, of: request)
         let (id, attributes, challenge) = Self.identify(request, content, hook.provider)
         draft.attributes.merge(attributes.compactMapValues { $0 }) { $1 }
-        if let violation = draft.violation(contentBytesMax: contentBytesMax) {
+        if let violation = limits.violation(of: draft) {
             throw .invalidField(violation.field, violation.rule)
         }
         self.hook = hook

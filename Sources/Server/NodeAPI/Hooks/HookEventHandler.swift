@@ -62,7 +62,7 @@ struct HookEventHandler: RouteHandler {
                 verifying: request,
                 for: hook,
                 now: replica.time,
-                contentBytesMax: configuration.contentBytesMax
+                limits: configuration.messageLimits
             )
             guard hook.isRevoked(by: replica.revocations.list) else { return event }
             throw Problem(

@@ -35,7 +35,7 @@ struct RecurringBody: Sendable {
         "requires cron; an interval has no local time"
     )
 
-    init(_ fields: JSONFields, isPatch: Bool, contentBytesMax: Int) throws(Problem) {
+    init(_ fields: JSONFields, isPatch: Bool, limits: MessageLimits) throws(Problem) {
         func isSet(_ name: String) -> Bool { !isPatch || fields.mentions(name) }
         let text = try fields.string("cron")
         let givenZone = try fields.string("timeZone")
@@ -49,8 +49,7 @@ struct RecurringBody: Sendable {
         // UTC needs no zone data, in any spelling.
         let isUTC = givenZone.map { $0.uppercased() == ZoneRules.utcName } ?? isSet("timeZone")
         zone = isUTC ? ZoneRules.utcName : givenZone
-        let bytesMax = min(contentBytesMax, RecurringLimits.contentBytesMax)
-        draft = isSet("message") ? try Self.draft(in: fields, contentBytesMax: bytesMax) : nil
+        draft = isSet("message") ? try Self.draft(in: fields, limits: limits) : nil
         isPaused = isSet("paused") ? try fields.flag("paused") : nil
     }
 
@@ -99,11 +98,13 @@ struct RecurringBody: Sendable {
         do { return try CronExpression(text) } catch { throw .invalidField("cron", error.rule) }
     }
 
-    private static func draft(in fields: JSONFields, contentBytesMax: Int) throws(Problem) -> Draft {
+    private static func draft(in fields: JSONFields, limits: MessageLimits) throws(Problem) -> Draft {
         guard case .object(let source)? = fields["message"] else {
             throw .invalidField("message", "must be an object such as \(MessageFields.example)")
         }
-        let body = try MessageBody(nested: source, MessageBody.Limits(batchMax: 1, contentBytesMax: contentBytesMax))
+        var limits = limits.cappingContent(at: RecurringLimits.contentBytesMax)
+        limits.batchMax = 1
+        let body = try MessageBody(nested: source, limits)
         guard !body.isScheduled else {
             throw .invalidField("deliver", "is not allowed in a recurring message; omit it")
         }

@@ -22,7 +22,7 @@ struct RecurringHandler: RouteHandler {
         let body = try RecurringBody(
             messages.fields(of: call, RecurringBody.names, ignoring: RecurringBody.readOnlyNames, example: example),
             isPatch: isPatch,
-            contentBytesMax: configuration.contentBytesMax
+            limits: configuration.messageLimits
         )
         if let draft = body.draft, let denial = call.caller.denial(of: draft, isRecurring: true) { throw denial }
         try node.serve(call, isRepeatable: true) { step in

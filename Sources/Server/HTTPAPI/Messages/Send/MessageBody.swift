@@ -23,22 +23,12 @@ package struct MessageBody: Sendable {
         return drafts
     }
 
-    package struct Limits: Sendable {
-        let batchMax: Int
-        let contentBytesMax: Int
-
-        package init(batchMax: Int, contentBytesMax: Int) {
-            self.batchMax = batchMax
-            self.contentBytesMax = contentBytesMax
-        }
-    }
-
     /// Keep one member more than there are fields, which is enough to find an unknown or repeated one.
     private static let membersMax = MessageFields.names.count + 1
 
     /// - Parameter body: already decompressed.
     /// - Throws: a problem that says what is wrong, and in which message.
-    package init(_ body: [UInt8], format: BodyFormat, _ limits: Limits) throws(Problem) {
+    package init(_ body: [UInt8], format: BodyFormat, _ limits: MessageLimits) throws(Problem) {
         switch format {
         case .json, .undeclaredJSON: try addJSON(body, limits)
         case .jsonLines: try addFile(body, limits)
@@ -57,7 +47,7 @@ package struct MessageBody: Sendable {
     }
 
     /// Parses the messages in a field of another JSON body.
-    package init(nested source: ArraySlice<UInt8>, _ limits: Limits) throws(Problem) {
+    package init(nested source: ArraySlice<UInt8>, _ limits: MessageLimits) throws(Problem) {
         do {
             try self.init(Array(source), format: .json, limits)
         } catch {
@@ -78,7 +68,7 @@ package struct MessageBody: Sendable {
     func expiryProblem(at now: Timestamp) -> Problem { overdue(at: now) ?? .invalidField("expires", "is in the past") }
 
     /// A syntax error is reported first, then too many messages, and then the first invalid message.
-    private mutating func addJSON(_ body: [UInt8], _ limits: Limits) throws(Problem) {
+    private mutating func addJSON(_ body: [UInt8], _ limits: MessageLimits) throws(Problem) {
         var count = 0
         var problems = [Problem]()
         try JSONDocument.read(body: body, example: MessageFields.example) { text throws(JSONSyntaxError) in
@@ -100,7 +90,7 @@ package struct MessageBody: Sendable {
         _ json: inout JSONScanner,
         _ count: inout Int,
         _ problems: inout [Problem],
-        _ limits: Limits
+        _ limits: MessageLimits
     ) throws(JSONSyntaxError) {
         count += 1
         guard problems.isEmpty else {
@@ -112,7 +102,7 @@ package struct MessageBody: Sendable {
         do throws(Problem) { try add(fields, limits) } catch { problems.append(error) }
     }
 
-    private mutating func addFile(_ body: [UInt8], _ limits: Limits) throws(Problem) {
+    private mutating func addFile(_ body: [UInt8], _ limits: MessageLimits) throws(Problem) {
         guard !body.isEmpty else { throw Problem(.emptyBody, "Each line must look like \(MessageFields.example).") }
         isBatch = true
         var file = MessageFile(membersMax: Self.membersMax, elementsMax: limits.batchMax)
@@ -136,7 +126,7 @@ package struct MessageBody: Sendable {
         try addAll(file.finish())
     }
 
-    private mutating func add(_ document: JSONDocument, _ limits: Limits) throws(Problem) {
+    private mutating func add(_ document: JSONDocument, _ limits: MessageLimits) throws(Problem) {
         if case .array(let elements, let count) = document {
             guard count > 0 else { throw Self.noMessage }
             guard count <= limits.batchMax else { throw Self.tooMany(limits.batchMax) }
@@ -149,7 +139,7 @@ package struct MessageBody: Sendable {
         try add(fields, limits)
     }
 
-    private mutating func add(_ fields: borrowing MessageFields, _ limits: Limits) throws(Problem) {
+    private mutating func add(_ fields: borrowing MessageFields, _ limits: MessageLimits) throws(Problem) {
         let failure: Problem?
         do { failure = try fields.withDraft { append($0, limits) } } catch { throw problem(error) }
         if let failure { throw failure }
@@ -166,7 +156,7 @@ package struct MessageBody: Sendable {
     private mutating func add(
         content: ArraySlice<UInt8>,
         in envelope: Draft,
-        _ limits: Limits
+        _ limits: MessageLimits
     ) throws(Problem) {
         var draft = envelope
         do throws(Problem) {
@@ -178,17 +168,10 @@ package struct MessageBody: Sendable {
     }
 
     /// Appends the draft, or returns the reason why it is rejected.
-    private mutating func append(_ draft: DraftBytes, _ limits: Limits) -> Problem? {
+    private mutating func append(_ draft: DraftBytes, _ limits: MessageLimits) -> Problem? {
         guard payloads.count < limits.batchMax else { return Self.tooMany(limits.batchMax) }
-        if let violation = draft.violation(contentBytesMax: limits.contentBytesMax) {
-            let isContent = violation.field == "content"
-            let otherLimit = MessageFields.metadataNames.contains(violation.field) ? nil : Draft.partyBytesMax
-            let problem = Problem(
-                isContent ? .messageTooLarge : .invalidField,
-                "The field \(violation.field) \(violation.rule).",
-                .init(field: violation.field, limit: isContent ? limits.contentBytesMax : otherLimit)
-            )
-            return locate(problem, at: payloads.count)
+        if let violation = limits.violation(of: draft) {
+            return locate(Problem(violation, of: limits), at: payloads.count)
         }
         let deliver = draft.deliver
         guard payloads.isEmpty || isScheduled == (deliver != nil) else {
@@ -223,14 +206,22 @@ package struct MessageBody: Sendable {
 }
 
 extension Problem {
+    fileprivate init(_ violation: Draft.Violation, of limits: MessageLimits) {
+        let field = violation.field
+        let detail = "The field \(field) \(violation.rule)."
+        if field == "content" {
+            let members = Members(field: field, limit: limits.contentBytesMax)
+            self.init(.messageTooLarge, "\(detail) \(limits.contentRemedy)", members)
+        } else {
+            let limit = MessageFields.metadataNames.contains(field) ? nil : Draft.partyBytesMax
+            self.init(.invalidField, detail, Members(field: field, limit: limit))
+        }
+    }
+
     init(_ invalid: MessageFields.Invalid) {
         switch invalid {
         case .notAnObject: self = Problem(.invalidBody, invalid.description)
         case .field(let name, let rule): self = .invalidField(name, rule)
         }
     }
-}
-
-extension APIConfiguration {
-    var bodyLimits: MessageBody.Limits { MessageBody.Limits(batchMax: batchMax, contentBytesMax: contentBytesMax) }
 }

@@ -20,7 +20,7 @@ extension MessageHandler {
         // The JSON types need no check. Browsers preflight such requests, which a foreign origin fails.
         if !format.isDeclaredJSON { try origins.requireOwnPage(request) }
         let inflated = try inflate(call, chargingTo: granted == nil ? authorizer : nil)
-        let body = try MessageBody(inflated ?? request.body, format: format, bodyLimits)
+        let body = try MessageBody(inflated ?? request.body, format: format, limits)
         try call.caller.requireSend(body)
         if let authorizer, granted == nil {
             try authorizer.charge(call, messages: body.payloads.count, bodyBytes: (inflated ?? request.body).count)

@@ -53,7 +53,8 @@ extension Request {
             let count = chunk.count - Int(stream.pointee.avail_out)
             size = output.count + count
             guard size <= limit else {
-                throw Problem(.bodyTooLarge, "The decompressed body exceeds \(limit) bytes.", .init(limit: limit))
+                let detail = "The decompressed body exceeds \(limit) bytes. \(MessageLimits.sizeRemedy)"
+                throw Problem(.bodyTooLarge, detail, .init(limit: limit))
             }
             output += UnsafeBufferPointer(rebasing: chunk[..<count])
             if status == Z_STREAM_END {

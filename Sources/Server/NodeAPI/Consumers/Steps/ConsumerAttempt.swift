@@ -55,7 +55,7 @@ package struct ConsumerAttempt: Sendable {
     /// The first 64 bits of the cluster's id, which distinguish its message ids from those of other clusters.
     package var clusterPrefix: UInt64 { replica.status.clusterID?.high ?? 0 }
     package var allowsRemoveHandled: Bool { replica.status.format?.allows(.safeQueues) == true }
-    package var contentBytesMax: Int { node.configuration.contentBytesMax }
+    package var messageLimits: MessageLimits { node.configuration.messageLimits }
 
     package var access: AccessCheck { AccessCheck(step: self) }
     package var reader: StoredReader { StoredReader(step: self) }
