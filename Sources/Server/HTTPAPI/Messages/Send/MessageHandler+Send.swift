@@ -1,5 +1,5 @@
 import TandemBroker
-package import TandemHTTPServer
+import TandemHTTPServer
 import TandemMessageQueries
 import TandemSecurity
 
@@ -10,45 +10,67 @@ package protocol MessageScheduler: Sendable {
 
 /// `POST /messages`.
 extension MessageHandler {
-    /// - Parameter granted: the memory that an earlier attempt waited for and reserved.
-    package func send(_ call: RoutedRequest, scheduler: (any MessageScheduler)?, granted: MemoryReservation? = nil)
-        throws(Problem)
-    {
-        let exchange = call.exchange
-        let request = exchange.request
+    private struct ParsedSend {
+        let body: MessageBody
+        /// The size of the request's body after decompression.
+        let bodyBytes: Int
+        let isCompressed: Bool
+        let isDeclaredJSON: Bool
+    }
+
+    private struct AdmittedSend {
+        let parsed: ParsedSend
+        let key: IdempotencyKey?
+        let isExpired: Bool
+    }
+
+    private enum Memory {
+        /// Nil if the request's own reservation suffices.
+        case reserved(MemoryReservation?)
+        case lacking(bytes: Int)
+    }
+
+    package func send(_ call: RoutedRequest, scheduler: (any MessageScheduler)?) throws(Problem) {
+        let parsed = try parse(call, chargingTo: authorizer)
+        let admitted = try admit(parsed, of: call, chargingTo: authorizer)
+        switch reserveMemory(for: parsed, of: call) {
+        case .reserved(let reservation): try append(admitted, of: call, holding: reservation, scheduler: scheduler)
+        case .lacking(let bytes): send(call, scheduler: scheduler, afterReserving: bytes)
+        }
+    }
+
+    /// Waits for memory while holding only the raw request, and then repeats the steps without charging again.
+    private func send(_ call: RoutedRequest, scheduler: (any MessageScheduler)?, afterReserving bytes: Int) {
+        let (request, server) = (call.exchange.request, configuration.server)
+        request.reservation?.correct(to: request.body.count)
+        server.memory.reserve(bytes, for: .requests, share: call.caller.memoryShare, within: server.memoryWait) {
+            [self] reservation in
+            do throws(Problem) {
+                guard let reservation else { throw Problem(Refusal.overloaded) }
+                let parsed = try parse(call, chargingTo: nil)
+                let admitted = try admit(parsed, of: call, chargingTo: nil)
+                try append(admitted, of: call, holding: reservation, scheduler: scheduler)
+            } catch {
+                call.exchange.refuse(error)
+            }
+        }
+    }
+
+    // MARK: Parse
+
+    private func parse(_ call: RoutedRequest, chargingTo authorizer: Authorizer?) throws(Problem) -> ParsedSend {
+        let request = call.exchange.request
         let format = try BodyFormat(request, call.query)
         // The JSON types need no check. Browsers preflight such requests, which a foreign origin fails.
         if !format.isDeclaredJSON { try origins.requireOwnPage(request) }
-        let inflated = try inflate(call, chargingTo: granted == nil ? authorizer : nil)
-        let body = try MessageBody(inflated ?? request.body, format: format, limits)
-        try call.caller.requireSend(body)
-        if let authorizer, granted == nil {
-            try authorizer.charge(call, messages: body.payloads.count, bodyBytes: (inflated ?? request.body).count)
-            try authorizer.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
-        }
-        let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
-        let isExpired = body.hasTimes && body.overdue(at: source.time) != nil
-        if isExpired, key == nil { throw body.expiryProblem(at: source.time) }
-        var reservation = granted
-        if granted == nil, body.isBatch || inflated != nil, let cost = expansionCost(of: request, to: body) {
-            reservation =
-                request.reservation
-                ?? configuration.server.memory.reserve(cost, for: .requests, share: call.caller.memoryShare)
-            guard reservation?.grow(to: cost) == true else { return send(call, scheduler, afterReserving: cost) }
-        }
-        let reply = SendResponse(
-            body: body,
-            preference: Preferences(request.header(.prefer)).return,
-            reservation: reservation
+        let inflated = try inflate(call, chargingTo: authorizer)
+        let bytes = inflated ?? request.body
+        return ParsedSend(
+            body: try MessageBody(bytes, format: format, limits),
+            bodyBytes: bytes.count,
+            isCompressed: inflated != nil,
+            isDeclaredJSON: format.isDeclaredJSON
         )
-        let isPlainJSON = format.isDeclaredJSON && inflated == nil
-        let write = MessageWrite(call, reply: reply, key: key, isExpired: isExpired, isPlainJSON: isPlainJSON)
-        guard !write.reply.body.isScheduled else {
-            guard let scheduler else { throw .notOnThisEngine("The field deliver", .init(field: "deliver")) }
-            return try scheduler.schedule(write, of: call)
-        }
-        park(exchange)
-        try log.append(write)
     }
 
     private func inflate(_ call: RoutedRequest, chargingTo authorizer: Authorizer?) throws(Problem) -> [UInt8]? {
@@ -61,25 +83,56 @@ extension MessageHandler {
         return try result.get()
     }
 
-    /// The extra memory for a compressed body or many short messages, beyond the reservation for the request's size.
-    private func expansionCost(of request: Request, to body: MessageBody) -> Int? {
-        let size = body.payloadBytes + 48 * body.payloads.count
-        guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return nil }
-        return size * APIConfiguration.bodyCopies
+    // MARK: Admit
+
+    private func admit(_ parsed: ParsedSend, of call: RoutedRequest, chargingTo authorizer: Authorizer?)
+        throws(Problem) -> AdmittedSend
+    {
+        let body = parsed.body
+        try call.caller.requireSend(body)
+        try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: parsed.bodyBytes)
+        try authorizer?.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
+        let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
+        let isExpired = body.hasTimes && body.overdue(at: source.time) != nil
+        // With a key, this may be the retry of a write that was stored in time.
+        if isExpired, key == nil { throw body.expiryProblem(at: source.time) }
+        return AdmittedSend(parsed: parsed, key: key, isExpired: isExpired)
     }
 
-    /// Waits for memory while holding only the raw request, and then parses it again.
-    private func send(_ call: RoutedRequest, _ scheduler: (any MessageScheduler)?, afterReserving bytes: Int) {
-        let (request, server) = (call.exchange.request, configuration.server)
-        request.reservation?.correct(to: request.body.count)
-        server.memory.reserve(bytes, for: .requests, share: call.caller.memoryShare, within: server.memoryWait) {
-            [self] reservation in
-            do throws(Problem) {
-                guard let reservation else { throw Problem(Refusal.overloaded) }
-                try send(call, scheduler: scheduler, granted: reservation)
-            } catch {
-                call.exchange.refuse(error)
-            }
+    /// A compressed body or many short messages need more memory than was reserved for the request's size.
+    private func reserveMemory(for parsed: ParsedSend, of call: RoutedRequest) -> Memory {
+        guard parsed.body.isBatch || parsed.isCompressed else { return .reserved(nil) }
+        let request = call.exchange.request
+        let size = parsed.body.payloadBytes + 48 * parsed.body.payloads.count
+        guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return .reserved(nil) }
+        let cost = size * APIConfiguration.bodyCopies
+        let memory = configuration.server.memory
+        let reservation = request.reservation ?? memory.reserve(cost, for: .requests, share: call.caller.memoryShare)
+        return reservation?.grow(to: cost) == true ? .reserved(reservation) : .lacking(bytes: cost)
+    }
+
+    // MARK: Append
+
+    private func append(
+        _ admitted: AdmittedSend,
+        of call: RoutedRequest,
+        holding reservation: MemoryReservation?,
+        scheduler: (any MessageScheduler)?
+    ) throws(Problem) {
+        let parsed = admitted.parsed
+        let preference = Preferences(call.exchange.request.header(.prefer)).return
+        let write = MessageWrite(
+            call,
+            reply: SendResponse(body: parsed.body, preference: preference, reservation: reservation),
+            key: admitted.key,
+            isExpired: admitted.isExpired,
+            isPlainJSON: parsed.isDeclaredJSON && !parsed.isCompressed
+        )
+        if parsed.body.isScheduled {
+            guard let scheduler else { throw .notOnThisEngine("The field deliver", .init(field: "deliver")) }
+            return try scheduler.schedule(write, of: call)
         }
+        park(call.exchange)
+        try log.append(write)
     }
 }
