@@ -7,9 +7,9 @@ extension DataDirectory {
     /// - Parameter path: the file system path of the database.
     package func openIndex(path: String) throws(StorageError) -> MessageIndexStore {
         var failure: StorageError?
-        let index = MessageIndexStore.open(path: path) { shouldKeepShard(at: $0, &failure) }
+        let store = MessageIndexStore.open(path: path) { shouldKeepShard(at: $0, &failure) }
         if let failure { throw failure }
-        return index
+        return store
     }
 
     /// Compares an existing index with the log as `openIndex` does, but creates none.

@@ -78,16 +78,16 @@ package struct LaneSearch {
     /// recipients and senders cost nothing elsewhere.
     ///
     /// - Parameter messages: a query with a name that finds all messages of the filter. It sets the end of the search.
-    package mutating func run(in index: MessageIndexStore, near messages: IndexQuery) throws(StorageError) {
+    package mutating func run(in store: MessageIndexStore, near messages: IndexQuery) throws(StorageError) {
         defer { pause = .max }
         var query = messages
         query.limit = 1
         while checked < query.through, !isFull {
             query.after = checked
-            let next = try index.search(query)
+            let next = try store.search(query)
             skip(to: next.ids.first.map { $0 - 1 } ?? next.stoppedAt ?? query.through)
             pause = itemsRead + LaneSummary.itemsMax
-            try index.findLanes(&self, through: query.through)
+            try store.findLanes(&self, through: query.through)
         }
     }
 

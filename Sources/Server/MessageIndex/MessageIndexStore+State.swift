@@ -5,7 +5,7 @@ extension MessageIndexStore {
     /// What the indexer thread shares with the readers.
     struct State: Sendable {
         /// The shards, oldest first and contiguous. Empty if no file can be used.
-        var parts: [IndexShard] = []
+        var shards: [IndexShard] = []
         /// The messages that are not in the files yet.
         var recent = RecentMessages(after: .start)
         /// Retention has deleted the messages up to this index.
@@ -24,15 +24,15 @@ extension MessageIndexStore {
 
         /// Throws unless every message in this range of ids is indexed.
         func require(after: LogIndex, through: UInt64) throws(StorageError) {
-            guard let first = parts.first, first.start <= after, recent.position.index.rawValue >= through else {
+            guard let first = shards.first, first.start <= after, recent.position.index.rawValue >= through else {
                 throw MessageIndexStore.building
             }
         }
 
-        mutating func discardParts(after loss: IndexLoss) {
+        mutating func discardShards(after loss: IndexLoss) {
             record(loss)
-            discarded += parts
-            parts = []
+            discarded += shards
+            shards = []
             recent = RecentMessages(after: .start)
         }
     }

@@ -22,21 +22,21 @@ package final class MessageIndexStore: Sendable {
     private static let entriesMax = 1 << 20
     /// With retention: the minimum entries per shard, and how many shards the retained messages should span.
     private static let entriesMin = 1 << 14
-    private static let partsKept = 4
+    private static let shardsKept = 4
 
     /// The last indexed entry. `search` finds every message up to it.
     package var position: IndexPosition { state.withLock { $0.recent.position } }
 
     /// The last entry in the files. Later entries must be reindexed after a crash.
-    package var writtenPosition: IndexPosition { state.withLock { $0.parts.last?.position } ?? .start }
+    package var writtenPosition: IndexPosition { state.withLock { $0.shards.last?.position } ?? .start }
 
     /// The entries of the last shard, if a crash would lose it. Called by the indexer thread.
     package var unsyncedEntries: ClosedRange<LogIndex>? {
-        guard let last = state.withLock({ $0.parts.last }), !last.isSynced else { return nil }
+        guard let last = state.withLock({ $0.shards.last }), !last.isSynced else { return nil }
         return last.start < last.position.index ? last.start.next...last.position.index : nil
     }
 
-    var shards: [IndexShard] { state.withLock { $0.parts } }
+    var shards: [IndexShard] { state.withLock { $0.shards } }
 
     /// How often corruption was found, including by `open`.
     package var corruptionCount: Int { state.withLock { $0.corruptionCount } }
@@ -55,12 +55,12 @@ package final class MessageIndexStore: Sendable {
 
     static func open(_ files: IndexFiles, isOfThisLog: (IndexPosition) -> Bool) -> MessageIndexStore {
         let (shards, loss) = files.openShards(isOfThisLog: isOfThisLog)
-        var state = State(parts: shards, recent: RecentMessages(after: shards.last?.position ?? .start))
+        var state = State(shards: shards, recent: RecentMessages(after: shards.last?.position ?? .start))
         if let loss { state.record(loss) }
-        let view = MessageIndexStore(files, state)
+        let store = MessageIndexStore(files, state)
         // On failure, the indexer thread retries and reports the error.
-        try? view.restore()
-        return view
+        try? store.restore()
+        return store
     }
 
     private init(_ files: IndexFiles, _ state: State) {
@@ -70,7 +70,7 @@ package final class MessageIndexStore: Sendable {
 
     /// Creates an empty index if there is no usable one. The indexer thread calls this before it reads the position.
     package func restore() throws(StorageError) {
-        guard state.withLock({ $0.parts.isEmpty }) else { return }
+        guard state.withLock({ $0.shards.isEmpty }) else { return }
         try begin(after: .start)
     }
 
@@ -79,9 +79,9 @@ package final class MessageIndexStore: Sendable {
         do {
             try closeDiscarded()
             try files.removeAll()
-            let part = try IndexShard(creating: files, after: start)
+            let shard = try IndexShard(creating: files, after: start)
             state.withLock { state in
-                state.parts = [part]
+                state.shards = [shard]
                 state.recent = RecentMessages(after: start)
             }
         } catch {
@@ -97,7 +97,7 @@ package final class MessageIndexStore: Sendable {
             defer { state.discarded = [] }
             return state.discarded
         }
-        for part in discarded { try part.close() }
+        for shard in discarded { try shard.close() }
     }
 
     /// Atomically adds messages in order and advances the position.
@@ -115,7 +115,7 @@ package final class MessageIndexStore: Sendable {
         isBurst: Bool = false
     ) throws(StorageError) {
         let isFull = state.withLock {
-            $0.recent.isFull(for: $0.parts.last, of: Self.entriesPerPart($0), isBurst: isBurst)
+            $0.recent.isFull(for: $0.shards.last, of: Self.entriesPerShard($0), isBurst: isBurst)
         }
         if isFull, state.withLock({ $0.recent.isEnoughForShard }) {
             try startShard()
@@ -123,7 +123,7 @@ package final class MessageIndexStore: Sendable {
             try write()
         }
         let isMade = state.withLock { state in
-            guard !state.parts.isEmpty else { return false }
+            guard !state.shards.isEmpty else { return false }
             precondition(
                 index >= state.recent.position.index,
                 "the index is at \(state.recent.position), past \(index)"
@@ -137,58 +137,58 @@ package final class MessageIndexStore: Sendable {
     /// Writes the in-memory messages to the files. Called by the indexer thread.
     package func write() throws(StorageError) {
         let recent = state.withLock { $0.recent }
-        let part = try partToExtend()
-        guard recent.position != part.position else { return }
+        let shard = try shardToExtend()
+        guard recent.position != shard.position else { return }
         do {
-            try part.insert(recent)
+            try shard.insert(recent)
             state.withLock { state in
                 // Stop if a reader has discarded the files as corrupt.
-                guard !state.parts.isEmpty else { return }
+                guard !state.shards.isEmpty else { return }
                 state.recent = RecentMessages(after: recent.position)
             }
-            try part.checkpoint()
+            try shard.checkpoint()
         } catch {
-            discard(part, after: error)
+            discard(shard, after: error)
             throw StorageError(.ioError, "The index can't store messages up to \(recent.position.index): \(error)")
         }
     }
 
     /// Makes the messages that are in the files survive a crash. Called by the indexer thread.
     package func sync() throws(StorageError) {
-        guard let last = state.withLock({ $0.parts.last }) else { return }
+        guard let last = state.withLock({ $0.shards.last }) else { return }
         try access(last, to: "synced", last.sync)
     }
 
     /// The number of entries at which a shard is full.
-    private static func entriesPerPart(_ state: State) -> Int {
+    private static func entriesPerShard(_ state: State) -> Int {
         guard state.forgotten > .zero else { return entriesMax }
         let kept = max(0, state.forgotten.distance(to: state.recent.position.index))
-        return min(entriesMax, max(entriesMin, kept / partsKept))
+        return min(entriesMax, max(entriesMin, kept / shardsKept))
     }
 
     /// Starts a new shard, so that the current one can be deleted once retention reaches the current position.
     package func startShard() throws(StorageError) {
         try write()
-        _ = try partToExtend(entriesMax: 1)
+        _ = try shardToExtend(entriesMax: 1)
     }
 
     /// The last shard, or a new one if that is full.
-    private func partToExtend(entriesMax: Int? = nil) throws(StorageError) -> IndexShard {
-        let (last, most) = state.withLock { ($0.parts.last, entriesMax ?? Self.entriesPerPart($0)) }
+    private func shardToExtend(entriesMax: Int? = nil) throws(StorageError) -> IndexShard {
+        let (last, most) = state.withLock { ($0.shards.last, entriesMax ?? Self.entriesPerShard($0)) }
         guard let last else { throw Self.building }
         let position = last.position
         guard last.start.distance(to: position.index) >= most else { return last }
         try access(last, to: "synced", last.seal)
         do {
-            let part = try IndexShard(creating: files, after: position)
+            let shard = try IndexShard(creating: files, after: position)
             let isNext = state.withLock { state in
                 // Stop if a reader has discarded the files as corrupt.
-                guard state.parts.last === last else { return false }
-                state.parts.append(part)
+                guard state.shards.last === last else { return false }
+                state.shards.append(shard)
                 return true
             }
             guard isNext else { throw Self.building }
-            return part
+            return shard
         } catch let error as StorageError {
             throw error
         } catch {
@@ -199,39 +199,39 @@ package final class MessageIndexStore: Sendable {
     static let building = StorageError(.unavailable, "The index is being rebuilt.")
 
     /// If one file is corrupt, discards all of them, so that the index is rebuilt.
-    private func discard(_ part: IndexShard, after error: any Error) {
-        let loss = IndexLoss(error, in: part.path)
+    private func discard(_ shard: IndexShard, after error: any Error) {
+        let loss = IndexLoss(error, in: shard.path)
         guard loss.isCorruption else { return }
         state.withLock { state in
-            if state.parts.contains(where: { $0 === part }) { state.discardParts(after: loss) }
+            if state.shards.contains(where: { $0 === shard }) { state.discardShards(after: loss) }
         }
     }
 
     /// Discards the index if it starts after `floor`, which means that its oldest file is missing.
     package func requireEntries(after floor: LogIndex) {
         state.withLock { state in
-            guard let first = state.parts.first, first.start > floor else { return }
-            state.discardParts(after: .corruption("\(first.path): the preceding file is missing"))
+            guard let first = state.shards.first, first.start > floor else { return }
+            state.discardShards(after: .corruption("\(first.path): the preceding file is missing"))
         }
     }
 
     /// Finds the ids of the messages that match a query.
     package func search(_ query: IndexQuery) throws(StorageError) -> IndexMatches {
         guard query.after < query.through, query.limit > 0 else { return IndexMatches() }
-        let (parts, start, recentIDs) = try state.withLock { state throws(StorageError) in
+        let (shards, start, recentIDs) = try state.withLock { state throws(StorageError) in
             // Retention removes only files whose messages are deleted, so any other gap means that a file is missing.
             let floor = max(LogIndex(query.after), query.requiresWholeRange ? .zero : state.forgotten)
             try state.require(after: floor, through: query.through)
-            return (state.parts, state.recent.start.index, state.recent.ids(query))
+            return (state.shards, state.recent.start.index, state.recent.ids(query))
         }
         var result = IndexMatches(ids: query.newestFirst ? recentIDs : [])
-        for part in query.newestFirst ? parts.reversed() : parts where result.ids.count < query.limit {
+        for shard in query.newestFirst ? shards.reversed() : shards where result.ids.count < query.limit {
             var query = query
-            query.after = max(query.after, part.start.rawValue)
+            query.after = max(query.after, shard.start.rawValue)
             // Exclude the in-memory messages, which may be written to the last shard concurrently.
-            query.through = min(query.through, start.rawValue, part.position.index.rawValue)
+            query.through = min(query.through, start.rawValue, shard.position.index.rawValue)
             guard query.after < query.through else { continue }
-            try access(part) { try part.search(query, into: &result) }
+            try access(shard) { try shard.search(query, into: &result) }
             if result.stoppedAt != nil { return result }
         }
         if !query.newestFirst { result.ids += recentIDs.prefix(query.limit - result.ids.count) }
@@ -244,9 +244,9 @@ package final class MessageIndexStore: Sendable {
     package func names(withPrefix prefix: ExactText, after: UInt64, through: UInt64, limit: Int) throws(StorageError)
         -> [ExactText]?
     {
-        let (parts, recentNames, blockNames) = try state.withLock { state throws(StorageError) in
+        let (shards, recentNames, blockNames) = try state.withLock { state throws(StorageError) in
             try state.require(after: LogIndex(after), through: through)
-            return (state.parts, state.recent.names, state.recent.blocks.names(withPrefix: prefix))
+            return (state.shards, state.recent.names, state.recent.blocks.names(withPrefix: prefix))
         }
         // Names that start with a control character are internal.
         let first = prefix.text.isEmpty ? " " : prefix
@@ -255,8 +255,8 @@ package final class MessageIndexStore: Sendable {
             names.insert(name)
             if names.count > limit { return nil }
         }
-        for part in parts where part.start.rawValue < through && part.position.index.rawValue > after {
-            try access(part) { names.formUnion(try part.names(from: first, withPrefix: prefix, limit: limit + 1)) }
+        for shard in shards where shard.start.rawValue < through && shard.position.index.rawValue > after {
+            try access(shard) { names.formUnion(try shard.names(from: first, withPrefix: prefix, limit: limit + 1)) }
             if names.count > limit { return nil }
         }
         return names.count > limit ? nil : Array(names)
@@ -268,15 +268,15 @@ package final class MessageIndexStore: Sendable {
         var result = search
         search.indexed = 0
         let indexed = result.indexed
-        let (parts, written) = try state.withLock { state throws(StorageError) in
+        let (shards, written) = try state.withLock { state throws(StorageError) in
             try state.require(after: LogIndex(oldest - 1), through: indexed)
             state.recent.blocks.run(&result)
-            return (state.parts, state.recent.start.index.rawValue)
+            return (state.shards, state.recent.start.index.rawValue)
         }
         // Exclude the in-memory rows, which may be written to the last shard concurrently.
         result.indexed = min(indexed, written)
-        for part in result.shardsInOrder(parts) where result.needs(part) {
-            try access(part) { try part.findSlices(&result) }
+        for shard in result.shardsInOrder(shards) where result.needs(shard) {
+            try access(shard) { try shard.findSlices(&result) }
         }
         result.indexed = indexed
         search = result
@@ -284,13 +284,13 @@ package final class MessageIndexStore: Sendable {
 
     /// Adds the messages in the entries after `start` to a search. Returns the last entry that this covers.
     package func find(_ search: inout ConversationSearch, after start: LogIndex) throws(StorageError) -> LogIndex {
-        let (parts, indexed) = try state.withLock { state throws(StorageError) in
+        let (shards, indexed) = try state.withLock { state throws(StorageError) in
             try state.require(after: start, through: 0)
             state.recent.findConversations(&search)
-            return (state.parts, state.recent.position.index)
+            return (state.shards, state.recent.position.index)
         }
-        for part in parts.reversed() where !search.isTooLarge {
-            try access(part) { try part.findConversations(&search) }
+        for shard in shards.reversed() where !search.isTooLarge {
+            try access(shard) { try shard.findConversations(&search) }
         }
         return indexed
     }
@@ -298,14 +298,14 @@ package final class MessageIndexStore: Sendable {
     /// Continues a search for lanes up to `end`, or until it is full or paused.
     package func findLanes(_ search: inout LaneSearch, through end: UInt64) throws(StorageError) {
         let after = LogIndex(search.checked)
-        let (parts, start, summaries) = try state.withLock { state throws(StorageError) in
+        let (shards, start, summaries) = try state.withLock { state throws(StorageError) in
             try state.require(after: after, through: end)
-            return (state.parts, state.recent.start.index, state.recent.laneSummaries)
+            return (state.shards, state.recent.start.index, state.recent.laneSummaries)
         }
-        for part in parts {
-            let last = min(end, start.rawValue, part.position.index.rawValue)
+        for shard in shards {
+            let last = min(end, start.rawValue, shard.position.index.rawValue)
             guard search.checked < last else { continue }
-            try access(part) { try part.findLanes(&search, through: last) }
+            try access(shard) { try shard.findLanes(&search, through: last) }
             if search.isPaused { return }
             search.skip(to: last)
         }
@@ -315,12 +315,12 @@ package final class MessageIndexStore: Sendable {
         search.skip(to: end)
     }
 
-    private func access(_ part: IndexShard, to action: String = "read", _ body: () throws -> Void) throws(StorageError)
+    private func access(_ shard: IndexShard, to action: String = "read", _ body: () throws -> Void) throws(StorageError)
     {
         do {
             try body()
         } catch {
-            discard(part, after: error)
+            discard(shard, after: error)
             throw StorageError(.ioError, "The index can't be \(action): \(error)")
         }
     }
@@ -328,12 +328,12 @@ package final class MessageIndexStore: Sendable {
     /// Writes the in-memory messages, then syncs and closes the databases. The store can't be used afterwards.
     package func close() throws(StorageError) {
         let written = Result { () throws(StorageError) in
-            if state.withLock({ !$0.parts.isEmpty }) { try write() }
+            if state.withLock({ !$0.shards.isEmpty }) { try write() }
             try sync()
         }
         do {
             try closeDiscarded()
-            for part in state.withLock({ $0.parts }) { try part.close() }
+            for shard in state.withLock({ $0.shards }) { try shard.close() }
         } catch {
             throw StorageError(.ioError, "The index can't be closed: \(error)")
         }
@@ -348,19 +348,19 @@ extension MessageIndexStore {
     /// Records that retention has deleted the messages up to this entry, and removes files with only deleted messages.
     /// Called by the indexer thread.
     package func forget(through last: IndexPosition) throws(StorageError) {
-        let parts = state.withLock { state in
+        let shards = state.withLock { state in
             state.forgotten = max(state.forgotten, last.index)
-            return state.parts
+            return state.shards
         }
-        for part in parts.dropLast() where part.position.index <= last.index {
-            state.withLock { state in state.parts.removeAll { $0 === part } }
+        for shard in shards.dropLast() where shard.position.index <= last.index {
+            state.withLock { state in state.shards.removeAll { $0 === shard } }
             do {
-                try part.remove()
+                try shard.remove()
             } catch {
                 throw StorageError(.ioError, "An index file can't be removed: \(error)")
             }
         }
-        guard let only = state.withLock({ $0.parts.count == 1 ? $0.parts[0] : nil }) else { return }
+        guard let only = state.withLock({ $0.shards.count == 1 ? $0.shards[0] : nil }) else { return }
         // Rebuild a shard that was created before retention began and now holds mostly deleted messages.
         let (gone, kept) = (only.start.distance(to: last.index), last.index.distance(to: position.index))
         guard gone > Self.refedMax, kept < Self.refedMax, kept >= 0 else { return }

@@ -21,19 +21,19 @@ final class BulkWriteTests: XCTestCase {
             let count = id <= 1000 ? 2 * BulkInsert.rowsPerStatement : names.count
             return IndexedMessage(id: UInt64(id), sender: names[id * id % count], recipient: names[id * 7 % count])
         }
-        let index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
         for last in [1000, 2000] {
-            try index.feed(Array(messages[..<last]), through: LogIndex(UInt64(last)), chain: .empty, isBurst: true)
-            try index.write()
+            try store.feed(Array(messages[..<last]), through: LogIndex(UInt64(last)), chain: .empty, isBurst: true)
+            try store.write()
         }
         func ids(recipient: String? = nil, sender: String? = nil) throws -> [UInt64] {
-            try index.search(IndexQuery(recipient: recipient, sender: sender, after: 0, through: 2000, limit: 2000)).ids
+            try store.search(IndexQuery(recipient: recipient, sender: sender, after: 0, through: 2000, limit: 2000)).ids
         }
         for name in names {
             XCTAssertEqual(try ids(recipient: name), messages.filter { $0.recipient == ExactText(name) }.map(\.id))
             XCTAssertEqual(try ids(sender: name), messages.filter { $0.sender == ExactText(name) }.map(\.id))
         }
-        try index.close()
+        try store.close()
     }
 
     func testLargeBurstEndsItsShardAndStaysSearchableAfterARestart() throws {
@@ -44,13 +44,13 @@ final class BulkWriteTests: XCTestCase {
             IndexedMessage(id: id, sender: "alice", recipient: rare.contains(id) ? "rare" : "usual")
         }
         let query = IndexQuery(recipient: "rare", sender: nil, after: 0, through: last, limit: 10)
-        let index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
-        try index.feed(messages.dropLast(2), through: LogIndex(burst), chain: .empty, isBurst: true)
-        try index.feed(messages.suffix(2), through: LogIndex(last), chain: .empty)
-        XCTAssertEqual(index.shards.map(\.start), [.zero, LogIndex(burst)])
-        XCTAssertEqual(try index.search(query).ids, rare)
-        try index.write()
-        try index.close()
+        let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        try store.feed(messages.dropLast(2), through: LogIndex(burst), chain: .empty, isBurst: true)
+        try store.feed(messages.suffix(2), through: LogIndex(last), chain: .empty)
+        XCTAssertEqual(store.shards.map(\.start), [.zero, LogIndex(burst)])
+        XCTAssertEqual(try store.search(query).ids, rare)
+        try store.write()
+        try store.close()
 
         let reopened = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
         XCTAssertEqual(try reopened.search(query).ids, rare)

@@ -10,21 +10,21 @@ import XCTest
 final class ConversationSearchTests: XCTestCase {
     private let directory = FileManager.default.temporaryDirectory.path + "/tandem-conversations-\(UUID())"
     private let now = Timestamp(millisecondsSinceEpoch: 1_800_000_000_000)
-    private var index: MessageIndexStore!
+    private var store: MessageIndexStore!
 
     override func setUpWithError() throws {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
     }
 
     override func tearDownWithError() throws {
-        try index.close()
+        try store.close()
         try FileManager.default.removeItem(atPath: directory)
     }
 
     private func feed(_ messages: some Collection<IndexedMessage>, blocks: [IndexedBlock] = []) throws {
         let last = (messages.map(\.id) + blocks.map(\.index)).max() ?? 0
-        try index.feed(Array(messages), blocks: blocks, through: LogIndex(last), chain: .empty)
+        try store.feed(Array(messages), blocks: blocks, through: LogIndex(last), chain: .empty)
     }
 
     private func search(through: UInt64 = .max, floor: UInt64 = 0, stepsMax: Int = .max) throws -> ConversationSearch {
@@ -38,7 +38,7 @@ final class ConversationSearchTests: XCTestCase {
         )
         (search.floor, search.stepsMax) = (floor, stepsMax)
         search.isDeleted = { $0 % 97 == 0 }
-        _ = try index.find(&search, after: .zero)
+        _ = try store.find(&search, after: .zero)
         return search
     }
 
@@ -81,7 +81,7 @@ final class ConversationSearchTests: XCTestCase {
     func testFilesAndMemoryGiveTheNewestMessagesOfEachConversation() throws {
         let messages = randomMessages(count: 6000)
         for start in stride(from: 0, to: messages.count, by: 1500) {
-            if start == 3000 { try index.startShard() } else { try index.write() }
+            if start == 3000 { try store.startShard() } else { try store.write() }
             try feed(messages[start..<start + 1500])
         }
         XCTAssertEqual(lists(of: try search()), expectedLists(of: messages))
@@ -98,17 +98,17 @@ final class ConversationSearchTests: XCTestCase {
         for entry: UInt64 in [601, 602] {
             try feed([], blocks: [IndexedBlock(payload: carry.payload, at: entry)])
             XCTAssertEqual(lists(of: try search(floor: 600)), expectedLists(of: messages))
-            try index.startShard()
+            try store.startShard()
             XCTAssertEqual(lists(of: try search(floor: 600)), expectedLists(of: messages))
         }
     }
 
     func testALongConversationTakesOneStepForEachRowAndManyPartnersEndTheSearch() throws {
         try feed((1...2560).map { IndexedMessage(id: $0, sender: "u:b", recipient: "u:a") })
-        try index.write()
+        try store.write()
         XCTAssertEqual(try search().steps, 11)
         try feed((2561...3000).map { IndexedMessage(id: $0, sender: "u:\($0)", recipient: "u:a") })
-        try index.write()
+        try store.write()
         XCTAssertEqual(lists(of: try search())["u:2999"], [[2999], [], []])
         XCTAssertTrue(try search(stepsMax: 400).isTooLarge)
     }

@@ -35,10 +35,10 @@ final class IndexCorruptionTests: XCTestCase {
             misplaced[page] = intact[other]
             for contents in [zeroed, misplaced, intact.prefix(page.lowerBound), intact.prefix(page.upperBound - 1)] {
                 try contents.write(to: URL(filePath: path))
-                let index = open()
-                try assertCorrectOrDiscarded(index, through: 4000)
-                detections += index.corruptionCount
-                try index.close()
+                let store = open()
+                try assertCorrectOrDiscarded(store, through: 4000)
+                detections += store.corruptionCount
+                try store.close()
             }
         }
         // The four pages for lanes and carried messages are empty. No search reads them, unless the file is too short.
@@ -47,10 +47,10 @@ final class IndexCorruptionTests: XCTestCase {
 
     func testAFileThatIsEmptiedWhileOpenIsDetected() throws {
         _ = try makeFile(through: 4000)
-        let index = open()
+        let store = open()
         XCTAssertEqual(truncate(path, 0), 0)
-        try assertCorrectOrDiscarded(index, through: 4000)
-        XCTAssertEqual(index.corruptionCount, 1)
+        try assertCorrectOrDiscarded(store, through: 4000)
+        XCTAssertEqual(store.corruptionCount, 1)
     }
 
     func testAFileUnderAnotherShardsNameIsDetected() throws {
@@ -90,9 +90,9 @@ final class IndexCorruptionTests: XCTestCase {
         let stalePage = synced.count - Self.pageBytes..<synced.count
         mixed[stalePage] = synced[stalePage]
         try mixed.write(to: URL(filePath: path))
-        let index = open()
-        XCTAssertEqual(index.position, .start)
-        XCTAssertEqual(index.takeLoss()?.isCorruption, false)
+        let store = open()
+        XCTAssertEqual(store.position, .start)
+        XCTAssertEqual(store.takeLoss()?.isCorruption, false)
     }
 
     func testAfterACrashTheIndexResumesAtItsLastCheckpoint() throws {
@@ -102,10 +102,10 @@ final class IndexCorruptionTests: XCTestCase {
         let wal = try Data(contentsOf: URL(filePath: path + "-wal"))
         try shard.close()
         try wal.write(to: URL(filePath: path + "-wal"))
-        let index = open()
-        XCTAssertEqual(index.position, position(2000))
-        try assertCorrectOrDiscarded(index, through: 2000)
-        XCTAssertNil(index.takeLoss())
+        let store = open()
+        XCTAssertEqual(store.position, position(2000))
+        try assertCorrectOrDiscarded(store, through: 2000)
+        XCTAssertNil(store.takeLoss())
     }
 
     func testIndexWithoutChecksumsIsRebuiltWithoutReportingCorruption() throws {
@@ -113,12 +113,12 @@ final class IndexCorruptionTests: XCTestCase {
             let sql = "PRAGMA journal_mode = WAL; CREATE TABLE position (applied); PRAGMA user_version = 4"
             XCTAssertEqual(sqlite3_exec(database, sql, nil, nil, nil), SQLITE_OK)
         }
-        let index = open()
-        XCTAssertEqual(index.takeLoss(), .expected("\(path): the file is from an earlier version"))
-        try index.feed(messages(1...100), through: 100, chain: position(100).chain)
-        try index.write()
-        try assertCorrectOrDiscarded(index, through: 100)
-        XCTAssertEqual(index.corruptionCount, 0)
+        let store = open()
+        XCTAssertEqual(store.takeLoss(), .expected("\(path): the file is from an earlier version"))
+        try store.feed(messages(1...100), through: 100, chain: position(100).chain)
+        try store.write()
+        try assertCorrectOrDiscarded(store, through: 100)
+        XCTAssertEqual(store.corruptionCount, 0)
     }
 
     /// Released versions use their index only if it has their version, which is at most 4.
@@ -141,16 +141,16 @@ final class IndexCorruptionTests: XCTestCase {
     }
 
     /// Reads every table, and adds a name, which reads the table of names by number.
-    private func assertCorrectOrDiscarded(_ index: MessageIndexStore, through last: UInt64) throws {
+    private func assertCorrectOrDiscarded(_ store: MessageIndexStore, through last: UInt64) throws {
         for recipient in 0..<Self.recipients {
-            guard let matches = try? index.search(query(recipient, through: last)) else {
-                return XCTAssertEqual(index.corruptionCount, 1)
+            guard let matches = try? store.search(query(recipient, through: last)) else {
+                return XCTAssertEqual(store.corruptionCount, 1)
             }
             XCTAssertEqual(matches.ids, (1...last).filter { $0 % Self.recipients == recipient })
         }
         let next = IndexedMessage(id: last + 1, sender: "alice", recipient: "new")
-        try index.feed([next], through: LogIndex(next.id), chain: position(next.id).chain)
-        if (try? index.write()) == nil { XCTAssertEqual(index.corruptionCount, 1) }
+        try store.feed([next], through: LogIndex(next.id), chain: position(next.id).chain)
+        if (try? store.write()) == nil { XCTAssertEqual(store.corruptionCount, 1) }
     }
 
     private func query(_ recipient: UInt64, through last: UInt64) -> IndexQuery {
@@ -160,9 +160,9 @@ final class IndexCorruptionTests: XCTestCase {
     private func open() -> MessageIndexStore { MessageIndexStore.open(path: path) { _ in true } }
 
     private func makeFile(through last: UInt64) throws -> Data {
-        let index = open()
-        try index.feed(messages(1...last), through: LogIndex(last), chain: position(last).chain)
-        try index.close()
+        let store = open()
+        try store.feed(messages(1...last), through: LogIndex(last), chain: position(last).chain)
+        try store.close()
         return try Data(contentsOf: URL(filePath: path))
     }
 

@@ -14,7 +14,7 @@ final class LaneIndexTests: XCTestCase {
     func testSearchesAgreeWithAScanOfTheMessages() throws {
         try skipUnlessExhaustive()
         let records: [IndexedMessage] = messages(groups: 4)
-        let index: MessageIndexStore = try index(records)
+        let store: MessageIndexStore = try index(records)
         for _ in 0..<150 {
             let (after, through) = range()
             let sender: String? = [nil, nil, "s1"][number(3)]
@@ -37,7 +37,7 @@ final class LaneIndexTests: XCTestCase {
                 return query.lane == nil || query.lane == record.lane ?? .plain
             }.map(\.id)
             XCTAssertEqual(
-                try index.search(query).ids,
+                try store.search(query).ids,
                 Array((newestFirst ? expected.reversed() : expected).prefix(limit))
             )
         }
@@ -46,13 +46,13 @@ final class LaneIndexTests: XCTestCase {
     func testEveryLaneIsFoundNoLaterThanItsFirstMessage() throws {
         try skipUnlessExhaustive()
         let records: [IndexedMessage] = messages(groups: 3000)
-        let index: MessageIndexStore = try index(records)
+        let store: MessageIndexStore = try index(records)
         var filter = MessageFilter()
         filter.recipientPrefix = "r1"
         for _ in 0..<20 {
             let (after, through) = range()
             var search = LaneSearch(filter, after: after, limit: 200)
-            try index.findLanes(&search, through: through)
+            try store.findLanes(&search, through: through)
             XCTAssertTrue(search.checked == through || search.isFull && search.checked > after)
             let firsts: [LaneKey: UInt64] = Dictionary(uniqueKeysWithValues: search.found.map { ($0.lane, $0.first) })
             XCTAssertTrue(firsts.values.allSatisfy { $0 > after && $0 <= search.checked })
@@ -66,11 +66,11 @@ final class LaneIndexTests: XCTestCase {
         var records = (1...6000).map { IndexedMessage(id: $0, sender: "s", recipient: "other", lane: lane(Int($0))) }
         // One is in a file and one is in memory.
         for position in [1500, 5500] { records[position].recipient = "rare" }
-        let index = try index(records)
+        let store = try index(records)
         for (recipient, ids) in [("idle", []), ("rare", [1501, 5501])] as [(String, [UInt64])] {
             var search = LaneSearch(MessageFilter(recipient: recipient), after: 0, limit: 200)
             let messages = IndexQuery(recipient: recipient, sender: nil, after: 0, through: 6000, limit: 1)
-            try search.run(in: index, near: messages)
+            try search.run(in: store, near: messages)
             XCTAssertEqual(search.checked, 6000)
             XCTAssertEqual(search.found.map { $0.first }, ids)
             XCTAssertLessThanOrEqual(search.itemsRead, 2 * ids.count * LaneSummary.itemsMax)
@@ -83,21 +83,21 @@ final class LaneIndexTests: XCTestCase {
         }
         records[3900].lane = lane(2)
         records[3901].lane = nil
-        let index: MessageIndexStore = try index(records)
+        let store: MessageIndexStore = try index(records)
         for (lane, id) in [(lane(2), 3901 as UInt64), (.plain, 3902)] {
             var query = IndexQuery(recipient: "q", sender: nil, after: 0, through: 6000, limit: 9)
             query.lane = lane
-            let matches: IndexMatches = try index.search(query)
+            let matches: IndexMatches = try store.search(query)
             XCTAssertEqual(matches.ids, [id])
             XCTAssertLessThanOrEqual(matches.rowsRead, 4)
         }
     }
 
     func testPrefixListsNamesUpToTheLimit() throws {
-        let index: MessageIndexStore = try index(messages(groups: 4))
-        XCTAssertEqual(try index.names(withPrefix: "r2", after: 0, through: 6000, limit: 11)?.count, 11)
-        XCTAssertNil(try index.names(withPrefix: "r2", after: 0, through: 6000, limit: 10))
-        XCTAssertEqual(try index.names(withPrefix: "", after: 0, through: 6000, limit: 99)?.count, 33, "no lanes")
+        let store: MessageIndexStore = try index(messages(groups: 4))
+        XCTAssertEqual(try store.names(withPrefix: "r2", after: 0, through: 6000, limit: 11)?.count, 11)
+        XCTAssertNil(try store.names(withPrefix: "r2", after: 0, through: 6000, limit: 10))
+        XCTAssertEqual(try store.names(withPrefix: "", after: 0, through: 6000, limit: 99)?.count, 33, "no lanes")
     }
 
     private func number(_ count: Int) -> Int { Int.random(in: 0..<count, using: &random) }
@@ -119,16 +119,16 @@ final class LaneIndexTests: XCTestCase {
     private func index(_ records: [IndexedMessage]) throws -> MessageIndexStore {
         let directory: String = FileManager.default.temporaryDirectory.path + "/tandem-lanes-\(UUID())"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        let index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
         addTeardownBlock {
-            try index.close()
+            try store.close()
             try FileManager.default.removeItem(atPath: directory)
         }
         for end in stride(from: 1000, through: 6000, by: 1000) {
-            try index.feed(Array(records[..<end]), through: LogIndex(UInt64(end)), chain: .empty)
-            if end == 2000 { try index.startShard() }
-            if end <= 4000 { try index.write() }
+            try store.feed(Array(records[..<end]), through: LogIndex(UInt64(end)), chain: .empty)
+            if end == 2000 { try store.startShard() }
+            if end <= 4000 { try store.write() }
         }
-        return index
+        return store
     }
 }

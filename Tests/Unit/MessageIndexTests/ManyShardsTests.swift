@@ -16,18 +16,18 @@ final class ManyShardsTests: XCTestCase {
     func testOpenFilesAreBoundedAndSearchesSkipShardsWithoutTheName() throws {
         let disk = try PowerFailureDisk(directory: directory + "/unused")
         let files = IndexFiles(path: directory + "/view.db", disk: disk)
-        let index = MessageIndexStore.open(files) { _ in true }
+        let store = MessageIndexStore.open(files) { _ in true }
         for shard in 1...Self.shards {
             let messages = [
                 IndexedMessage(id: 2 * shard - 1, sender: "s", recipient: "all"),
                 IndexedMessage(id: 2 * shard, sender: "s", recipient: "r\(shard)"),
             ]
-            try index.feed(messages, through: LogIndex(2 * shard), chain: .empty)
-            try index.startShard()
+            try store.feed(messages, through: LogIndex(2 * shard), chain: .empty)
+            try store.startShard()
         }
         XCTAssertEqual(try openFiles(), 2, "the last shard and its WAL")
-        try checkSearches(in: index)
-        try index.close()
+        try checkSearches(in: store)
+        try store.close()
 
         let reopened = MessageIndexStore.open(files) { _ in true }
         XCTAssertEqual(try openFiles(), 0)
@@ -37,18 +37,18 @@ final class ManyShardsTests: XCTestCase {
         XCTAssertEqual(reopened.corruptionCount, 1, "a missing file causes a rebuild")
     }
 
-    private func checkSearches(in index: MessageIndexStore) throws {
+    private func checkSearches(in store: MessageIndexStore) throws {
         let before = try openFiles()
-        XCTAssertEqual(try search("nobody", in: index).shardsRead, 0)
-        XCTAssertEqual(try search("r7", in: index).ids, [14])
-        XCTAssertEqual(try search("r7", in: index).shardsRead, 1)
-        XCTAssertEqual(try search("all", limit: 3, in: index).shardsRead, 3)
-        XCTAssertEqual(try search("all", in: index).ids, (1...Self.shards).map { 2 * $0 - 1 })
+        XCTAssertEqual(try search("nobody", in: store).shardsRead, 0)
+        XCTAssertEqual(try search("r7", in: store).ids, [14])
+        XCTAssertEqual(try search("r7", in: store).shardsRead, 1)
+        XCTAssertEqual(try search("all", limit: 3, in: store).shardsRead, 3)
+        XCTAssertEqual(try search("all", in: store).ids, (1...Self.shards).map { 2 * $0 - 1 })
         XCTAssertEqual(try openFiles(), before + OpenReaders.countMax)
     }
 
-    private func search(_ recipient: String, limit: Int = 99, in index: MessageIndexStore) throws -> IndexMatches {
-        try index.search(
+    private func search(_ recipient: String, limit: Int = 99, in store: MessageIndexStore) throws -> IndexMatches {
+        try store.search(
             IndexQuery(recipient: recipient, sender: nil, after: 0, through: 2 * Self.shards, limit: limit)
         )
     }

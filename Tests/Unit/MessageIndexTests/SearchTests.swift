@@ -12,13 +12,13 @@ final class SearchTests: XCTestCase {
     private let now = Timestamp(millisecondsSinceEpoch: 1_800_000_000_000)
 
     func testExpiredRowsAreNotRead() throws {
-        let view = try index(
+        let store = try index(
             (1...10_000).map {
                 IndexedMessage(id: $0, sender: "a", recipient: "inbox", expires: $0 == 5000 ? nil : now)
             }
         )
         for newestFirst in [false, true] {
-            let matches = try view.search(query(view, sender: nil, newestFirst: newestFirst))
+            let matches = try store.search(query(store, sender: nil, newestFirst: newestFirst))
             XCTAssertEqual(matches.ids, [5000])
             XCTAssertLessThanOrEqual(matches.rowsRead, 2)
         }
@@ -28,9 +28,9 @@ final class SearchTests: XCTestCase {
         for (sender, recipient) in [("a", "inbox"), ("z", "other")] {
             var records = (1...10_000).map { IndexedMessage(id: $0, sender: sender, recipient: recipient) }
             records[4999] = IndexedMessage(id: 5000, sender: "z", recipient: "inbox")
-            let view = try index(records)
+            let store = try index(records)
             for newestFirst in [false, true] {
-                let matches = try view.search(query(view, sender: "z", newestFirst: newestFirst))
+                let matches = try store.search(query(store, sender: "z", newestFirst: newestFirst))
                 XCTAssertEqual(matches.ids, [5000])
                 XCTAssertLessThanOrEqual(matches.rowsRead, 4)
             }
@@ -49,14 +49,14 @@ final class SearchTests: XCTestCase {
             let (sender, recipient) = isMatch ? ("z", "inbox") : id % 2 == 0 ? ("a", "inbox") : ("z", "other")
             return IndexedMessage(id: id, sender: sender, recipient: recipient, expires: expires)
         }
-        let view = try index(Array(records.prefix(19_000)))
-        try view.feed(records, through: 20_000, chain: .empty)
+        let store = try index(Array(records.prefix(19_000)))
+        try store.feed(records, through: 20_000, chain: .empty)
         for newestFirst in [false, true] {
-            var query = query(view, sender: "z", newestFirst: newestFirst)
+            var query = query(store, sender: "z", newestFirst: newestFirst)
             query.rowBudget = 4
             var pages: [[UInt64]] = []
             while pages.count < 1000 {
-                let matches = try view.search(query)
+                let matches = try store.search(query)
                 pages.append(matches.ids)
                 guard let last = matches.stoppedAt else { break }
                 if newestFirst { query.through = last - 1 } else { query.after = last }
@@ -73,8 +73,8 @@ final class SearchTests: XCTestCase {
         var pairs = (0..<3000).map { _ in (0..<2).map { _ in names[Int.random(in: names.indices, using: &random)] } }
         for position in [500, 2500] { pairs[position] = ["rare", "rare"] }
         let records = pairs.enumerated().map { IndexedMessage(id: UInt64($0 + 1), sender: $1[0], recipient: $1[1]) }
-        let view = try index(Array(records.prefix(2000)))
-        try view.feed(records, through: 3000, chain: .empty)
+        let store = try index(Array(records.prefix(2000)))
+        try store.feed(records, through: 3000, chain: .empty)
         let searches: [(participants: [String], recipients: [String]?)] = [
             (["a"], nil), (["rare"], nil), (["a", "b"], nil), (["a", "rare"], nil), (["a", "absent"], nil),
             (["a"], ["a", "b"]), (["rare"], ["other"]), (["absent"], ["rare"]), (["rare"], []),
@@ -85,24 +85,24 @@ final class SearchTests: XCTestCase {
             }
             let expected = positions.map { UInt64($0 + 1) }
             for newestFirst in [false, true] {
-                var query = query(view, sender: nil, newestFirst: newestFirst)
+                var query = query(store, sender: nil, newestFirst: newestFirst)
                 query.recipients = recipients?.map { ExactText($0) }
                 query.participants = wanted.map { ExactText($0) }
                 for limit in [10, 3000] {
                     query.limit = limit
                     let ordered = newestFirst ? expected.reversed() : expected
-                    XCTAssertEqual(try view.search(query).ids, Array(ordered.prefix(limit)), "\(wanted)")
+                    XCTAssertEqual(try store.search(query).ids, Array(ordered.prefix(limit)), "\(wanted)")
                 }
             }
         }
     }
 
-    private func query(_ view: MessageIndexStore, sender: String?, newestFirst: Bool) -> IndexQuery {
+    private func query(_ store: MessageIndexStore, sender: String?, newestFirst: Bool) -> IndexQuery {
         IndexQuery(
             recipient: "inbox",
             sender: sender,
             after: 0,
-            through: view.position.index.rawValue,
+            through: store.position.index.rawValue,
             newestFirst: newestFirst,
             limit: 100,
             now: now
@@ -112,13 +112,13 @@ final class SearchTests: XCTestCase {
     private func index(_ records: [IndexedMessage]) throws -> MessageIndexStore {
         let directory = FileManager.default.temporaryDirectory.path + "/tandem-search-\(UUID())"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        let view = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
         addTeardownBlock {
-            try view.close()
+            try store.close()
             try FileManager.default.removeItem(atPath: directory)
         }
-        try view.feed(records, through: LogIndex(UInt64(records.count)), chain: .empty)
-        try view.write()
-        return view
+        try store.feed(records, through: LogIndex(UInt64(records.count)), chain: .empty)
+        try store.write()
+        return store
     }
 }

@@ -13,7 +13,7 @@ final class SliceSearchTests: XCTestCase {
     private let directory = FileManager.default.temporaryDirectory.path + "/tandem-slices-\(UUID())"
     private var random = SeededGenerator(seed: 65)
     private var broker = Broker()
-    private var index: MessageIndexStore!
+    private var store: MessageIndexStore!
     /// The payloads of the carries, by log index.
     private var payloads: [UInt64: [UInt8]] = [:]
     /// The messages that no carry has removed.
@@ -21,7 +21,7 @@ final class SliceSearchTests: XCTestCase {
 
     override func setUpWithError() throws {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
         for id in 1...Self.lastID {
             // The first half has long runs of one recipient, and the second half has none.
             let recipient = "r\(id < 300 ? Int(id / 40) : number(8))"
@@ -37,12 +37,12 @@ final class SliceSearchTests: XCTestCase {
         }
         for first in stride(from: 1, to: Self.lastID, by: 30) {
             try carry(first...first + 29)
-            if first == 151 || first == 451 { try index.startShard() }
+            if first == 151 || first == 451 { try store.startShard() }
         }
     }
 
     override func tearDownWithError() throws {
-        try index.close()
+        try store.close()
         try FileManager.default.removeItem(atPath: directory)
     }
 
@@ -59,7 +59,7 @@ final class SliceSearchTests: XCTestCase {
         broker.apply(carry, at: entry, term: 1, stamp: .zero)
         guard isIndexed else { return }
         let block = try IndexedBlock(payload: carry.payload, at: entry)
-        try index.feed([], blocks: [block], through: LogIndex(entry), chain: .empty)
+        try store.feed([], blocks: [block], through: LogIndex(entry), chain: .empty)
     }
 
     /// The items of all slices that repeated searches find.
@@ -77,9 +77,9 @@ final class SliceSearchTests: XCTestCase {
             newestFirst: newestFirst,
             limit: limit,
             in: broker.directory,
-            indexed: index.position.index.rawValue
+            indexed: store.position.index.rawValue
         )
-        try index.findSlices(&search)
+        try store.findSlices(&search)
         search.addUnindexedBlocks()
         let found = try search.found.flatMap { slice in
             let items = try read(slice).filter { slice.ids.contains($0.id) }
@@ -119,7 +119,7 @@ final class SliceSearchTests: XCTestCase {
             let ids = block.lowerBound...min(block.upperBound, block.lowerBound + UInt64(number(50)))
             stored.removeAll { ids.contains($0.item.id) && number(3) == 0 }
             try carry(ids, isIndexed: step < 10)
-            if step == 5 { try index.write() }
+            if step == 5 { try store.write() }
         }
         typealias List = IndexedBlock.List
         for _ in 0..<80 {
@@ -154,12 +154,12 @@ final class SliceSearchTests: XCTestCase {
 
     func testSearchNeedsOnlyTheShardsWithBlocksInItsRange() throws {
         try carry(1...30)
-        try index.write()
+        try store.write()
         let search = SliceSearch(200...260, limit: 9, in: broker.directory, indexed: broker.appliedIndex)
-        XCTAssertEqual(index.shards.map(search.needs), [false, true, false])
-        try index.close()
-        index = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
-        XCTAssertEqual(index.shards.map(search.needs), [false, true, false])
+        XCTAssertEqual(store.shards.map(search.needs), [false, true, false])
+        try store.close()
+        store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        XCTAssertEqual(store.shards.map(search.needs), [false, true, false])
         XCTAssertEqual(try items(in: 1...Self.lastID, [], limit: 50), stored.map(\.item))
     }
 }

@@ -138,7 +138,7 @@ final class AddedNodeTests: XCTestCase {
         let replica = NodeRuntime(
             configuration: configuration,
             directory: directory,
-            view: nil,
+            store: nil,
             client: client,
             logger: LocalCluster.logger,
             onFailure: { reason in XCTFail(reason) }

@@ -92,7 +92,7 @@ final class CarriedReadTests: XCTestCase {
             if isCompacted { try removeNoise(leaving: survivors.count, on: cluster.nodes) }
             let last = replica.status.appliedIndex
             try cluster.eventually("the index is complete") {
-                replica.reader.view?.position.rawValue ?? 0 >= last ? true : nil
+                replica.reader.indexer?.position.rawValue ?? 0 >= last ? true : nil
             }
             for filter in [MessageFilter(recipient: "user 0"), MessageFilter(recipient: "user 1", sender: "sender 4")] {
                 var query = MessageQuery(filter, after: 0, through: last, limit: 3)
@@ -164,7 +164,7 @@ final class CarriedReadTests: XCTestCase {
         let payloads = Command.unstampedPayloads(of: drafts)
         _ = try cluster.wait { replica.propose(payloads, copies: 1, hold: .seconds(5), completion: $0) }
         try cluster.eventually("the index is complete") { () -> Bool? in
-            let indexed = replica.reader.view?.position.rawValue ?? 0
+            let indexed = replica.reader.indexer?.position.rawValue ?? 0
             return replica.status.messageCount == drafts.count && indexed >= replica.status.appliedIndex ? true : nil
         }
         var filter = MessageFilter()
@@ -222,7 +222,7 @@ final class CarriedReadTests: XCTestCase {
             let reader = running.replica.reader
             let last = running.replica.status.appliedIndex
             try cluster.eventually("the index has the blocks") {
-                reader.view?.position.rawValue ?? 0 >= last ? true : nil
+                reader.indexer?.position.rawValue ?? 0 >= last ? true : nil
             }
             let filters = [
                 MessageFilter(), MessageFilter(recipient: "rare"), MessageFilter(sender: "sender 2"),

@@ -37,10 +37,10 @@ final class IndexBitFlipTests: XCTestCase {
             var flipped = intact
             flipped[bit / 8] ^= 1 << (bit % 8)
             try flipped.write(to: URL(fileURLWithPath: path))
-            let index = try running.directory.openIndex(path: path)
+            let store = try running.directory.openIndex(path: path)
             let reader = MessageReader(
                 log: running.directory.log,
-                view: indexer(index, running.directory),
+                indexer: makeIndexer(store, running.directory),
                 threadsMax: 1,
                 waitingMax: 9,
                 onCorruption: { XCTFail("the log is intact") }
@@ -50,10 +50,10 @@ final class IndexBitFlipTests: XCTestCase {
             for filter in filters.shuffled(using: &random) {
                 let kind = try XCTUnwrap(ReadKind.allCases.randomElement(using: &random))
                 try check(kind, filter, of: reader, against: sent, in: cluster, "bit \(bit), \(kind)")
-                if index.corruptionCount > 0 { break }
+                if store.corruptionCount > 0 { break }
             }
-            detections += index.corruptionCount
-            try index.close()
+            detections += store.corruptionCount
+            try store.close()
         }
         // The other flips are in pages that only writes read, or in the empty tables of carried messages.
         XCTAssertGreaterThan(detections, flips / 3)
@@ -112,19 +112,19 @@ final class IndexBitFlipTests: XCTestCase {
     }
 
     private func makeIndex(at path: String, of directory: DataDirectory, in cluster: LocalCluster) throws -> Data {
-        let index = try directory.openIndex(path: path)
-        let builder = indexer(index, directory)
+        let store = try directory.openIndex(path: path)
+        let indexer = makeIndexer(store, directory)
         let last = directory.log.summary.last.index
-        builder.start()
-        defer { builder.stop() }
-        builder.advance(to: last)
-        try cluster.eventually("the index is built") { builder.position == last ? true : nil }
-        builder.stop()
-        try index.close()
+        indexer.start()
+        defer { indexer.stop() }
+        indexer.advance(to: last)
+        try cluster.eventually("the index is built") { indexer.position == last ? true : nil }
+        indexer.stop()
+        try store.close()
         return try Data(contentsOf: URL(fileURLWithPath: path))
     }
 
-    private func indexer(_ index: MessageIndexStore, _ directory: DataDirectory) -> BackgroundIndexer {
-        BackgroundIndexer(log: directory.log, view: index, logger: LocalCluster.logger, onCorruption: {})
+    private func makeIndexer(_ store: MessageIndexStore, _ directory: DataDirectory) -> BackgroundIndexer {
+        BackgroundIndexer(log: directory.log, store: store, logger: LocalCluster.logger, onCorruption: {})
     }
 }

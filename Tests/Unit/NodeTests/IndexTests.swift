@@ -26,7 +26,7 @@ final class IndexTests: XCTestCase {
         try skipUnlessExhaustive()
         var early: BackgroundIndexer?
         let log = try makeLog { empty in
-            early = feeder(empty, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+            early = makeIndexer(empty, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
         }
         let indexer = try XCTUnwrap(early)
         let last = log.summary.last.index
@@ -47,11 +47,11 @@ final class IndexTests: XCTestCase {
         try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index
-        let feeder = feeder(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
-        let reader = reader(log, feeder)
-        feeder.advance(to: last)
-        feeder.recordDistance()
-        guard case .building = feeder.condition else { return XCTFail("\(feeder.condition)") }
+        let indexer = makeIndexer(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        let reader = reader(log, indexer)
+        indexer.advance(to: last)
+        indexer.recordDistance()
+        guard case .building = indexer.condition else { return XCTFail("\(indexer.condition)") }
         guard case .failure(.indexing) = try page(reader, through: last) else { return XCTFail("an answer") }
         let count = try cluster?.wait {
             reader.count(MessageFilter(recipient: "bob"), after: 0, through: last.rawValue, limit: 9, completion: $0)
@@ -60,9 +60,9 @@ final class IndexTests: XCTestCase {
         // The end of the log is within the scan budget.
         let late = try page(reader, after: last.rawValue - 5, through: last).get()
         XCTAssertEqual(late.messages.map(\.content), ["at last"])
-        feeder.start()
-        defer { feeder.stop() }
-        try cluster?.eventually("the view is made") { feeder.position == last ? true : nil }
+        indexer.start()
+        defer { indexer.stop() }
+        try cluster?.eventually("the index is made") { indexer.position == last ? true : nil }
         let found = try page(reader, through: last).get()
         XCTAssertEqual(found.messages.map(\.content), ["at last"])
         XCTAssertFalse(found.more)
@@ -74,12 +74,12 @@ final class IndexTests: XCTestCase {
         let last = log.summary.last.index
         // A regular file where the index's directory should be.
         try Data([1]).write(to: URL(fileURLWithPath: directory + "/obstacle"))
-        let feeder = feeder(log, MessageIndexStore.open(path: directory + "/obstacle/view.db") { _ in true })
-        let reader = reader(log, feeder)
-        feeder.start()
-        defer { feeder.stop() }
-        feeder.advance(to: last)
-        try cluster?.eventually("it can't be made") { if case .stuck = feeder.condition { true } else { nil } }
+        let indexer = makeIndexer(log, MessageIndexStore.open(path: directory + "/obstacle/view.db") { _ in true })
+        let reader = reader(log, indexer)
+        indexer.start()
+        defer { indexer.stop() }
+        indexer.advance(to: last)
+        try cluster?.eventually("it can't be made") { if case .stuck = indexer.condition { true } else { nil } }
         let first = try page(reader, through: last).get()
         XCTAssertEqual(first.messages.count, 0)
         XCTAssertTrue(first.more, "\(first.scannedThrough) of \(last) entries are too much for one page")
@@ -87,22 +87,24 @@ final class IndexTests: XCTestCase {
         XCTAssertEqual(second.messages.map(\.content), ["at last"])
         try FileManager.default.removeItem(atPath: directory + "/obstacle")
         try FileManager.default.createDirectory(atPath: directory + "/obstacle", withIntermediateDirectories: true)
-        try cluster?.eventually("the view is made, though nothing is written") { feeder.position == last ? true : nil }
+        try cluster?.eventually("the index is made, though nothing is written") {
+            indexer.position == last ? true : nil
+        }
     }
 
     func testIndexerResumesAfterAnEntryWasMissingFromTheLog() throws {
         try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index
-        let feeder = feeder(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
-        feeder.forget(through: last.next)
-        feeder.advance(to: last)
-        feeder.start()
-        defer { feeder.stop() }
+        let indexer = makeIndexer(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        indexer.forget(through: last.next)
+        indexer.advance(to: last)
+        indexer.start()
+        defer { indexer.stop() }
         // Aim the next wake-up at the indexer's pause of 250 ms. The index must be built whenever it arrives.
         Thread.sleep(forTimeInterval: 0.1)
-        feeder.forget(through: .zero)
-        try cluster?.eventually("the index is built") { feeder.position == last ? true : nil }
+        indexer.forget(through: .zero)
+        try cluster?.eventually("the index is built") { indexer.position == last ? true : nil }
     }
 
     func testPagesAndCountsSkipDeletedMessagesInLogAndIndex() throws {
@@ -110,8 +112,8 @@ final class IndexTests: XCTestCase {
         let log = try makeLog()
         let (cluster, last) = (try XCTUnwrap(cluster), log.summary.last.index)
         let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
-        let feeder = feeder(log, store)
-        let reader = reader(log, feeder)
+        let indexer = makeIndexer(log, store)
+        let reader = reader(log, indexer)
         var deleted = IDSet()
         deleted.insert(last.rawValue)
         deleted.insert(last.rawValue - 2)
@@ -126,10 +128,10 @@ final class IndexTests: XCTestCase {
             XCTAssertEqual(try page(reader, after: last.rawValue - 1, through: last).get().messages, [], source)
         }
         try check("log")
-        feeder.start()
-        feeder.advance(to: last)
-        try cluster.eventually("the index is built") { feeder.position == last ? true : nil }
-        feeder.stop()
+        indexer.start()
+        indexer.advance(to: last)
+        try cluster.eventually("the index is built") { indexer.position == last ? true : nil }
+        indexer.stop()
         try check("index in memory")
         try store.write()
         try check("index on disk")
@@ -143,7 +145,7 @@ final class IndexTests: XCTestCase {
         try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index.rawValue
-        let reader = MessageReader(log: log, view: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})
+        let reader = MessageReader(log: log, indexer: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})
         let counts = try (0..<2).map { _ in
             try XCTUnwrap(cluster).wait {
                 reader.count(MessageFilter(recipient: "bob"), after: 0, through: last, limit: 9, completion: $0)
@@ -187,12 +189,12 @@ final class IndexTests: XCTestCase {
         return log
     }
 
-    private func feeder(_ log: SegmentedLog, _ view: MessageIndexStore) -> BackgroundIndexer {
-        BackgroundIndexer(log: log, view: view, logger: LocalCluster.logger, onCorruption: {})
+    private func makeIndexer(_ log: SegmentedLog, _ store: MessageIndexStore) -> BackgroundIndexer {
+        BackgroundIndexer(log: log, store: store, logger: LocalCluster.logger, onCorruption: {})
     }
 
-    private func reader(_ log: SegmentedLog, _ feeder: BackgroundIndexer) -> MessageReader {
-        MessageReader(log: log, view: feeder, threadsMax: 1, waitingMax: 9, onCorruption: {})
+    private func reader(_ log: SegmentedLog, _ indexer: BackgroundIndexer) -> MessageReader {
+        MessageReader(log: log, indexer: indexer, threadsMax: 1, waitingMax: 9, onCorruption: {})
     }
 
     private func page(

@@ -54,7 +54,7 @@ final class LocalCluster {
     struct Running {
         var replica: NodeRuntime
         var directory: DataDirectory
-        var view: MessageIndexStore?
+        var store: MessageIndexStore?
         var client: HTTPClient
     }
 
@@ -146,7 +146,7 @@ final class LocalCluster {
         try meanwhile()
         let client = HTTPClient(name: "peers-\(node.id)")
         let members = nodes.map { ListedMember(id: $0.id, kind: $0.kind, url: $0.url) }
-        let view = try node.kind == .witness ? nil : directory.openIndex(path: node.path + "/view.db")
+        let store = try node.kind == .witness ? nil : directory.openIndex(path: node.path + "/view.db")
         var configuration = NodeConfiguration(
             id: node.id,
             url: node.url,
@@ -159,7 +159,7 @@ final class LocalCluster {
         let replica = NodeRuntime(
             configuration: configuration,
             directory: directory,
-            view: view,
+            store: store,
             client: client,
             logger: Self.logger,
             onFailure: { [id = node.id, endpoint = node.endpoint, mayFail = node.mayFail] reason in
@@ -167,7 +167,7 @@ final class LocalCluster {
                 endpoint.failure.withLock { $0 = reason }
             }
         )
-        node.running = Running(replica: replica, directory: directory, view: view, client: client)
+        node.running = Running(replica: replica, directory: directory, store: store, client: client)
         node.endpoint.attach(replica)
         return replica
     }
@@ -178,7 +178,7 @@ final class LocalCluster {
         running.replica.stop()
         running.client.close()
         // Close the index now: SQLite deletes its auxiliary files on close, and a test may replace them.
-        try running.view?.close()
+        try running.store?.close()
         try running.directory.close()
         node.running = nil
     }
@@ -189,7 +189,7 @@ final class LocalCluster {
         node.running?.replica.stop()
         node.running?.client.close()
         do {
-            try node.running?.view?.close()
+            try node.running?.store?.close()
         } catch  where !FileManager.default.fileExists(atPath: node.path) {
             // The index can't write its last batch into a deleted directory.
         }

@@ -86,8 +86,8 @@ final class NodeRuntimeTests: XCTestCase {
         let through = try readable(cluster.read(from: node))
         for isViewed in [false, true] {
             if isViewed {
-                let view = try XCTUnwrap(node.running?.view)
-                _ = try cluster.eventually("the view") { view.position.index.rawValue >= through ? true : nil }
+                let store = try XCTUnwrap(node.running?.store)
+                _ = try cluster.eventually("the index") { store.position.index.rawValue >= through ? true : nil }
             }
             for (limit, count, more) in [(1, 1, true), (3, 3, true), (4, 4, false), (5, 4, false)] {
                 let query = MessageQuery(MessageFilter(recipient: "bob"), after: 0, through: through, limit: limit)
@@ -113,8 +113,8 @@ final class NodeRuntimeTests: XCTestCase {
         let through = try readable(cluster.read(from: node))
         for isViewed in [false, true] {
             if isViewed {
-                let view = try XCTUnwrap(node.running?.view)
-                _ = try cluster.eventually("the view") { view.position.index.rawValue >= through ? true : nil }
+                let store = try XCTUnwrap(node.running?.store)
+                _ = try cluster.eventually("the index") { store.position.index.rawValue >= through ? true : nil }
             }
             XCTAssertEqual(try cluster.contents(on: node, recipient: composed, through: through), ["in one letter"])
             XCTAssertEqual(try cluster.contents(on: node, recipient: decomposed, through: through), ["in two"])

@@ -16,7 +16,7 @@ final class ReadingTests: XCTestCase {
         let node = try cluster.primary()
         for _ in 1...8 { _ = try cluster.send("x", to: node) }
         let log = try XCTUnwrap(node.running?.directory.log)
-        let reader = MessageReader(log: log, view: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})
+        let reader = MessageReader(log: log, indexer: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})
         var broker = Broker()
         for id in 1...8 as ClosedRange<UInt64> { broker.recordMessage(at: id) }
         func gap(after directives: Directive...) throws -> UInt64? {

@@ -167,8 +167,8 @@ final class RepairTests: XCTestCase {
         where FileManager.default.fileExists(atPath: file) { try FileManager.default.removeItem(atPath: file) }
         try cluster.start(damaged)
         try cluster.eventually("it is put back") { try? health(of: damaged).repaired > 0 ? true : nil }
-        try cluster.eventually("the view has everything") {
-            damaged.running?.view?.position.index.rawValue ?? 0 >= through ? true : nil
+        try cluster.eventually("the index has everything") {
+            damaged.running?.store?.position.index.rawValue ?? 0 >= through ? true : nil
         }
     }
 

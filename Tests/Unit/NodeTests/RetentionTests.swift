@@ -162,7 +162,7 @@ final class RetentionTests: XCTestCase {
             guard case .committed(let ids, _, _) = outcome else { return XCTFail("\(outcome)") }
             last = ids.upperBound
         }
-        try cluster.eventually("all are in the index") { running.view?.position.index.rawValue == last ? true : nil }
+        try cluster.eventually("all are in the index") { running.store?.position.index.rawValue == last ? true : nil }
         let sent = running.replica.reader.now
         try cluster.eventually("all have expired") { running.replica.reader.now > sent ? true : nil }
         let query = MessageQuery(MessageFilter(recipient: "carol"), after: 0, through: last, limit: 10)

@@ -87,7 +87,7 @@ final class RoomReadTests: XCTestCase {
         for _ in 0..<40 { try send(to: ["other"], bytes: 1 << 20) }
         let last = try send(to: ["a"])
         try cluster.eventually("the index is complete") { [replica] () -> Bool? in
-            replica?.reader.view?.position.rawValue ?? 0 >= last ? true : nil
+            replica?.reader.indexer?.position.rawValue ?? 0 >= last ? true : nil
         }
         var filter = MessageFilter()
         (filter.participants, filter.recipientPrefix) = (["a"], "room ")

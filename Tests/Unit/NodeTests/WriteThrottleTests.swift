@@ -52,13 +52,14 @@ final class WriteThrottleTests: XCTestCase {
         let primary = try XCTUnwrap(node.running?.replica)
         let other = try XCTUnwrap(cluster.nodes.first { $0 !== node })
         let backup = try XCTUnwrap(other.running?.replica)
-        let feeder = try XCTUnwrap(backup.view)
-        feeder.stop()
+        let indexer = try XCTUnwrap(backup.indexer)
+        indexer.stop()
         let content = String(repeating: "x", count: 1 << 20)
         for _ in 0...ScanBudget.bytesMax >> 20 { _ = try cluster.send(content, to: node, recipient: "carol") }
         try cluster.eventually("the backup reports its lag") { () -> Bool? in
-            feeder.recordDistance()
-            return primary.view?.isOverloaded == false && primary.throttle.isActive(at: Clocks.monotonic()) ? true : nil
+            indexer.recordDistance()
+            return primary.indexer?.isOverloaded == false && primary.throttle.isActive(at: Clocks.monotonic())
+                ? true : nil
         }
         XCTAssertFalse(backup.status.isIndexing)
         guard case .committed(let ids, _, _) = try cluster.send("last", to: node) else { return XCTFail("not stored") }

@@ -57,7 +57,7 @@ struct Server {
     private struct Parts {
         var directory: DataDirectory
         /// The index of recipients and senders; nil on a witness.
-        var view: MessageIndexStore?
+        var store: MessageIndexStore?
         var client: HTTPClient
         var replica: NodeRuntime
         var api: NodeServer
@@ -82,7 +82,7 @@ struct Server {
                 )
             }
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
-            let view = try isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
+            let store = try isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
             let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS, runsReceivers: true)
             var node = configuration.replica
             node.copiesMin = configuration.api.copiesMin
@@ -90,7 +90,7 @@ struct Server {
             let replica = NodeRuntime(
                 configuration: node,
                 directory: directory,
-                view: view,
+                store: store,
                 client: client,
                 logger: Logger(label: "replica").showingScheme(of: node.credentials),
                 onFailure: onFailure
@@ -106,7 +106,7 @@ struct Server {
             replica.start()
             return Parts(
                 directory: directory,
-                view: view,
+                store: store,
                 client: client,
                 replica: replica,
                 api: api,
@@ -170,7 +170,7 @@ struct Server {
         parts.api.stop()
         parts.client.close()
         do {
-            try parts.view?.close()
+            try parts.store?.close()
             try parts.directory.close()
             logger.notice("stopped")
         } catch {

@@ -9,7 +9,7 @@ import TandemThreads
 /// Updates the message index in large batches on its own thread, off the write path. Retries after a failure even if no
 /// new entries are applied.
 final class BackgroundIndexer: Sendable {
-    let view: MessageIndexStore
+    let store: MessageIndexStore
     let offered = OfferedEntries()
     private let log: SegmentedLog
     private let logger: Logger
@@ -50,12 +50,12 @@ final class BackgroundIndexer: Sendable {
     private static let pauseMin = Duration.milliseconds(250)
     private static let pauseMax = Duration.seconds(5)
 
-    init(log: SegmentedLog, view: MessageIndexStore, logger: Logger, onCorruption: @escaping @Sendable () -> Void) {
+    init(log: SegmentedLog, store: MessageIndexStore, logger: Logger, onCorruption: @escaping @Sendable () -> Void) {
         self.log = log
-        self.view = view
+        self.store = store
         self.logger = logger
         self.onCorruption = onCorruption
-        indexed = Atomic(view.position.index.rawValue)
+        indexed = Atomic(store.position.index.rawValue)
         initialEnd = log.summary.last.index
         rebuildEnd = Atomic(initialEnd.rawValue)
     }
@@ -89,7 +89,7 @@ final class BackgroundIndexer: Sendable {
     }
 
     /// The last entry that the index covers.
-    var position: LogIndex { view.position.index }
+    var position: LogIndex { store.position.index }
 
     /// Like `position`, but it takes no lock and can be one batch old.
     var recordedPosition: LogIndex { LogIndex(indexed.load(ordering: .relaxed)) }
@@ -175,11 +175,11 @@ final class BackgroundIndexer: Sendable {
         while !mustStop {
             checkOldestFile()
             reportLoss()
-            try view.restore()
+            try store.restore()
             try releaseIndex()
             recordDistance()
             let isBurst = try persist()
-            let position = view.position.index
+            let position = store.position.index
             guard position < appliedIndex else { return }
             waitForBatch(after: position)
             let from = max(position, log.summary.base.index).next
@@ -189,9 +189,9 @@ final class BackgroundIndexer: Sendable {
             // Start a new file at an erasure, because erasures delete whole files. Do the same after a snapshot, which
             // may have skipped an erasure.
             let followsSnapshot = position > .zero && position.next < from
-            if batch.beginsErasure || followsSnapshot { try view.startShard() }
+            if batch.beginsErasure || followsSnapshot { try store.startShard() }
             let end = batch.end
-            try view.feed(batch.messages, blocks: batch.blocks, through: end.index, chain: end.chain, isBurst: isBurst)
+            try store.feed(batch.messages, blocks: batch.blocks, through: end.index, chain: end.chain, isBurst: isBurst)
         }
     }
 
@@ -207,7 +207,7 @@ final class BackgroundIndexer: Sendable {
 
     /// Writes and syncs the index if that is due. Returns whether a burst of messages defers its next write.
     private func persist() throws -> Bool {
-        let (position, written) = (view.position.index, view.writtenPosition.index)
+        let (position, written) = (store.position.index, store.writtenPosition.index)
         // A crash loses the in-memory entries, so write them once they exceed one page's scan budget.
         let needsWrite = log.isFar(from: written, to: position)
         let isPausing = writeSchedule.withLock {
@@ -215,14 +215,14 @@ final class BackgroundIndexer: Sendable {
         }
         let isBurst =
             isPausing || isIndexingCatchUp.load(ordering: .relaxed) || log.isFar(from: position, to: appliedIndex)
-        let firstAtRisk = view.unsyncedEntries?.lowerBound ?? written.next
+        let firstAtRisk = store.unsyncedEntries?.lowerBound ?? written.next
         if firstAtRisk <= position, log.bytes(of: firstAtRisk...position) > Self.shardBytesMax {
-            try view.startShard()
+            try store.startShard()
         } else if needsWrite, !isBurst {
-            try view.write()
+            try store.write()
         }
-        let unsynced = view.unsyncedEntries?.upperBound
-        if syncSchedule.withLock({ $0.isDue(unsynced: unsynced, at: Clocks.monotonic()) }) { try view.sync() }
+        let unsynced = store.unsyncedEntries?.upperBound
+        if syncSchedule.withLock({ $0.isDue(unsynced: unsynced, at: Clocks.monotonic()) }) { try store.sync() }
         return isBurst
     }
 
@@ -231,11 +231,11 @@ final class BackgroundIndexer: Sendable {
     private func checkOldestFile() {
         guard appliedIndex >= initialEnd else { return }
         let removed = LogIndex(forgotten.load(ordering: .sequentiallyConsistent))
-        view.requireEntries(after: max(removed, log.summary.base.index))
+        store.requireEntries(after: max(removed, log.summary.base.index))
     }
 
     private func reportLoss() {
-        guard let loss = view.takeLoss() else { return }
+        guard let loss = store.takeLoss() else { return }
         let metadata: Logger.Metadata = ["reason": "\(loss.reason)"]
         if loss.isCorruption {
             logger.error("the message index is corrupt; rebuilding it from the log. Check the disk", metadata: metadata)
@@ -261,7 +261,7 @@ final class BackgroundIndexer: Sendable {
     private func releaseIndex() throws {
         let index = LogIndex(forgotten.load(ordering: .sequentiallyConsistent))
         guard index > .zero, index >= log.summary.base.index else { return }
-        try view.forget(through: IndexPosition(index: index, chain: try log.identity(at: index).1))
+        try store.forget(through: IndexPosition(index: index, chain: try log.identity(at: index).1))
     }
 
     private var appliedIndex: LogIndex { LogIndex(applied.load(ordering: .sequentiallyConsistent)) }
@@ -269,7 +269,7 @@ final class BackgroundIndexer: Sendable {
     private func beginRebuild() { rebuildEnd.store(log.summary.last.index.rawValue, ordering: .relaxed) }
 
     func recordDistance() {
-        let position = max(view.position.index, log.summary.base.index)
+        let position = max(store.position.index, log.summary.base.index)
         let applied = appliedIndex
         if indexed.exchange(position.rawValue, ordering: .relaxed) > position.rawValue { beginRebuild() }
         let end = min(applied, LogIndex(rebuildEnd.load(ordering: .relaxed)))

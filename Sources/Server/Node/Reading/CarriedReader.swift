@@ -7,7 +7,7 @@ import TandemStorage
 /// lists, and whole blocks if the index does not cover them.
 struct CarriedReader {
     private let log: SegmentedLog
-    private let view: BackgroundIndexer?
+    private let indexer: BackgroundIndexer?
     private let directory: BlockDirectory
     /// The last entry for which this reader uses the index.
     let indexed: UInt64
@@ -15,11 +15,11 @@ struct CarriedReader {
     private var block: (index: UInt64, slices: [BlockSlice])?
     private var slice: (ids: ClosedRange<UInt64>, items: [Carry.Item])?
 
-    init(_ contents: LogContents, in log: SegmentedLog, view: BackgroundIndexer?) {
+    init(_ contents: LogContents, in log: SegmentedLog, indexer: BackgroundIndexer?) {
         self.log = log
-        self.view = view
+        self.indexer = indexer
         directory = contents.directory
-        let position = view?.position.rawValue ?? 0
+        let position = indexer?.position.rawValue ?? 0
         // The index skips entries that were trimmed before it reached them, so it can't answer for outdated contents.
         let isOutdated = directory.oldestIndex ?? .max <= log.summary.base.index.rawValue
         indexed = isOutdated ? 0 : position
@@ -42,7 +42,7 @@ struct CarriedReader {
             in: directory,
             indexed: indexed
         )
-        do { try view?.view.findSlices(&search) } catch { view?.recheck() }
+        do { try indexer?.store.findSlices(&search) } catch { indexer?.recheck() }
         search.addUnindexedBlocks()
         return search
     }

@@ -32,7 +32,9 @@ struct IndexedSearch: RecipientSearch {
     }
 
     private func page(_ query: MessageQuery, in contents: LogContents) -> QueryResult? {
-        guard let view = reader.view, view.position.rawValue + Self.unindexedMax >= query.through else { return nil }
+        guard let indexer = reader.indexer, indexer.position.rawValue + Self.unindexedMax >= query.through else {
+            return nil
+        }
         var query = query
         query.withExpired = true
         let snapshot = MessageReader.Snapshot(contents: contents, isDeleted: { _ in false }, floor: contents.floor)

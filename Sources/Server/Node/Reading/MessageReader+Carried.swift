@@ -47,7 +47,7 @@ extension MessageReader {
         guard !snapshot.contents.directory.positions(overlapping: ids).isEmpty else { return nil }
         let isAscending = query.order == .ascending
         func end(of ids: ClosedRange<UInt64>) -> UInt64 { isAscending ? ids.upperBound : ids.lowerBound }
-        let reader = CarriedReader(snapshot.contents, in: log, view: view)
+        let reader = CarriedReader(snapshot.contents, in: log, indexer: indexer)
         var conditions = lists(
             of: query,
             after: snapshot.contents.cutThrough,

@@ -42,13 +42,13 @@ extension MessageReader {
 
     /// Returns the last entry that the index has covered.
     private func addIndexed(to search: inout ConversationSearch, in snapshot: Snapshot) throws -> LogIndex {
-        guard let view else { throw ReadFailure.indexing }
+        guard let indexer else { throw ReadFailure.indexing }
         let start = LogIndex(snapshot.contents.isCompacted ? snapshot.contents.cutThrough : snapshot.floor)
-        let indexed = try? view.view.find(&search, after: start)
+        let indexed = try? indexer.store.find(&search, after: start)
         // The index skips the entries that are trimmed before it reaches them.
         guard log.summary.base.index <= start else { throw StorageError(.outOfRange, "The log was trimmed.") }
         guard let indexed else {
-            view.recheck()
+            indexer.recheck()
             throw ReadFailure.indexing
         }
         return max(indexed, start)

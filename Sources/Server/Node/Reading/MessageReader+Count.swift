@@ -87,19 +87,19 @@ extension MessageReader {
             if let stop { return stopping(at: stop) }
         }
         var hasIndexFailed = false
-        if let view, let plan, case let indexed = min(LogIndex(plan.indexed), last), position < indexed,
+        if let indexer, let plan, case let indexed = min(LogIndex(plan.indexed), last), position < indexed,
             plan.hasLists || log.bytes(of: position.next...indexed) > Self.countedInLogBytes
         {
             let ids = position.next.rawValue...indexed.rawValue
             var search = plan.search(ids, limit: limit - count, now: now)
             search.isDeleted = isDeleted
             search.rowBudget = ScanBudget.entriesMax
-            if let matches = try? view.view.search(search) {
+            if let matches = try? indexer.store.search(search) {
                 position = matches.stoppedAt.map { LogIndex($0) } ?? indexed
                 count += matches.ids.count
             } else {
                 hasIndexFailed = true
-                view.recheck()
+                indexer.recheck()
             }
         }
         var page = PageBuilder(query: query, now: now)
@@ -115,7 +115,7 @@ extension MessageReader {
             position = position.advanced(by: entries.count)
         }
         let isIncomplete = count < limit && position < last
-        if isIncomplete, hasIndexFailed || view?.isBuilding == true { throw ReadFailure.indexing }
+        if isIncomplete, hasIndexFailed || indexer?.isBuilding == true { throw ReadFailure.indexing }
         return isIncomplete ? stopping(at: position.rawValue) : MessageCount(min(count, limit), emptyThrough: after)
     }
 }

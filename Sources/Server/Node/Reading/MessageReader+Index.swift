@@ -48,10 +48,10 @@ struct IndexPlan {
 extension MessageReader {
     /// Decides how to search for the messages above the compaction floor. Nil if there is no index.
     func plan(_ query: MessageQuery, above floor: UInt64, namesMax: Int = IndexPlan.namesMax) -> IndexPlan? {
-        guard let view else { return nil }
+        guard let indexer else { return nil }
         let filter = query.filter
         var plan = IndexPlan(
-            indexed: view.position.rawValue,
+            indexed: indexer.position.rawValue,
             recipients: filter.recipientNames.isEmpty ? nil : filter.recipientNames,
             sender: filter.sender,
             participants: filter.participants,
@@ -76,9 +76,9 @@ extension MessageReader {
     /// Nil if there are too many names, or the index fails.
     func names(withPrefix prefix: ExactText, after: UInt64, through: UInt64, limit: Int) -> [ExactText]? {
         do {
-            return try view?.view.names(withPrefix: prefix, after: after, through: through, limit: limit)
+            return try indexer?.store.names(withPrefix: prefix, after: after, through: through, limit: limit)
         } catch {
-            view?.recheck()
+            indexer?.recheck()
             return nil
         }
     }
@@ -92,18 +92,18 @@ extension MessageReader {
 
     /// Leaves the rest to a scan of the log if the index fails.
     private func findLanes(_ search: inout LaneSearch, through end: UInt64) {
-        do { try view?.view.findLanes(&search, through: end) } catch { view?.recheck() }
+        do { try indexer?.store.findLanes(&search, through: end) } catch { indexer?.recheck() }
     }
 
     /// Skips the messages of other recipients and senders, if the range is long enough to repay a search.
     private func findLanes(_ search: inout LaneSearch, matching filter: MessageFilter, through end: UInt64) {
         let query = MessageQuery(filter, after: search.checked, through: end, limit: 1)
         let isLong = end - search.checked > IndexPlan.unsearchedIDsMax
-        guard isLong, let view, let plan = plan(query, above: search.checked), plan.hasLists else {
+        guard isLong, let indexer, let plan = plan(query, above: search.checked), plan.hasLists else {
             return findLanes(&search, through: end)
         }
         let messages = plan.search(search.checked + 1...end, limit: 1, now: nil)
-        do { try search.run(in: view.view, near: messages) } catch { view.recheck() }
+        do { try search.run(in: indexer.store, near: messages) } catch { indexer.recheck() }
     }
 
     /// Finds the lanes, other than the plain one, that may have matching messages in a range. The work is bounded, so
@@ -127,7 +127,7 @@ extension MessageReader {
             if !search.isFull { search.skip(to: stop ?? carried) }
             guard search.checked == carried else { return (search.found, search.checked) }
         }
-        if case let indexed = min(view?.position.rawValue ?? 0, through), search.checked < indexed, !search.isFull {
+        if case let indexed = min(indexer?.position.rawValue ?? 0, through), search.checked < indexed, !search.isFull {
             findLanes(&search, matching: filter, through: indexed)
         }
         var budget = ScanBudget()

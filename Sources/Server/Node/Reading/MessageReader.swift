@@ -12,7 +12,7 @@ import TandemStorage
 /// Thread-safe. Reads run on a small pool of dedicated threads.
 package final class MessageReader: Sendable {
     let log: SegmentedLog
-    let view: BackgroundIndexer?
+    let indexer: BackgroundIndexer?
     private let pool: ReaderPool
     /// Called when an entry can't be read.
     private let onCorruption: @Sendable () -> Void
@@ -34,7 +34,7 @@ package final class MessageReader: Sendable {
 
     init(
         log: SegmentedLog,
-        view: BackgroundIndexer?,
+        indexer: BackgroundIndexer?,
         threadsMax: Int,
         waitingMax: Int,
         time: ClusterTime = ClusterTime(),
@@ -43,7 +43,7 @@ package final class MessageReader: Sendable {
         self.time = time
         self.onCorruption = onCorruption
         self.log = log
-        self.view = view
+        self.indexer = indexer
         pool = ReaderPool(threads: threadsMax, waitingMax: waitingMax)
     }
 
@@ -220,7 +220,7 @@ package final class MessageReader: Sendable {
     /// Whether to end the page early because the index is being built and the rest of the log is too long to scan.
     /// Throws `ReadFailure.indexing` instead if the page is still empty.
     private func isLeftToIndex(above indexed: UInt64, _ page: PageBuilder) throws -> Bool {
-        guard !page.isDone, case .building = view?.condition,
+        guard !page.isDone, case .building = indexer?.condition,
             let remaining = page.remaining,
             log.isFar(from: LogIndex(max(remaining.lowerBound - 1, indexed)), to: LogIndex(remaining.upperBound))
         else { return false }
@@ -231,7 +231,7 @@ package final class MessageReader: Sendable {
     /// Adds the matches from the index. Adds nothing while a descending page has not reached the indexed entries yet.
     /// Returns false if the rest is left to the next page.
     private func read(_ plan: IndexPlan, above floor: UInt64, into page: inout PageBuilder) throws -> Bool {
-        guard let feeder = view else { return true }
+        guard let indexer else { return true }
         let indexed = plan.indexed
         let query = page.query
         var unwanted = 0
@@ -251,8 +251,8 @@ package final class MessageReader: Sendable {
             search.isDeleted = page.isDeleted
             // Assume that no other queue uses the group's name, until a message shows otherwise.
             search.searchesOnlyLane = plan.lane?.isPlain == false && unwanted == 0
-            guard let matches = try? feeder.view.search(search) else {
-                feeder.recheck()
+            guard let matches = try? indexer.store.search(search) else {
+                indexer.recheck()
                 return true
             }
             let ids = matches.ids
@@ -365,7 +365,7 @@ package final class MessageReader: Sendable {
             guard id <= snapshot.contents.floor else {
                 return id > snapshot.floor && id <= last ? try snapshot.contents.payload(of: id, in: log) : nil
             }
-            if carried == nil { carried = CarriedReader(snapshot.contents, in: log, view: view) }
+            if carried == nil { carried = CarriedReader(snapshot.contents, in: log, indexer: indexer) }
             return try carried?.payload(of: id)
         }
     }

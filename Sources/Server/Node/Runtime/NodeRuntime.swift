@@ -20,7 +20,7 @@ package final class NodeRuntime: Sendable {
     let deliveries = DeliveryReporter()
     let addresses = PeerDNSCache()
     let leaderProbes = ProbeSchedule()
-    let view: BackgroundIndexer?
+    let indexer: BackgroundIndexer?
     let scrubber: ScrubberThread
     let own: MemberIdentity
     let lifecycle = LifecycleThread()
@@ -45,13 +45,13 @@ package final class NodeRuntime: Sendable {
 
     /// - Parameters:
     ///   - directory: an open data directory, for this node's exclusive use.
-    ///   - view: the message index; nil on a witness, which has no messages.
+    ///   - store: the message index; nil on a witness, which has no messages.
     ///   - client: sends requests to peers.
     ///   - onFailure: called at most once, with the reason for a fatal error. The process should then exit.
     package init(
         configuration: NodeConfiguration,
         directory: DataDirectory,
-        view: MessageIndexStore?,
+        store: MessageIndexStore?,
         client: HTTPClient,
         logger: Logger,
         onFailure: @escaping @Sendable (String) -> Void
@@ -64,20 +64,20 @@ package final class NodeRuntime: Sendable {
         self.onFailure = onFailure
         let scrubber = ScrubberThread(directory: directory, client: client, inbox: inbox, logger: logger)
         self.scrubber = scrubber
-        let feeder = view.map { view in
+        let indexer = store.map { store in
             BackgroundIndexer(
                 log: directory.log,
-                view: view,
+                store: store,
                 logger: logger,
                 onCorruption: { scrubber.reportCorruption() }
             )
         }
-        self.view = feeder
-        let isIndexOverloaded: @Sendable () -> Bool = { feeder?.isOverloaded ?? false }
+        self.indexer = indexer
+        let isIndexOverloaded: @Sendable () -> Bool = { indexer?.isOverloaded ?? false }
         throttle = WriteThrottle(queuedMax: configuration.heldMax, isIndexOverloaded: isIndexOverloaded)
         reader = MessageReader(
             log: directory.log,
-            view: feeder,
+            indexer: indexer,
             threadsMax: NodeConfiguration.readersMax,
             waitingMax: NodeConfiguration.waitingReadsMax,
             onCorruption: { scrubber.reportCorruption() }
@@ -87,7 +87,7 @@ package final class NodeRuntime: Sendable {
             kind: configuration.ownKind(in: directory),
             incarnation: directory.identity.incarnation,
             isRestarting: directory.identity.cluster != nil,
-            view: feeder,
+            indexer: indexer,
             logger: logger
         )
         feed = MessageFeed(time: { [reader] in reader.now }, isCutOff: { [published] in published.status().isCutOff })
@@ -147,8 +147,8 @@ package final class NodeRuntime: Sendable {
         case .whole, .stopped: return
         }
         scrubber.start(configuration)
-        view?.start()
-        defer { view?.stop() }
+        indexer?.start()
+        defer { indexer?.stop() }
         while true {
             if !directory.log.corruption.lostRanges.isEmpty {
                 switch early.waitForRepair(of: cluster.cluster, inbox) {
@@ -181,7 +181,7 @@ package final class NodeRuntime: Sendable {
             cluster: formed.cluster,
             identity: own,
             directory: directory,
-            lastIndexed: view?.position,
+            lastIndexed: indexer?.position,
             health: published.status().health,
             shell: shell,
             now: now,

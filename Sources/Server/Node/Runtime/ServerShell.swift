@@ -99,16 +99,16 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         }
     }
 
-    func offer(_ applied: [Entry]) { node.view?.offered.append(applied) }
+    func offer(_ applied: [Entry]) { node.indexer?.offered.append(applied) }
 
     func advance(to index: UInt64, _ messages: [Message]?) {
         node.feed.advance(to: index, messages)
-        node.view?.advance(to: LogIndex(index))
+        node.indexer?.advance(to: LogIndex(index))
     }
 
     func publish(_ contents: LogContents, releasing entry: LogIndex) {
         reader.publish(contents)
-        node.view?.forget(through: entry)
+        node.indexer?.forget(through: entry)
     }
 
     var isClockSynchronized: Bool { KernelClock.read()?.isSynchronized ?? false }

@@ -23,7 +23,7 @@ final class PublishedStatus: Sendable {
     private let turnStart = Atomic<UInt64>(0)
     private let state: Mutex<State>
     private let estimator = Mutex(CatchUpEstimator())
-    private let view: BackgroundIndexer?
+    private let indexer: BackgroundIndexer?
     private let credentials: Credentials
     private let copiesMin: Int
     private let logger: Logger
@@ -31,16 +31,16 @@ final class PublishedStatus: Sendable {
     /// A turn that takes this long is blocked, usually in a read from the disk.
     private static let turnMax = Duration.seconds(5)
 
-    /// - Parameter view: nil if the node has no message index.
+    /// - Parameter indexer: nil if the node has no message index.
     init(
         configuration: NodeConfiguration,
         kind: Membership.Member.Kind,
         incarnation: Incarnation,
         isRestarting: Bool,
-        view: BackgroundIndexer?,
+        indexer: BackgroundIndexer?,
         logger: Logger
     ) {
-        self.view = view
+        self.indexer = indexer
         credentials = configuration.credentials
         copiesMin = configuration.copiesMin
         var status = ReplicaStatus(
@@ -78,15 +78,15 @@ final class PublishedStatus: Sendable {
             state.status = status
             state.leaderContact = leaderContact
         }
-        if let goal = status.catchUpGoal { view?.catchUp(through: LogIndex(goal)) }
+        if let goal = status.catchUpGoal { indexer?.catchUp(through: LogIndex(goal)) }
         // Measure the rate here too, so that the first request for the status already gets an estimate.
         var measured = status
-        if case .building = view?.condition { measured.isIndexing = true }
+        if case .building = indexer?.condition { measured.isIndexing = true }
         _ = measureCatchUp(of: measured)
     }
 
     private func measureCatchUp(of status: ReplicaStatus) -> ClusterStatus.CatchUp? {
-        let indexed = view?.recordedPosition.rawValue
+        let indexed = indexer?.recordedPosition.rawValue
         let now = Clocks.monotonic()
         return estimator.withLock { $0.update(status, indexed: indexed, now: now) }
     }
@@ -114,7 +114,7 @@ final class PublishedStatus: Sendable {
             status.sinceLeaderContactMilliseconds = Int(elapsed.wholeNanoseconds / 1_000_000)
         }
         addStall(to: &status)
-        switch view?.condition {
+        switch indexer?.condition {
         case .near, nil: break
         case .building:
             status.isIndexing = true
@@ -141,7 +141,7 @@ final class PublishedStatus: Sendable {
     func measuredStatus(directory: DataDirectory) -> ReplicaStatus {
         var status = status()
         status.catchUp = measureCatchUp(of: status)
-        status.indexCorruptions = view?.view.corruptionCount ?? 0
+        status.indexCorruptions = indexer?.store.corruptionCount ?? 0
         status.kernelClock = KernelClock.read()
         if directory.lacksReserve { status.problems.append(.noReserve) }
         status.syncs = directory.syncLatencies.counts
