@@ -6,10 +6,12 @@ import TandemStorage
 
 // Reads the messages that compaction has moved into blocks.
 extension MessageReader {
-    /// Adds the matching messages up to the compaction floor to the page. Returns false if the page ends earlier.
-    func readCarried(_ snapshot: Snapshot, into page: inout PageBuilder, with effort: SearchEffort) throws -> Bool {
-        guard let remaining = page.remaining, remaining.lowerBound <= snapshot.floor else { return true }
-        guard !page.isDone else { return false }
+    /// Adds the matching messages up to the compaction floor to the page.
+    func readCarried(_ snapshot: Snapshot, into page: inout PageBuilder, with effort: SearchEffort) throws
+        -> SourceOutcome
+    {
+        guard let remaining = page.remaining, remaining.lowerBound <= snapshot.floor else { return .exhausted }
+        guard !page.isDone else { return .pageEnds }
         let ids = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
         let isAscending = page.query.order == .ascending
         var checked: UInt64?
@@ -23,9 +25,9 @@ extension MessageReader {
         } didCheck: { id in
             checked = id
         }
-        guard !page.isDone else { return false }
+        guard !page.isDone else { return .pageEnds }
         page.skip(to: stop ?? (isAscending ? ids.upperBound : ids.lowerBound))
-        return stop == nil
+        return stop == nil ? .exhausted : .pageEnds
     }
 
     /// Visits the carried messages that match the query's filter and lane, in its order, until `visit` returns false.
