@@ -21,6 +21,10 @@ final class HealthTests: ChaosTestCase {
         try await cluster.join("d", learner: true)
         try await cluster.kill("b")
         try await expect("unavailable", "", in: cluster)
+        try await expect("unavailable", "no primary is known", in: cluster, on: ["a"])
+        let status = try await cluster.client().status(of: cluster.url(of: "a"))
+        let advice = try XCTUnwrap(status.problems.first { $0.name == "no-primary" }).detail
+        XCTAssertTrue(advice.contains(/Start the stopped nodes.*--voter.*tandem promote/), advice)
         try await cluster.restart("b")
         try await cluster.restart("c")
         try await expect("ok", "4 of 4 copies are current", in: cluster)
@@ -61,6 +65,21 @@ final class HealthTests: ChaosTestCase {
     func testFullDisksOfAPairWithAWitness() async throws { try await assertReportsFullDisk(nodes: 2, witness: true) }
 
     func testFullDisksOfThreeVoters() async throws { try await assertReportsFullDisk(nodes: 3) }
+
+    /// The reserve of this disk is more than a tenth of it.
+    func testASmallDiskWarnsWhileItStillAcceptsMessages() async throws {
+        let disk = try SmallDisk.make(mebibytes: 100)
+        self.disk = disk
+        let cluster = try await startCluster(nodes: 1, flags: ["--segment-size", "16MiB"], in: disk.path)
+        try await expect("ok", "", in: cluster)
+        let client = cluster.client()
+        let content = String(repeating: "x", count: 500_000)
+        while try await client.status(of: cluster.url(of: "a")).health == "ok" {
+            try await client.send(from: "filler", to: "disk", content: content)
+        }
+        try await expect("warning", "disk-filling", in: cluster)
+        for _ in 1...10 { try await client.send(from: "filler", to: "disk", content: content) }
+    }
 
     private func assertReportsFullDisk(nodes: Int, witness: Bool = false) async throws {
         let disk = try SmallDisk.make(mebibytes: 16)

@@ -34,6 +34,8 @@ final class DefaultLimitTests: SecuredTestCase {
         XCTAssertEqual(try refusedQuotas(), [])
         setDiskFilling(true)
         XCTAssertEqual(try refusedQuotas(), [.stored])
+        replica.update { $0.status.problems[0].isEarlyWarning = true }
+        XCTAssertEqual(try refusedQuotas(), [])
         setDiskFilling(false)
 
         replica.update { $0.status.metrics.appliedKeys = 800_000 }
