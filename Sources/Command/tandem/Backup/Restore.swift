@@ -78,6 +78,7 @@ struct Restore: ParsableCommand {
             lines.append("Paused \(Self.count(summary.pushes, "push consumer")). Resume each with tandem queue set.")
         }
         lines.append("Start the node with --id \(id.text) and this --data, then add empty nodes with --join.")
+        lines.append("If you add nodes, give every node, including this one, a --join for each address.")
         try StandardOutput.print(lines.joined(separator: "\n"))
     }
 
