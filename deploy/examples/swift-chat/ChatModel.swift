@@ -194,8 +194,9 @@ final class ChatModel {
 
     // MARK: The outbox
 
-    /// Returns once the message is in the outbox's file.
+    /// Returns once the message is in the outbox's file. Ignores a blank text.
     func send(_ text: String, to recipient: String) throws {
+        guard !text.allSatisfy(\.isWhitespace) else { return }
         try save(outbox + [Draft(id: UUID(), recipient: recipient, text: text)])
         wakeSender?.yield()
     }
@@ -208,7 +209,7 @@ final class ChatModel {
             do {
                 var message = OutgoingMessage(sender: user, recipient: draft.recipient, content: draft.text)
                 message.attributes = ["kind": "text", "key": draft.id.uuidString]
-                _ = try await client.send(message, idempotencyKey: draft.id.uuidString)
+                try await client.send(message, idempotencyKey: draft.id.uuidString)
                 try discard(draft)
             } catch let error as TandemError where error.isRefusal {
                 draft.refusal = error.message

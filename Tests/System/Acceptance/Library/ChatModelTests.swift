@@ -46,6 +46,9 @@ final class ChatModelTests: SystemTestCase {
         XCTAssertEqual(model.preview(of: first), "two")
         XCTAssertTrue(model.hasMoreConversations)
 
+        try model.send(" \n", to: "user:carol")
+        XCTAssertEqual(model.outbox.count, 0)
+
         // A moderator deletes the latest text.
         try await model.loadOlder(in: "user:carol")
         try await model.loadOlder(in: "user:1")
