@@ -19,7 +19,7 @@ declare -A suites=(
     [hummingbird]='  -        none'
     [integrations]=' mixed    all   chromium default-jdk-headless esbuild libnss3-tools node-react node-react-dom
                                     node-typescript php-cli php-curl php-guzzlehttp-guzzle php-mbstring ruby-typhoeus
-                                    wget'
+                                    node-compression node-express wget'
     [kubernetes]='   mixed    all   bubblewrap'
     [languages]='    mixed    openapi-generator-cli,pyjwt,pyyaml  go=golang-go javac=default-jdk-headless
                               /usr/share/java/geronimo-annotation-1.3-spec.jar=libgeronimo-annotation-1.3-spec-java'
