@@ -84,6 +84,26 @@ final class FastFailoverTests: XCTestCase {
         XCTAssertEqual(node.persistAll(now: now + .milliseconds(20)).voteRequests(to: "c"), [])
     }
 
+    func testNodeThatGivesWayAfterASplitVoteCampaignsAgainQuickly() {
+        let node = following("b")
+        node.step(.refused("b"), now: .zero)
+        let first = Instant.milliseconds(20)
+        node.step(.deadline, now: first)
+        node.receive(.requestVote(.init(term: 2, isPreVote: true, granted: true)), from: "c", now: first)
+        node.persistAll(now: first)
+        node.receive(.requestVote(.init(term: 2, isPreVote: false, granted: false)), from: "c", now: first)
+
+        let second = Instant.milliseconds(30)
+        node.step(.deadline, now: second)
+        XCTAssertEqual(node.role, .preCandidate)
+        let crossing = RequestVote(term: 3, isPreVote: true, lastEntry: node.lastEntry)
+        _ = node.answer(.requestVote(crossing), from: "c", now: second)
+        XCTAssertEqual(node.role, .follower)
+
+        node.step(.deadline, now: .milliseconds(40))
+        XCTAssertEqual(node.role, .preCandidate)
+    }
+
     func testHeartbeatFromNewLeaderEndsFastFailover() {
         let node = following("b")
         node.step(.refused("b"), now: .zero)

@@ -87,7 +87,11 @@ extension RaftNode {
         // After a split vote, only one pre-candidate continues. A slow voter would answer both at the same moment, and
         // they would split the vote again.
         let hasFailedCampaign = election.role == .preCandidate && hardState.vote == identity.id
-        if granted, hasFailedCampaign { becomeFollower() }
+        if granted, hasFailedCampaign {
+            becomeFollower()
+            // If their requests have crossed, both give way.
+            expediteAfterRefusal()
+        }
         sendReply(request, granted: granted, to: candidate, token: token)
     }
 
