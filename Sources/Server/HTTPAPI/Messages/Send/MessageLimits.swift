@@ -10,7 +10,7 @@ package struct MessageLimits: Sendable {
     /// What a client can do about content that is too large.
     private(set) var contentRemedy: String = Self.sizeRemedy
 
-    static let sizeRemedy: String = "Send less, or raise --max-message on every node."
+    static let sizeRemedy: String = "Send less, or raise --max-message (up to 16MiB) on every node."
 
     package init(batchMax: Int, contentBytesMax: Int) {
         self.batchMax = batchMax
