@@ -24,7 +24,7 @@ DOWNTIME = 0.02
 # For the tests that are not about elections.
 PATIENT = "--election-timeout=1s"
 # The default of a node. A machine that is busy with other work needs more.
-ELECTION_TIMEOUT = os.environ.get("COMPACTION_ELECTION_TIMEOUT", "150ms")
+ELECTION_TIMEOUT = os.environ.get("COMPACTION_ELECTION_TIMEOUT", "500ms")
 
 Report = Callable[[str], None]
 

@@ -58,12 +58,12 @@ def test_user_can_sign_in_send_fail_over_and_redrive(page, secret, failed_reques
 
 def test_console_shows_round_trips_and_warns_of_a_distant_member(page, sandbox, secret):
     network = Network(sandbox, "abw", secret=secret)
-    network.move_away("w", round_trip=100)
+    network.move_away("w", round_trip=300)
     primary, _, witness = network.start()
     page.goto(primary.url)
     sign_in(page, secret.admin)
     press(page, "Cluster", "link")
-    expect(card(page, witness)).to_contain_text(re.compile(r"Round trip\s*1\d\d ms"))
+    expect(card(page, witness)).to_contain_text(re.compile(r"Round trip\s*3\d\d ms"))
     expect(page.get_by_label("Problems")).to_contain_text("too far away for the election timeout")
     page.screenshot(path=sandbox.directory / "distant.png", full_page=True)
 

@@ -71,7 +71,7 @@ def test_a_distant_member_that_lost_its_data_and_member_list_forms_no_cluster(sa
 
 
 def test_status_shows_round_trips_and_advises_a_timeout_that_works(sandbox):
-    network = Network(sandbox, "abc")
+    network = Network(sandbox, "abc", "--election-timeout=150ms")
     # Longer than the election timeout, so that every reply is late.
     network.move_away("c", round_trip=300)
     near = network.start("ab")
