@@ -145,6 +145,38 @@ def pong(left):
     assert "the end" in output_of(start(code, "--threads=1 --until-empty"))
 
 
+def test_until_empty_ends_cleanly_while_one_worker_still_checks_the_queue_of_another(start):
+    code = """
+import contextvars, itertools
+from tandem_client import _sessions, _worker
+other = Tandem().queue(queue.name + "-other")
+
+@queue.task
+def ping(): pass
+
+@other.task
+def pong(): pass
+
+is_slow = contextvars.ContextVar("is_slow", default=False)
+checks = itertools.count()
+
+async def exchange(session, *arguments, original=_sessions._exchange):
+    while is_slow.get() and not session.closed:
+        await asyncio.sleep(0.01)
+    return await original(session, *arguments)
+
+async def are_empty(consumers, original=_worker.are_empty):
+    if next(checks) == 0:
+        is_slow.set(True)
+        await asyncio.gather(*(consumer.is_empty() for consumer in consumers))
+    return await original(consumers)
+
+_sessions._exchange, _worker.are_empty = exchange, are_empty
+"""
+    output = output_of(start(code, "--threads=1 --until-empty"))
+    assert "Traceback" not in output and "Unclosed" not in output
+
+
 PRELOADED = """
 say("imported")
 atexit.register(lambda: say(f"exit of {os.getpid()}"))

@@ -138,4 +138,6 @@ async def _work(queues: Sequence[tuple[TaskQueue[Any], Handler]], options: WorkO
         for worker in workers:
             worker.stop()
     await asyncio.wait(tasks)
+    for worker in workers:
+        await worker.close()
     await asyncio.gather(*tasks)

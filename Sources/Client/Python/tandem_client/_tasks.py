@@ -129,7 +129,11 @@ class TaskQueue(abc.ABC, Generic[Handle]):
         if isinstance(function, TaskHandler) and not function.tasks:
             raise ValueError(f"This object of the queue {self.name} has no tasks. Use the one that decorates them.")
         handler = function if isinstance(function, TaskHandler) else Handler(function, self._hooks)
-        await Worker(self._transport.settings, self.name, handler, options, stop).run()
+        worker = Worker(self._transport.settings, self.name, handler, options, stop)
+        try:
+            await worker.run()
+        finally:
+            await worker.close()
 
 
 def _add(task: Task[..., Any, Any], tasks: dict[str, Task[..., Any, Any]]) -> None:

@@ -83,7 +83,6 @@ class Worker:
             finally:
                 keeper.close()
                 await self._runner.close()
-                await self._sessions.close()
         if not leasing.cancelled():
             leasing.result()
         if self._declaring and self._declaring.done() and not self._declaring.cancelled():
@@ -91,6 +90,10 @@ class Worker:
         # The signal that stops the worker can also end a child that is still starting.
         if self._runner.error and not self._stop.is_set():
             raise self._runner.error
+
+    async def close(self) -> None:
+        """Call this after the team has ended, because each worker checks the others' queues on their connections."""
+        await self._sessions.close()
 
     def stop(self) -> None:
         self._has_stopped = True
