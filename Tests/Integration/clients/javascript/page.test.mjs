@@ -1,8 +1,11 @@
 // The events of a web page, without a browser. integrations/test_navigation.py uses a real back/forward cache.
 import assert from "node:assert/strict";
+import { webcrypto } from "node:crypto";
 import { env } from "node:process";
 import { test } from "node:test";
 
+// Unlike a browser, Node.js 18 lacks this global.
+globalThis.crypto ??= webcrypto;
 // The package looks for these when it loads.
 const page = new EventTarget();
 globalThis.addEventListener = page.addEventListener.bind(page);
