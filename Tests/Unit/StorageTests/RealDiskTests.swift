@@ -19,9 +19,10 @@ final class RealDiskTests: StorageTestCase {
         if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
     }
 
-    private func open(incarnation: Incarnation = 1) throws -> DataDirectory {
+    /// Close the directory if it prepares segments in the background, or one can appear while `tearDown` removes it.
+    private func open(incarnation: Incarnation = 1, preparesInBackground: Bool = true) throws -> DataDirectory {
         var settings = settings(segmentBytes: 64 << 10, firstSegmentBytes: 8 << 10)
-        settings.preparesInBackground = true
+        settings.preparesInBackground = preparesInBackground
         settings.now = StorageSettings.monotonicNow
         return try DataDirectory.open(
             on: RealDisk(path: path + "/deeper/data"),
@@ -79,14 +80,14 @@ final class RealDiskTests: StorageTestCase {
     func testWritesSurviveIfTheDirectoryIsReopenedWithoutBeingClosed() throws {
         var model = LogModel()
         do {
-            let directory = try open()
+            let directory = try open(preparesInBackground: false)
             try directory.adopt(cluster: cluster, bootstrap: [1])
             for call in Workload(seed: 10, calls: 50).calls {
                 try directory.persist(call)
                 for part in call { model.apply(part) }
             }
         }
-        XCTAssertEqual(try contents(of: open()), model)
+        XCTAssertEqual(try contents(of: open(preparesInBackground: false)), model)
     }
 
     /// Both the writer and readers of `diskSpace` trigger preallocation on the background thread.
@@ -115,6 +116,7 @@ final class RealDiskTests: StorageTestCase {
         let again = try DataDirectory.open(on: disk, node: "a", incarnation: 1, settings: settings)
         XCTAssertEqual(try contents(of: again), model)
         XCTAssertGreaterThan(try disk.list("log").count, 50)
+        try again.close()
     }
 
     func testLockErrorNamesDirectory() throws {
@@ -124,7 +126,7 @@ final class RealDiskTests: StorageTestCase {
             XCTAssertTrue("\(error)".contains(path + "/deeper/data"), "\(error)")
         }
         try directory.close()
-        _ = try open()
+        try open().close()
     }
 
     /// A child process holds the lock.
@@ -144,7 +146,7 @@ final class RealDiskTests: StorageTestCase {
         assertThrows("locked", try open())
         try input.fileHandleForWriting.close()
         holder.waitUntilExit()
-        _ = try open()
+        try open().close()
     }
 
     /// A system call may transfer fewer bytes than requested.
