@@ -250,10 +250,12 @@ export class Cluster {
       const send = call.fetch ?? this.platform.fetch ?? fetch;
       // `fetch` would drop the token when it follows a redirect.
       const init = { method: call.method, headers, body, signal: abort.signal };
-      const response = await send(node + path + query, { ...init, redirect: "manual" });
+      const sending = send(node + path + query, { ...init, redirect: "manual" });
+      // In Debian 12's Node.js, `fetch` ignores its signal after a garbage collection.
+      const response = await abortable(sending, abort.signal);
       this.watchdog.recordResponse(node);
       if (this.id === "?") this.id = response.headers.get("Tandem-Cluster") ?? "?";
-      const result = await read(response, call, label, isWrite);
+      const result = await abortable(read(response, call, label, isWrite), abort.signal);
       if (!("error" in result)) this.preferred = node;
       else if (isAboutToken(response, result.error) && this.token.discard(token)) result.kind = "token";
       else result.primary = redirection(response, result.error, node);

@@ -71,6 +71,14 @@ test("recovery", { ...bounded, concurrency: true }, async (suite) => {
     await assert.rejects(client.messages().next(), { message: /browser may have no connection left/ });
   });
 
+  it("a call times out although fetch ignores its signal", async (t) => {
+    const silences = [() => {}, (_, response) => response.flushHeaders()];
+    for (const silence of silences) {
+      const client = new PageClient({ url: await serve(t, silence), timeout: 0.1, fetch: (url) => fetch(url) });
+      await assert.rejects(client.messages().next(), { message: /no response/ });
+    }
+  });
+
   it("a page's waits for results leave connections for the worker", async () => {
     const polls = { open: 0, most: 0 };
     async function countingFetch(url, init) {
