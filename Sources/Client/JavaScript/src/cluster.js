@@ -251,11 +251,13 @@ export class Cluster {
       // `fetch` would drop the token when it follows a redirect.
       const init = { method: call.method, headers, body, signal: abort.signal };
       const sending = send(node + path + query, { ...init, redirect: "manual" });
-      // In Debian 12's Node.js, `fetch` ignores its signal after a garbage collection.
-      const response = await abortable(sending, abort.signal);
+      // In Debian 12's Node.js, `fetch` ignores its signal after a garbage collection. A worker's own `fetch`
+      // must decide for itself: after an abort, it can still return jobs whose leases it is already extending.
+      const cutoff = call.fetch ? undefined : abort.signal;
+      const response = await abortable(sending, cutoff);
       this.watchdog.recordResponse(node);
       if (this.id === "?") this.id = response.headers.get("Tandem-Cluster") ?? "?";
-      const result = await abortable(read(response, call, label, isWrite), abort.signal);
+      const result = await abortable(read(response, call, label, isWrite), cutoff);
       if (!("error" in result)) this.preferred = node;
       else if (isAboutToken(response, result.error) && this.token.discard(token)) result.kind = "token";
       else result.primary = redirection(response, result.error, node);
