@@ -13,7 +13,7 @@ test("a worker receives the jobs of a reply that is waiting when its request tim
   const response = { status: 200, headers: { "Content-Type": "application/json" }, body: JSON.stringify(leased) };
   function replyAtTimeout(url, init) {
     init.signal.addEventListener("abort", () => thread.postMessage({ id: 1, leases: ["one"], response }));
-    return standby.fetch(url, init);
+    return standby.send(url, init);
   }
   const cluster = new Cluster({ url: "http://tandem.invalid", timeout: 0.1 }, {});
   const call = { method: "POST", path: "/consumers/jobs/leases", fetch: replyAtTimeout };
