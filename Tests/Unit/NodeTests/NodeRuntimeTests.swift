@@ -268,10 +268,14 @@ final class NodeRuntimeTests: XCTestCase {
                 10
             )
         }
-        let follower = try XCTUnwrap(cluster.nodes.first { $0.running?.replica.status.role == .follower })
-        let replica = try XCTUnwrap(follower.running?.replica)
-        let refused = try cluster.wait { replica.transferLeadership(to: nil, completion: $0) }
-        guard case .notAccepted(.notPrimary) = refused else { return XCTFail("\(refused)") }
+        let primary = try cluster.primary()
+        // A node that has voted knows no primary until it receives the winner's first entries.
+        let backup = try cluster.eventually("a backup knows the primary") {
+            cluster.replicas.first { $0.status.role == .follower && $0.status.leader?.id == primary.id }
+        }
+        let refused = try cluster.wait { backup.transferLeadership(to: nil, completion: $0) }
+        guard case .notAccepted(.notPrimary(let named)) = refused else { return XCTFail("\(refused)") }
+        XCTAssertEqual(named.id, primary.id)
     }
 
     /// All members learn of each change, including the removed one.
