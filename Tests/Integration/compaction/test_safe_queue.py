@@ -25,10 +25,21 @@ class SafeQueue(Workload):
     def create_queues(self) -> None:
         self.seen: set[int] = set()
         self.fullest = 0
+        self.is_second_paused = False
         for name in (JOBS, UNREAD):
             command = [TANDEM, "queue", "create", name, "--remove-handled", "10s", "--url", self.nodes[0].url]
             subprocess.run(command, check=True, capture_output=True, timeout=TIMEOUT)
         self.nodes[0].call("PUT", f"/consumers/{SECOND}", {"recipient": JOBS})
+
+    @property
+    def backlog(self) -> int:
+        """Producers also wait for the second consumer, which loses jobs by design if its backlog fills the disks."""
+        unseen = 0 if self.is_second_paused else len(self.sent) - len(self.seen)
+        return max(super().backlog, unseen)
+
+    def set_second_paused(self, is_paused: bool) -> None:
+        find_primary(self.nodes).call("PATCH", f"/consumers/{SECOND}", {"paused": is_paused})
+        self.is_second_paused = is_paused
 
     def read(self, client: Client) -> None:
         deliveries = client.post(f"/consumers/{SECOND}/lease?wait=1s", '{"max":64}', (200,))[1]["deliveries"]
@@ -55,13 +66,13 @@ def test_both_consumers_get_every_job_through_failovers(sandbox: Sandbox, report
         workload.repeat(lambda _: workload.measure(cluster.disks))
         for share in FAULTS:
             workload.wait_for_handled(int(share * jobs))
+            workload.set_second_paused(True)
             primary = find_primary(cluster.nodes)
-            primary.call("PATCH", f"/consumers/{SECOND}", {"paused": True})
             cluster.kill(primary)
             workload.wait_for_handled(int((share + PAUSE / 2) * jobs))
             cluster.start(primary)
             workload.wait_for_handled(int((share + PAUSE) * jobs))
-            find_primary(cluster.nodes).call("PATCH", f"/consumers/{SECOND}", {"paused": False})
+            workload.set_second_paused(False)
         workload.wait_for_handled(jobs)
         wait_until("the second consumer", lambda: len(workload.seen) >= jobs)
         workload.finish()
