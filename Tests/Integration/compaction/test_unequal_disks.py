@@ -204,7 +204,8 @@ def test_a_full_voter_recovers_in_an_idle_cluster(sandbox: Sandbox) -> None:
 
 @pytest.mark.parametrize("election", [False, True])
 def test_a_full_voter_installs_a_snapshot_that_has_outgrown_its_reserve(sandbox: Sandbox, election: bool) -> None:
-    primary, _, small = nodes = start(sandbox, [160, 160, 64])
+    # With the snapshot and its reserve, a smaller disk would keep reporting disk-filling.
+    primary, _, small = nodes = start(sandbox, [184, 184, 88])
     client = sandbox.enter_context(contextlib.closing(Client(nodes)))
     while not problem(small, "disk-full"):
         assert send_jobs(client)
