@@ -23,6 +23,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.forbidden: bytes | None = None
         # If set, it passes only /messages, and responds to all other paths with this status.
         self.status_elsewhere: int | None = None
+        self.drops_bodies = False
         self.requests = []
         self.last_response = b""
         self.connections = set()
@@ -68,7 +69,7 @@ class Connection(http.server.BaseHTTPRequestHandler):
             proxy.losses -= 1
             self.close_connection = True
         else:
-            self.respond(response.status_code, response.headers, response.content)
+            self.respond(response.status_code, response.headers, b"" if proxy.drops_bodies else response.content)
 
     do_GET = do_POST = do_PUT = forward
 

@@ -148,6 +148,24 @@ def test_a_retry_with_a_rejected_delay_is_an_ordinary_failure(queue):
         job.result(timeout=0)
 
 
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_negative_delay_retries_at_once(client, is_async):
+    def postpone(job):
+        raise Retry("overdue", after=-1.5 if job.attempt == 1 else timedelta(seconds=-1))
+
+    async def postpone_async(job):
+        postpone(job)
+
+    assert Retry(after=-1).after == 0
+    queue = client.queue(f"overdue-{is_async}")
+    queue.create(attempts=3, backoff=["1h"])
+    job = queue.enqueue(1, result=True)
+    queue.work(postpone_async if is_async else postpone, until_empty=True)
+    with pytest.raises(JobFailed) as failure:
+        job.result()
+    assert (failure.value.reason, failure.value.attempt) == ("overdue", 3)
+
+
 def test_a_delay_can_be_a_time(queue):
     due = (datetime.now(timezone(timedelta(hours=2))) + timedelta(hours=1)).replace(microsecond=0)
     job = queue.enqueue(1, delay=due, expires=due + timedelta(hours=1), result=True)

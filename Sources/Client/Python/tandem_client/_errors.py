@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import timedelta
 
 from ._values import JSON, Duration, seconds
 
@@ -73,4 +74,9 @@ class Retry(Exception):
 
     def __init__(self, reason: str = "retry requested", after: Duration | None = None) -> None:
         super().__init__(reason)
+        if isinstance(after, timedelta):
+            after = after.total_seconds()
+        # A delay that is computed from a point in time is negative once that time has passed.
+        if isinstance(after, (int, float)) and after < 0:
+            after = 0
         self.after = None if after is None else seconds(after)

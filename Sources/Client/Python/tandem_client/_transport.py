@@ -264,7 +264,7 @@ class Transport:
         if response.status >= 300:
             return self._refusal(call, node, response)
         value = _json(response)
-        needs_body = response.status == 200 and call.method != "HEAD"
+        needs_body = response.status in (200, 201, 202) and call.method != "HEAD"
         if value is None and (response.body or needs_body):
             text = f"{node}{call.path} returned {response.content_type or 'a response'}, not JSON. Check the URL."
             return self._doubt(call, _Failure(Intercepted(text)))
@@ -286,8 +286,11 @@ class Transport:
     def _headers(self, call: _Call) -> dict[str, str]:
         try:
             return {**call.headers, **self._checked_identity(call.path)}
-        except Rejected as error:
-            raise call.final(error) from error.__cause__
+        except Exception as error:
+            if not call.is_in_doubt:
+                raise
+            failure = error if isinstance(error, TandemError) else Unavailable(f"Can't get a token: {error}")
+            raise call.final(failure) from error
 
     def _checked_identity(self, path: str) -> dict[str, str]:
         try:
