@@ -29,7 +29,7 @@ import { Watchdog } from "./watchdog.js";
  * @property {Record<string, string>} [headers]
  * @property {string} [key] The idempotency key.
  * @property {boolean} [isHarmless] A write that is retried like a read, because repeating it does no harm.
- * @property {boolean} [isStream] Returns the `node`, the `headers` and the body's `reader` instead of its JSON.
+ * @property {boolean} [isStream] Returns the `node`, the `headers` and the unread `body` instead of its JSON.
  * @property {boolean} [isVital] A rejection ends a subscription or worker, so it outwaits a revocation even if late.
  * @property {boolean} [isUrgent] Ignores the backoff of the token function, during which a lease could expire.
  * @property {boolean} [isSingleRound] Tries each node only once.
@@ -254,6 +254,7 @@ export class Cluster {
       // In Debian 12's Node.js, `fetch` ignores its signal after a garbage collection. A worker's own `fetch`
       // must decide for itself: after an abort, it can still return jobs whose leases it is already extending.
       const cutoff = call.fetch ? undefined : abort.signal;
+      cleanups.push(onAbort(cutoff, () => cancelBody(sending)));
       const response = await abortable(sending, cutoff);
       this.watchdog.recordResponse(node);
       if (this.id === "?") this.id = response.headers.get("Tandem-Cluster") ?? "?";
@@ -282,6 +283,18 @@ export class Cluster {
 const isRepeatable = (call) => call.method !== "POST" || call.key !== undefined || call.isHarmless;
 
 /**
+ * Closes an abandoned response, whenever it arrives. A `fetch` that ignores its signal would leave a stream open.
+ * @param {Promise<Response>} sending
+ */
+async function cancelBody(sending) {
+  try {
+    await (await sending).body?.cancel();
+  } catch {
+    // The request has failed, or `read` is already consuming the body. The attempt reports the abort.
+  }
+}
+
+/**
  * @param {Response} response
  * @param {Call} call
  * @param {string} label
@@ -292,7 +305,7 @@ async function read(response, call, label, isWrite) {
   const { ok, status } = response;
   const type = response.headers.get("Content-Type") ?? "";
   const isStreamed = ok && call.isStream && type.startsWith("text/event-stream");
-  if (isStreamed) return { value: { headers: response.headers, reader: response.body?.getReader() } };
+  if (isStreamed) return { value: { headers: response.headers, body: response.body } };
   const text = await response.text();
   if (status === 204) return { value: undefined };
   if (ok && !call.isStream && type.startsWith("application/json")) return { value: decode(text) };
@@ -301,12 +314,14 @@ async function read(response, call, label, isWrite) {
   const problem = /^\/problems\//.test(document?.type) ? document : undefined;
   const isRedirect = [307, 308].includes(status) || response.type === "opaqueredirect";
   const isTemporary = isRedirect || [408, 429].includes(status) || problem?.type.endsWith("/not-primary");
-  const isRejected = status < 500 && !isTemporary;
+  // A wrong URL often returns a page with 200. These statuses more likely come from a node, through a proxy.
+  const isAccepted = [201, 202].includes(status);
+  const isRejected = status < 500 && !isTemporary && !isAccepted;
   let cause = `status ${status} without Tandem's JSON; check that the URL points to Tandem`;
   if (isRedirect) cause = "the node redirects to the primary; list all nodes in url";
   if (problem) cause = `${problem.title}: ${problem.detail}`;
   // Trust only the cluster's own outcome: a proxy's 503 says nothing about what was stored.
-  const isUnknown = isWrite && status >= 500 && problem?.outcome !== "not-accepted";
+  const isUnknown = isWrite && (isAccepted || status >= 500) && problem?.outcome !== "not-accepted";
   const Type = isRejected ? Rejected : isUnknown ? OutcomeUnknown : Unavailable;
   const details = { problem, status: status === 413 ? status : undefined };
   const error = new Type(`${label}: ${cause}`, details);

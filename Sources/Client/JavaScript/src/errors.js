@@ -78,7 +78,9 @@ export class Retry extends Error {
    */
   constructor(reason = "retry requested", after) {
     super(reason);
-    this.after = after === undefined ? undefined : duration("after", after);
+    // A delay that is computed from a point in time is negative once that time has passed.
+    const delay = typeof after === "number" ? Math.max(after, 0) : after;
+    this.after = delay === undefined ? undefined : duration("after", delay);
   }
 }
 register(Retry, "Retry");

@@ -139,7 +139,9 @@ class Connection {
     if (this.onOpen) await this.cluster.call({ ...call, path: listPath({ ...filter, follow: undefined, before: 1 }) });
     this.canList = Boolean(this.onOpen);
     const headers = { Accept: "text/event-stream", Prefer: `keep-alive=${this.keepAlive}` };
-    return this.cluster.call({ ...call, path: listPath({ ...filter, ...start }), headers, isStream: true });
+    const path = listPath({ ...filter, ...start });
+    const { body, ...stream } = await this.cluster.call({ ...call, path, headers, isStream: true });
+    return { ...stream, reader: body.getReader() };
   }
 
   /**

@@ -58,6 +58,14 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
     assert.equal(map.due, null);
   });
 
+  it("a negative delay retries at once", async (t) => {
+    const queue = await createQueue({ attempts: 2, backoff: ["1h"] });
+    const retry = new Retry("overdue", -1.5);
+    work(t, queue, () => Promise.reject(retry));
+    const job = await queue.enqueue(1, { result: true });
+    await assert.rejects(job.result(), { reason: "overdue", attempt: 2 });
+  });
+
   it("a job returns its value to any process, also if it is delayed", async (t) => {
     const queue = await createQueue();
     const errors = work(t, queue, ({ id, content }) => (content === "nothing" ? undefined : [id, content]));

@@ -79,6 +79,37 @@ test("recovery", { ...bounded, concurrency: true }, async (suite) => {
     }
   });
 
+  for (const [platform, Client] of Object.entries({ "Node.js": Tandem, "a page": PageClient })) {
+    it(`an abort closes a connecting stream in ${platform}, although fetch drops the signal`, async (t) => {
+      let closed = 0;
+      const url = await proxy(t, (_, response) => void response.on("close", () => closed++));
+      // The abort comes before the response, and then at each step of its way to the subscription.
+      for (let steps = 0; steps < 20; steps++) {
+        const stop = new AbortController();
+        const abortLater = (left) => (left ? Promise.resolve(left - 1).then(abortLater) : stop.abort());
+        // The mock retains the response, which a garbage collection would otherwise close.
+        const withoutSignal = t.mock.fn(async (target, { headers }) => {
+          const response = await fetch(target, { headers });
+          abortLater(steps);
+          return response;
+        });
+        const client = new Client({ url, fetch: withoutSignal });
+        assert.deepEqual(await collect(client.subscribe({ recipient: uniqueName(), signal: stop.signal })), []);
+        await waitUntil(`the end of the stream after ${steps} steps`, () => closed > steps);
+      }
+    });
+  }
+
+  for (const [status, delay] of Object.entries({ 201: undefined, 202: "1h" })) {
+    it(`a ${status} whose type a proxy has changed is an unknown outcome`, async (t) => {
+      const url = await proxy(t, (_, __, { headers }) => void (headers["content-type"] = "text/plain"));
+      const recipient = uniqueName();
+      const sending = new Tandem({ url, timeout: 2 }).send("alice", recipient, "once", { delay, key: recipient });
+      await assert.rejects(sending, { name: "OutcomeUnknown", key: recipient });
+      await assert.rejects(tandem.send("alice", recipient, "other", { key: recipient }), { type: "key-reused" });
+    });
+  }
+
   it("a page's waits for results leave connections for the worker", async () => {
     const polls = { open: 0, most: 0 };
     async function countingFetch(url, init) {

@@ -51,7 +51,8 @@ export function proxy(t, intercept) {
   return serve(t, (incoming, outgoing) => {
     const options = { method: incoming.method, headers: incoming.headers, agent: false };
     const upstream = request(env.TANDEM_URL + incoming.url, options, (response) => {
-      if (!intercept(incoming, outgoing)) response.pipe(outgoing.writeHead(response.statusCode, response.headers));
+      if (intercept(incoming, outgoing, response)) return;
+      response.pipe(outgoing.writeHead(response.statusCode, response.headers));
     });
     upstream.on("error", () => outgoing.destroy());
     outgoing.on("close", () => upstream.destroy());
