@@ -196,7 +196,7 @@ export interface QueueSettings {
   /** Refuse senders at this number or size, such as `"1GiB"`, of unhandled jobs. */
   maxMessages?: number;
   maxBytes?: number | string;
-  /** Default: `"1d"`. */
+  /** Default: `"1d"`, which implies `keep`. With `null`, also pass `keep: true` to protect unhandled jobs. */
   removeHandled?: Duration | null;
   /** The cluster fails an attempt that runs for longer. */
   timeout?: Duration | null;

@@ -44,12 +44,27 @@ def expect_received(tab, contents):
     assert tab.evaluate("received") == contents
 
 
+def event_source(node):
+    replacements = {"localhost:12345": node.address, "console.log": "received.push"}
+    return recipe("Server-sent events", replacements, name="streaming")
+
+
+def test_the_documented_event_source_reopens_after_the_browser_has_closed_it(tab, sandbox, origin):
+    [node] = sandbox.cluster(1, "--cors-origin", origin)
+    sandbox.write("index.html", f"<script>window.received = []; {event_source(node)}</script>")
+    tab.goto(origin)
+    node.send("before")
+    expect_received(tab, ["before"])
+    # This closes the stream, as a download does in Firefox.
+    tab.evaluate("window.stop()")
+    node.send("after")
+    expect_received(tab, ["before", "after"])
+
+
 @pytest.mark.parametrize("reader", ["subscription", "long polls", "EventSource"])
 def test_nine_pages_send_and_receive_and_back_delivers_a_missed_message_once(tab, sandbox, origin, reader):
     [node] = sandbox.cluster(1, "--cors-origin", origin)
-    replacements = {"localhost:12345": node.address, "console.log": "received.push"}
-    event_source = recipe("Server-sent events", replacements, name="streaming")
-    script = {"subscription": SUBSCRIPTION, "long polls": LONG_POLLS, "EventSource": event_source}[reader]
+    script = {"subscription": SUBSCRIPTION, "long polls": LONG_POLLS, "EventSource": event_source(node)}[reader]
     shutil.copytree(ROOT / "Sources/Client/JavaScript/src", sandbox.directory / "tandem-client")
     for number in range(PAGE_COUNT + 1):
         # With a recipient of its own, a page's long poll outlasts the sends of later pages.
