@@ -1237,7 +1237,8 @@ paths:
               schema: { $ref: '#/components/schemas/ConsumerList' }
               example:
                 { consumers: [{ name: jobs, recipient: jobs, lease: 30s, attempts: 10, backoff: [1s, 10s, 1m, 10m, 1h],
-                  maxLeased: 1000, ordered: false, keep: false, paused: false, after: 0, gap: false, leased: 0,
+                  maxLeased: 1000, ordered: false, keep: true, removeHandled: 1d,
+                  paused: false, after: 0, gap: false, leased: 0,
                   waiting: 0, dead: 0, unread: 1, backlog: 1, backlogAgeSeconds: 0, attention: [] }],
                   next: '/consumers?after=jobs', more: false }
         '307': { $ref: '#/components/responses/ToPrimary' }
@@ -1268,7 +1269,7 @@ paths:
         needs `send`, `removeHandled` needs both, and `push` needs `admin`.
 
         ```
-        curl -i -X PUT http://127.0.0.1:12345/consumers/jobs -d '{"recipient":"jobs"}'
+        curl -i -X PUT http://127.0.0.1:12345/consumers/jobs -d '{"recipient":"jobs","removeHandled":"1d"}'
         ```
       parameters:
         - $ref: '#/components/parameters/consumerName'
@@ -1278,7 +1279,7 @@ paths:
         content:
           application/json:
             schema: { $ref: '#/components/schemas/ConsumerSettings' }
-            example: { recipient: jobs }
+            example: { recipient: jobs, removeHandled: 1d }
       responses:
         '200':
           description: The consumer already existed.
@@ -1300,8 +1301,8 @@ paths:
               schema: { $ref: '#/components/schemas/ConsumerInfo' }
               example:
                 { name: jobs, recipient: jobs, lease: 30s, attempts: 10, backoff: [1s, 10s, 1m, 10m, 1h],
-                  maxLeased: 1000, ordered: false, keep: false, paused: false, after: 0, gap: false, leased: 0,
-                  waiting: 0, dead: 0 }
+                  maxLeased: 1000, ordered: false, keep: true, removeHandled: 1d, paused: false, after: 0,
+                  gap: false, leased: 0, waiting: 0, dead: 0 }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/Forbidden' }
@@ -1357,8 +1358,8 @@ paths:
               schema: { $ref: '#/components/schemas/ConsumerInfo' }
               example:
                 { name: jobs, recipient: jobs, lease: 30s, attempts: 5, backoff: [1s, 10s, 1m, 10m, 1h],
-                  maxLeased: 1000, ordered: false, keep: false, paused: false, after: 3, gap: false, leased: 1,
-                  waiting: 0, dead: 0 }
+                  maxLeased: 1000, ordered: false, keep: true, removeHandled: 1d, paused: false, after: 3,
+                  gap: false, leased: 1, waiting: 0, dead: 0 }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/Forbidden' }
@@ -1397,7 +1398,8 @@ paths:
               schema: { $ref: '#/components/schemas/ConsumerInfo' }
               example:
                 { name: jobs, recipient: jobs, lease: 30s, attempts: 10, backoff: [1s, 10s, 1m, 10m, 1h],
-                  maxLeased: 1000, ordered: false, keep: false, paused: false, after: 3, gap: false, leased: 1,
+                  maxLeased: 1000, ordered: false, keep: true, removeHandled: 1d,
+                  paused: false, after: 3, gap: false, leased: 1,
                   waiting: 0, dead: 0, unread: 0, backlog: 0, backlogAgeSeconds: 0, attention: [] }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -1942,7 +1944,8 @@ paths:
                   summary: With only the last 3 of the 60 steps in rates
                   value:
                     { consumer: { name: jobs, recipient: jobs, lease: 30s, attempts: 5, backoff: [1s, 10s, 1m, 10m, 1h],
-                      maxLeased: 1000, ordered: false, keep: false, paused: false, after: 12, gap: false, leased: 0,
+                      maxLeased: 1000, ordered: false, keep: true, removeHandled: 1d,
+                      paused: false, after: 12, gap: false, leased: 0,
                       waiting: 0, dead: 1, unread: 0, backlog: 0, backlogAgeSeconds: 0, attention: [dead] },
                       attention: [dead], reason: not an image, workers: { waiting: 0,
                       lastSeen: '2027-01-01T16:42:57.564Z' }, failures: [{ id: 12, attempt: 1,
@@ -2006,8 +2009,8 @@ paths:
                   value:
                     { totals: { consumers: 1, attention: 1, backlog: 0, leased: 0, waiting: 0, dead: 1, scheduled: 0 },
                       complete: true, backlogs: [{ consumer: { name: jobs, recipient: jobs, lease: 30s, attempts: 5,
-                      backoff: [1s, 10s, 1m, 10m, 1h], maxLeased: 1000, ordered: false, keep: false, paused: false,
-                      after: 12, gap: false, leased: 0, waiting: 0, dead: 1, unread: 0, backlog: 0,
+                      backoff: [1s, 10s, 1m, 10m, 1h], maxLeased: 1000, ordered: false, keep: true, removeHandled: 1d,
+                      paused: false, after: 12, gap: false, leased: 0, waiting: 0, dead: 1, unread: 0, backlog: 0,
                       backlogAgeSeconds: 0, attention: [dead] }, attention: [dead], reason: not an image }],
                       rates: { end: '2027-01-01T16:43:05.000Z', stepSeconds: 5, leased: [0, 3, 0], acknowledged: [0, 1,
                       0], failed: [0, 1, 0] } }
@@ -2305,6 +2308,9 @@ paths:
 
         A learner can be promoted too, and always needs `acceptLoss`. With a possible loss, the node first copies its
         log to skip the lost IDs. If that outlasts the request, `/status` reports `promoting` until it is done.
+
+        For five election timeouts after the node starts or last hears from a primary (2.5 s by default), an election
+        may still succeed. The request then fails with 503 `promotion-too-soon`, so retry it.
 
         Never promote two nodes. When they detect the split brain, both stop serving, and you must discard the data of
         one (`/problems/promoted-apart`).
@@ -4406,7 +4412,8 @@ components:
       type: object
       description: |
         The messages that left the consumer without an ack. Only in responses to `GET`, for a consumer that has `keep`
-        or a total above 0. Without `keep` or `push`, only `dropped` is counted before the first lease. Counting starts
+        or a total above 0. Without `keep` or `push`, the totals are incomplete until the first lease: if a retention
+        limit removes messages before then, `gap` becomes true, but `dropped` does not count them. Counting starts
         once every node supports it. `moved` and `movedLost` appear after the first move.
 
         The totals can be too low in these cases:
@@ -5045,6 +5052,7 @@ components:
       description: |
         `unavailable` if writes fail, for example without a primary, a quorum or disk space. `warning` if they succeed,
         but a copy is not current, or this node or the primary has `problems`. The HTTP status is 200 in each case.
+        A primary at its connection limit still reports `ok`, although it refuses new clients.
     HealthSummary:
       type: string
       description: One sentence for people that explains `health`. Its wording can change.
@@ -5850,7 +5858,7 @@ components:
     NoLongerKept:
       description: |
         The message is no longer retained. For a list, messages between `after` and `firstId` were deleted, and you may
-        have missed some.
+        have missed some. A message that was lost in a restore, a salvage or a forced promotion gets this status too.
       x-problems: [no-longer-kept]
       content: { application/problem+json: { schema: { $ref: '#/components/schemas/Problem' } } }
     NoSuchProblem:
