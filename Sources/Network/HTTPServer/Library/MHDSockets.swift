@@ -24,7 +24,7 @@ struct Socket: Sendable, Equatable {
 
     func receive(into buffer: inout [UInt8]) -> Peek { Peek(cmicrohttpd_receive(descriptor, &buffer, buffer.count)) }
 
-    /// Returns how many bytes the kernel accepted, or nil if the other side is closed.
+    /// Returns how many bytes the kernel accepted, or nil after an error, which may be temporary.
     func send(_ bytes: UnsafeBufferPointer<UInt8>) -> Int? {
         let result = cmicrohttpd_send(descriptor, bytes.baseAddress, bytes.count)
         return result >= 0 ? Int(result) : -result == EAGAIN ? 0 : nil

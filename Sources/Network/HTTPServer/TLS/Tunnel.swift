@@ -4,7 +4,7 @@ import TandemSecurity
 ///
 /// It reads from one side only after the other side has taken the previous bytes, so backpressure works as without TLS.
 final class Tunnel {
-    /// After libmicrohttpd stops reading, the tunnel discards this many reads and then disconnects the client.
+    /// Once it can't relay the input, the tunnel discards this many reads and then disconnects the client.
     private static let discardsMax = 32
 
     let session: TLSSession
@@ -56,17 +56,25 @@ final class Tunnel {
     /// Moves bytes from the client to libmicrohttpd.
     func copyInput() {
         if !session.hasPlaintext { session.receive() }
-        if let sent = session.withPlaintext({ $0.isEmpty ? 0 : inner.send($0) }) {
+        if let sent = session.withPlaintext(relay) {
             session.consume(sent)
         } else {
             session.consume(.max)
             lingers = true
             discards += 1
         }
-        if session.hasEnded, !session.hasPlaintext, !hasInputEnded {
+        let isInputOver = discards > 0 || (session.hasEnded && !session.hasPlaintext)
+        if isInputOver, !hasInputEnded {
             hasInputEnded = true
             inner.shutdownSending()
         }
+    }
+
+    /// Returns how many bytes were sent, or nil if they must be discarded. Nothing follows discarded bytes, because
+    /// HTTP's framing reveals a missing end, but not a gap.
+    private func relay(_ bytes: UnsafeBufferPointer<UInt8>) -> Int? {
+        guard !bytes.isEmpty else { return 0 }
+        return hasInputEnded ? nil : inner.send(bytes)
     }
 
     /// Moves bytes from libmicrohttpd to the client.

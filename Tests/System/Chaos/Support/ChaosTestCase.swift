@@ -25,6 +25,7 @@ class ChaosTestCase: XCTestCase {
         witness: Bool = false,
         secured: Bool = false,
         flags: [String] = [],
+        places: [String: NodePlace] = [:],
         in directory: URL = FileManager.default.temporaryDirectory
     ) async throws -> ThrowawayCluster {
         precondition(cluster == nil, "one cluster a test")
@@ -33,7 +34,7 @@ class ChaosTestCase: XCTestCase {
             witness: witness,
             secured: secured,
             flags: flags,
-            places: [:],
+            places: places,
             in: directory
         )
         cluster = started
