@@ -15,7 +15,7 @@ import TandemThreads
 package final class HTTPClient: ClientTransport {
     package typealias Completion = @Sendable (Result<HTTPClientResponse, HTTPClientError>) -> Void
 
-    /// Nil if the process was out of descriptors.
+    /// Nil if the process was out of descriptors or threads.
     private let inbox: JobInbox?
     private let thread: WorkerThread
     private let lastID = Atomic<UInt64>(0)
@@ -28,21 +28,26 @@ package final class HTTPClient: ClientTransport {
     ///   - pendingMax: The limit on unfinished requests. Further ones fail immediately with `.overloaded`.
     ///   - tls: The settings for `https`.
     ///   - runsReceivers: Whether the thread may do the work that its completions queue; see `WakeBatch`.
+    ///   - requiresThread: If false, a shortage of threads neither blocks nor traps; see `hasStarted`.
     package init(
         name: String,
         connectionsPerHostMax: Int = 64,
         keptConnectionsMax: Int? = nil,
         pendingMax: Int = 4096,
         tls: (any HTTPClientTLSSource)? = nil,
-        runsReceivers: Bool = false
+        runsReceivers: Bool = false,
+        requiresThread: Bool = true
     ) {
         // Initialize libcurl here, not on the new thread. If the program exited while that thread was starting,
         // libcurl's dependencies would initialize and clean up concurrently, and crash.
         _ = CurlEngine.isInitialized
         thread = WorkerThread(name: "http-\(name)")
-        inbox = CurlWake().map { JobInbox(unsettledMax: pendingMax, wake: $0) }
-        guard let inbox else { return }
-        thread.start {
+        guard let wake = CurlWake() else {
+            self.inbox = nil
+            return
+        }
+        let inbox = JobInbox(unsettledMax: pendingMax, wake: wake)
+        let run: @Sendable () -> Void = {
             let keptMax = keptConnectionsMax ?? 4 * connectionsPerHostMax
             let engine = CurlEngine(wake: inbox.wake, idleConnectionsMax: keptMax)
             guard let engine else { return inbox.closeAndFailAll() }
@@ -55,7 +60,16 @@ package final class HTTPClient: ClientTransport {
             )
             loop.run()
         }
+        if requiresThread {
+            thread.start(run)
+            self.inbox = inbox
+        } else {
+            self.inbox = thread.tryStart(run) ? inbox : nil
+        }
     }
+
+    /// If false, every request fails with `.closed`, and only a new client can succeed.
+    package var hasStarted: Bool { inbox != nil }
 
     /// Sends a request. Thread-safe.
     ///
@@ -72,7 +86,8 @@ package final class HTTPClient: ClientTransport {
         switch inbox.map({ $0.start(job) }) ?? .closed {
         case nil: break
         case .closed:
-            completion(.failure(HTTPClientError(.closed, "the client is closed", mayHaveBeenReceived: false)))
+            let message = hasStarted ? "the client is closed" : "out of threads or open files; raise their limits"
+            completion(.failure(HTTPClientError(.closed, message, mayHaveBeenReceived: false)))
         case .overloaded:
             let message = "too many requests in flight; retry later"
             completion(.failure(HTTPClientError(.overloaded, message, mayHaveBeenReceived: false)))

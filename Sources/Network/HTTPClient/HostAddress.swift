@@ -56,12 +56,14 @@ package final class HostAddress: Sendable {
             return true
         }
         guard mustBegin else { return }
-        WorkerThread(name: "name-search").start { [self] in
+        let hasStarted = WorkerThread(name: "name-search").tryStart { [self] in
             let found = CurlHostSearch.find(url, connectTimeout: Self.connectTimeout)
             state.withLock { state in
                 state.isSearching = false
                 if let found { state.known = .found(found) }
             }
         }
+        // The next request that fails repeats the lookup.
+        if !hasStarted { state.withLock { $0.isSearching = false } }
     }
 }

@@ -29,9 +29,10 @@ final class PushClients: Sendable {
                 name: "push",
                 connectionsPerHostMax: Self.requestsMax,
                 keptConnectionsMax: PushBudget.requestsMax,
-                tls: tls
+                tls: tls,
+                requiresThread: false
             )
-            clients[origin] = client
+            if client.hasStarted { clients[origin] = client }
             return client
         }
     }

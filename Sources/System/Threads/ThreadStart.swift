@@ -8,8 +8,8 @@ final class ThreadStart: Sendable {
 
     /// Runs the body on a new, detached thread, which owns this object until it starts.
     ///
-    /// Traps with a message if the thread cannot be created (`EAGAIN`), because the process cannot work without it.
-    func run() -> pthread_t {
+    /// - Returns: nil if the system is out of threads or memory.
+    func run() -> pthread_t? {
         var thread = pthread_t()
         let context = Unmanaged.passRetained(self)
         let failure = pthread_create(
@@ -22,7 +22,10 @@ final class ThreadStart: Sendable {
             },
             context.toOpaque()
         )
-        precondition(failure == 0, "no thread can be started: error \(failure). Raise the limit on threads.")
+        guard failure == 0 else {
+            context.release()
+            return nil
+        }
         pthread_detach(thread)
         return thread
     }
