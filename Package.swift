@@ -8,7 +8,16 @@ let httpTypes = Target.Dependency.product(name: "HTTPTypes", package: "swift-htt
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let inMemoryLogging = Target.Dependency.product(name: "InMemoryLogging", package: "swift-log")
 
-let applePlatforms: [Platform] = [.macOS, .iOS, .macCatalyst, .tvOS, .watchOS, .visionOS]
+// Swift Build applies the condition of the first path to a target to all paths. On Linux, a condition for Apple
+// platforms would therefore hide this transport from TandemURLSession too.
+#if os(Linux)
+    let appleTransport: [Target.Dependency] = []
+#else
+    let applePlatforms: [Platform] = [.macOS, .iOS, .macCatalyst, .tvOS, .watchOS, .visionOS]
+    let appleTransport: [Target.Dependency] = [
+        .target(name: "TandemURLSessionTransport", condition: .when(platforms: applePlatforms))
+    ]
+#endif
 
 let package = Package(
     name: "tandem",
@@ -136,7 +145,10 @@ let package = Package(
         ),
         library(
             "Sources/Network/HTTPClient",
-            ["CTandemCurl", "TandemCoding", "TandemHTTPTransport", "TandemLibC", "TandemThreads", deque, httpTypes]
+            [
+                onLinux("CTandemCurl"), onLinux("TandemThreads"), "TandemCoding", "TandemHTTPTransport", "TandemLibC",
+                deque, httpTypes,
+            ]
         ),
 
         library("Sources/Client/TandemAPI", ["Messaging", "TandemLibC"]),
@@ -146,9 +158,8 @@ let package = Package(
                 "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPTransport", "TandemLibC", httpTypes, logging,
                 optional("ServiceLifecycle", package: "swift-service-lifecycle"),
                 optional("Tracing", package: "swift-distributed-tracing"),
-                .target(name: "TandemHTTPClient", condition: .when(platforms: [.linux])),
-                .target(name: "TandemURLSessionTransport", condition: .when(platforms: applePlatforms)),
-            ]
+                onLinux("TandemHTTPClient"),
+            ] + appleTransport
         ),
         library(
             "Sources/Client/TandemURLSession",
@@ -201,7 +212,7 @@ let package = Package(
         cTarget("Sources/System/CChecksum", name: "CTandemChecksum"),
         cTarget("Sources/System/CSystem", name: "CTandemSystem"),
         library("Sources/System/LibC"),
-        library("Sources/System/Threads", ["CTandemSystem", "TandemLibC"]),
+        library("Sources/System/Threads", [onLinux("CTandemSystem"), "TandemLibC"]),
         cTarget("Sources/System/CIndexVFS", name: "CTandemIndexVFS", ["CTandemChecksum"], links: "sqlite3"),
         cTarget("Sources/System/CGnuTLS", name: "CTandemGnuTLS", links: "gnutls"),
         cTarget("Sources/System/CMicroHTTPD", name: "CTandemMicroHTTPD", links: "microhttpd"),
@@ -473,6 +484,10 @@ func cTarget(
 func optional(_ name: String, package: String) -> Target.Dependency {
     .product(name: name, package: package, condition: .when(traits: [name]))
 }
+
+/// A target that the client libraries need only on Linux. Swift Build compiles the dependencies of an excluded target,
+/// so each of those that requires Linux needs this condition too.
+func onLinux(_ name: String) -> Target.Dependency { .target(name: name, condition: .when(platforms: [.linux])) }
 
 func folder(of path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
