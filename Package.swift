@@ -79,9 +79,12 @@ let package = Package(
         library("Sources/Server/MessageQueries", ["TandemBroker"]),
         library(
             "Sources/Server/MessageIndex",
-            ["CTandemIndexVFS", "TandemBroker", "TandemCoding", "TandemRaft", "TandemStorage", heap]
+            ["CTandemIndexVFS", "TandemBroker", "TandemCoding", "TandemLibC", "TandemRaft", "TandemStorage", heap]
         ),
-        library("Sources/Server/Security", ["CTandemGnuTLS", "TandemAPI", "TandemBroker", "TandemCoding"]),
+        library(
+            "Sources/Server/Security",
+            ["CTandemGnuTLS", "TandemAPI", "TandemBroker", "TandemCoding", "TandemLibC"]
+        ),
         library(
             "Sources/Server/Node",
             [
@@ -193,9 +196,9 @@ let package = Package(
             [
                 "TandemAPI", "TandemBroker", "TandemClient", "TandemClientCommands", "TandemCoding",
                 "TandemCommandSupport", "TandemFormat", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemMessageIndex", "TandemNode", "TandemNodeAPI", "TandemPlanning",
-                "TandemPush", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity", "TandemStorage",
-                "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
+                "TandemHTTPTransport", "TandemLibC", "TandemMessageIndex", "TandemNode", "TandemNodeAPI",
+                "TandemPlanning", "TandemPush", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity",
+                "TandemStorage", "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
             ]
         ),
 
