@@ -1,5 +1,5 @@
-import FoundationEssentials
 import TandemRaft
+import TandemStorage
 
 /// The files of the shards: `view.db` starts at the first entry, `view-1234.db` after entry 1234.
 struct IndexFiles: Sendable {
@@ -23,8 +23,8 @@ struct IndexFiles: Sendable {
     }
 
     /// The start indexes of the existing shards, in ascending order.
-    private var starts: [LogIndex] {
-        let files = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    private func starts() throws -> [LogIndex] {
+        let files = try RealDisk(path: directory, isMade: false).list("")
         return files.compactMap { file -> LogIndex? in
             guard file.hasPrefix(stem), file.hasSuffix(Self.ending) else { return nil }
             let middle = file.dropFirst(stem.count).dropLast(Self.ending.count)
@@ -35,7 +35,8 @@ struct IndexFiles: Sendable {
 
     /// Opens the longest run of usable shards that ends at an entry of the log, and removes the later files.
     func openShards(isOfThisLog: (IndexPosition) -> Bool) -> (shards: [IndexShard], loss: IndexLoss?) {
-        let starts = starts
+        let starts: [LogIndex]
+        do { starts = try self.starts() } catch { return ([], IndexLoss(error, in: directory)) }
         var shards: [IndexShard] = []
         var loss: IndexLoss?
         for start in starts {
@@ -61,6 +62,6 @@ struct IndexFiles: Sendable {
 
     /// Removes the newest file first, so that the files left after a crash still form a contiguous index.
     func removeAll(from first: LogIndex = .zero) throws {
-        for start in ([.zero] + starts).reversed() where start >= first { try file(after: start).remove() }
+        for start in try ([.zero] + starts()).reversed() where start >= first { try file(after: start).remove() }
     }
 }

@@ -1,6 +1,6 @@
 import CTandemIndexVFS
-import FoundationEssentials
 import Synchronization
+import TandemLibC
 
 /// The readers of one file. Each is opened when concurrent reads first need it.
 final class IndexReaders: Sendable {
@@ -52,7 +52,7 @@ final class IndexReaders: Sendable {
         let mode = mode.withLock { $0 }
         // Another file may have the path by now.
         guard mode != .closed else { throw SQLiteError(code: SQLITE_MISUSE, message: "the file is closed") }
-        guard FileManager.default.fileExists(atPath: path) else { throw IndexLoss.corruption("the file is missing") }
+        guard try FileLookup.exists(path) else { throw IndexLoss.corruption("the file is missing") }
         let opened = try IndexReader(path: path, isImmutable: mode == .immutable)
         reader = opened
         return opened

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import TandemLibC
 
 /// The database file of a shard, and the marker file that says whether it can be trusted.
 ///
@@ -19,7 +20,8 @@ struct ShardFile: Sendable {
 
     /// Throws if the file may be inconsistent.
     func verify() throws {
-        if exists(Self.markerSuffix) { throw IndexLoss.expected("the file was not synced before the node stopped") }
+        guard try exists(Self.markerSuffix) else { return }
+        throw IndexLoss.expected("the file was not synced before the node stopped")
     }
 
     /// Must precede the first write to a new or synced file.
@@ -41,15 +43,15 @@ struct ShardFile: Sendable {
 
     /// Removes the database file durably. So it never outlives its marker, and shards disappear in the caller's order.
     func remove() throws {
-        guard exists("") || exists(Self.markerSuffix) else { return try removeJournals() }
+        guard try exists("") || exists(Self.markerSuffix) else { return try removeJournals() }
         try remove([""] + Self.journalSuffixes)
         _ = try disk.syncDirectory()
         try remove([Self.markerSuffix])
     }
 
-    private func exists(_ suffix: String) -> Bool { FileManager.default.fileExists(atPath: path + suffix) }
+    private func exists(_ suffix: String) throws -> Bool { try FileLookup.exists(path + suffix) }
 
     private func remove(_ suffixes: [String]) throws {
-        for suffix in suffixes where exists(suffix) { try FileManager.default.removeItem(atPath: path + suffix) }
+        for suffix in suffixes where try exists(suffix) { try FileManager.default.removeItem(atPath: path + suffix) }
     }
 }

@@ -3,6 +3,7 @@ import Glibc
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
+import TandemLibC
 import TandemNode
 
 /// `tandem backup`
@@ -82,7 +83,7 @@ struct Backup: AsyncParsableCommand {
 
     /// An earlier backup may have the missing messages, although its log is shorter.
     private func requireNewName(for output: BackupOutput) throws {
-        guard !output.isStream, access(file, F_OK) == 0 else { return }
+        guard !output.isStream, try FileLookup.exists(file) else { return }
         let message = "\(Self.missingCarriesWarning). Use another name, so that \(file) is kept."
         throw CommandFailure(status: .refused, message: message)
     }

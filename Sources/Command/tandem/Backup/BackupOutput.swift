@@ -2,6 +2,7 @@ import FoundationEssentials
 import Glibc
 import TandemClientCommands
 import TandemCommandSupport
+import TandemLibC
 import TandemNode
 import TandemStorage
 
@@ -23,13 +24,13 @@ struct BackupOutput: Sendable {
     init(_ path: String) throws {
         name = path == "-" ? "standard output" : path
         guard path != "-" else { return }
-        var status = stat()
-        if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
+        if let status = try FileLookup.status(of: path), status.st_mode & S_IFMT != S_IFREG {
             descriptor = try checked(open(path, O_WRONLY | O_CLOEXEC))
             return
         }
-        let final = URL(filePath: path).absoluteURL.resolvingSymlinksInPath()
-        if stat(final.path, &status) == 0, status.st_size > 0 || status.st_mode & S_IFMT != S_IFREG {
+        let final = URL(filePath: try FileLookup.target(of: path)).absoluteURL.resolvingSymlinksInPath()
+        if let status = try FileLookup.status(of: final.path), status.st_size > 0 || status.st_mode & S_IFMT != S_IFREG
+        {
             let existing = try checked(open(final.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC))
             defer { close(existing) }
             let start = try StandardInput.read(from: existing, named: path)

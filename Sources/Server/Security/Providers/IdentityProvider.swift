@@ -110,7 +110,7 @@ package final class IdentityProvider: Sendable {
 
     /// Installs the keys that `save` has written, if there are any.
     package func restore(from path: String) throws(SecurityError) {
-        guard access(path, F_OK) == 0 else { return }
+        guard try KeyFile.status(of: path) != nil else { return }
         let saved = try Self.readKeySet(at: path)
         let header = savedHeader
         if saved.starts(with: header) { try install(keySet: Array(saved.dropFirst(header.count))) }

@@ -2,6 +2,7 @@ import CTandemGnuTLS
 import Glibc
 import TandemBroker
 import TandemCoding
+import TandemLibC
 
 /// Reads and writes the small text files that hold keys and certificates.
 package enum KeyFile {
@@ -48,6 +49,11 @@ package enum KeyFile {
         return text
     }
 
+    /// Nil if the file is absent.
+    static func status(of path: String) throws(SecurityError) -> stat? {
+        do { return try FileLookup.status(of: path) } catch { throw SecurityError("\(error)") }
+    }
+
     /// Whether `path` is a pipe or a large file, which only libcurl can read.
     package static func isUnsupported(_ path: String) -> Bool {
         var status = stat()
@@ -85,9 +91,9 @@ package enum KeyFile {
             let cause = SecurityError(errno: errno)
             throw SecurityError("cannot write \(path) (\(cause)): check that its directory exists and is writable")
         }
-        let resolved = realpath(path, nil)
-        defer { free(resolved) }
-        let target = resolved.map { String(cString: $0) } ?? path
+        let target: String
+        do { target = try FileLookup.target(of: path) } catch { throw SecurityError("\(error)") }
+        let old = try status(of: target)
         let temporary = "\(target).\(Crypto.hex(Crypto.randomBytes(4))).tmp"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         try check(descriptor >= 0)
@@ -95,10 +101,8 @@ package enum KeyFile {
             close(descriptor)
             unlink(temporary)
         }
-        var old = stat()
-        let exists = stat(target, &old) == 0
-        if exists { try check(fchown(descriptor, old.st_uid, old.st_gid) == 0) }
-        try check(fchmod(descriptor, exists ? old.st_mode & 0o777 : mode) == 0)
+        if let old { try check(fchown(descriptor, old.st_uid, old.st_gid) == 0) }
+        try check(fchmod(descriptor, (old?.st_mode ?? mode) & 0o777) == 0)
         try check(write(text, to: descriptor) && fsync(descriptor) == 0)
         try check((replacing ? rename(temporary, target) : link(temporary, target)) == 0)
         let directory = open(target.lastIndex(of: "/").map { String(target[...$0]) } ?? ".", O_RDONLY | O_CLOEXEC)

@@ -12,7 +12,7 @@ package struct SecretFile: Sendable {
 
     /// Writes both files. Fails if the secret file exists.
     package func create(_ secret: Secret) throws(SecurityError) {
-        guard access(path, F_OK) != 0 else {
+        guard try KeyFile.status(of: path) == nil else {
             throw SecurityError("\(path) already exists: choose another name, or rotate it with `tandem secret add`")
         }
         try KeyFile.write(secret.text, to: path, mode: 0o600, replacing: false)

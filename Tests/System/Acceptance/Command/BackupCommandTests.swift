@@ -28,7 +28,8 @@ final class BackupCommandTests: SecuredClusterTestCase {
             says: "mode600"
         )
         try shell("tandem backup \(secret) - | tandem restore --check -", says: "2 messages, 0 consumers")
-        try shell("echo text >notes; tandem backup \(secret) notes/.", status: 1, says: "is not a backup")
+        try shell("echo text >notes; tandem backup \(secret) notes", status: 1, says: "is not a backup")
+        try shell("tandem backup \(secret) notes/.", status: 1, says: "Not a directory")
         try shell("tandem backup \(secret) /dev/full", status: 1, says: "No space left")
         try shell("\(send) too-late")
 
