@@ -16,7 +16,8 @@ extension Routes {
         let health = HealthHandler(lifecycle: node.lifecycle) { node.replica.status.readinessChecks(node.relay.probe) }
         let clients = ClientHandler(node: node)
         let status = StatusHandler(node: node, reportedHealth: peers.reportedHealth)
-        return messages(send: clients.send, receive: clients.receive, receiveOne: node.messages.receiveOne) + [
+        let handler = node.messages
+        return messages(of: handler, send: clients.send, receive: clients.receive, receiveOne: handler.receiveOne) + [
             Route(.get, "/conversations", needs: .receive, query: conversationParameters, clients.listConversations),
             Route(.get, "/members", needs: .peerOr(.status), administration.listMembers),
             Route(.post, "/members", needs: .peerOr(.admin), administration.setMember),

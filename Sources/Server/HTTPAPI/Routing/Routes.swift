@@ -8,6 +8,7 @@ package enum Routes {
     static let sendPaths: [String] = ["/messages", "/messages/batch"]
 
     package static func messages(
+        of handler: MessageHandler,
         send: @escaping Route.Handler,
         receive: @escaping Route.Handler,
         receiveOne: @escaping Route.Handler
@@ -28,13 +29,19 @@ package enum Routes {
                     + [
                         "consumer", "via", "after", "since", "before", "order", "limit", "consistency", "min_id",
                         "skip_gaps", "wait", "follow", "positions", "lastEventId", "content", "preview",
-                        Request.tokenParameter,
+                        Request.tokenParameter, "pretty",
                     ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],
-                receive
+                handler.indenting(receive)
             ),
-            Route(.get, "/messages/{id}", needs: .receive, query: ["consistency", "content"], receiveOne),
+            Route(
+                .get,
+                "/messages/{id}",
+                needs: .receive,
+                query: ["consistency", "content", "pretty"],
+                handler.indenting(receiveOne)
+            ),
             // A generated client supports only one type of body for each operation.
             Route(.post, "/messages/batch", needs: .send, query: ["copies"], send),
         ]

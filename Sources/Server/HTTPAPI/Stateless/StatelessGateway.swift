@@ -57,7 +57,7 @@ package final class StatelessGateway: Sendable {
 
     private static func routes(of messages: MessageHandler, engine: any ExternalEngine) -> [Route] {
         let scheduler = EngineScheduler(messages: messages, engine: engine)
-        return Routes.messages { call throws(Problem) in
+        return Routes.messages(of: messages) { call throws(Problem) in
             try UnsupportedFeatures.check(call.query)
             try messages.send(call, scheduler: scheduler)
         } receive: { call throws(Problem) in
