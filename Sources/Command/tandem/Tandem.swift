@@ -140,9 +140,7 @@ struct Tandem: AsyncParsableCommand {
                 message: "Put '\(word)' after the subcommand. \(see)"
             )
         }
-        let nearest = names.map { (name: $0, distance: $0.difference(from: word).count) }
-            .filter { $0.distance < min(4, word.count) }.min { $0.distance < $1.distance }
-        let suggestion = nearest.map { " Did you mean '\($0.name)'?" } ?? ""
+        let suggestion = Suggestion.name(for: word, among: names).map { " Did you mean '\($0)'?" } ?? ""
         throw CommandFailure(status: .usage, message: "Unknown subcommand '\(word)'.\(suggestion) \(see)")
     }
 

@@ -42,6 +42,30 @@ def test_unknown_path_lists_routes_that_exist(node: Node) -> None:
         assert all(node.request("GET", route).ok for route in routes)
 
 
+@pytest.mark.parametrize(
+    ("command", "meant"),
+    [
+        ("start", "serve"),
+        ("statsu", "status"),
+        ("serve --port 1", "--listen"),
+        ("serve --role backup", "--voter"),
+        ("send --sender a", "--from"),
+        ("receive --recipient=b", "--to"),
+        ("status --port 1", "--url"),
+    ],
+)
+def test_unknown_word_names_the_right_one(sandbox: Sandbox, command: str, meant: str) -> None:
+    status, errors = sandbox.attempt(TANDEM, *command.split())
+    assert status == 2 and f"Did you mean '{meant}'?" in errors
+
+
+def test_message_to_an_internal_route_names_the_public_one(node: Node) -> None:
+    message = {"sender": "alice", "recipient": "bob", "content": "hello"}
+    for encoding, status in [("json", 400), ("data", 415)]:
+        response = node.request("POST", "/replicate", **{encoding: message})
+        assert response.status_code == status and "POST /messages" in response.json()["detail"]
+
+
 def test_stale_backup_names_the_node_to_start(sandbox: Sandbox) -> None:
     primary, backup, witness = start_pair(sandbox)
     stale, current = (node.status()["node"]["id"] for node in (backup, primary))

@@ -57,10 +57,8 @@ struct TextArguments {
         word.hasPrefix("--") ? command.options.first { $0.name == Self.name(in: word) } : nil
     }
 
-    /// The most similar option, if it is similar enough.
     private func suggestion(for name: String) -> String? {
-        let distances = command.options.map { (option: $0, distance: $0.name.difference(from: name).count) }
-        return distances.filter { $0.distance < min(4, name.count) }.min { $0.distance < $1.distance }?.option.flag
+        Suggestion.name(for: name, among: command.options.map(\.name)).map { "--\($0)" }
     }
 
     /// The name in `--max-message=1MiB` is `max-message`.

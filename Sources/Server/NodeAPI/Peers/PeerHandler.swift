@@ -12,12 +12,14 @@ struct PeerHandler: Sendable {
     let limit: Duration
     let reportedHealth = ReportedHealth()
 
+    private static let hint = "Only nodes call this endpoint. To send a message, use POST /messages."
+
     func handle(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
         let request = exchange.request
         let isReplicate = request.path == PeerPath.replicate
         let isBinary = isReplicate && request.hasHeader(.contentType, equalTo: CompactMediaType.name)
-        if !isBinary || request.contentCoding != nil { try MediaType.requireJSON(request) }
+        if !isBinary || request.contentCoding != nil { try Self.requireJSON(request) }
         exchange.park(until: limit) {
             Problem(.timedOut, "The node timed out while processing the request.").response(instance: nil, outcome: nil)
         }
@@ -37,10 +39,21 @@ struct PeerHandler: Sendable {
                 ]
                 if isReplicate { headers.append(CompactMediaType.advertisement) }
                 exchange.respond(Response(status: .ok, headers: headers, body: body))
-            case .malformed(let reason): exchange.refuse(Problem(.badRequest, reason))
+            case .malformed(let reason):
+                exchange.refuse(Problem(.badRequest, isReplicate ? "\(Self.hint) Cause: \(reason)" : reason))
             case .foreign(let reason): exchange.refuse(Problem(.foreignPeer, reason))
             case .unavailable(let reason): exchange.refuse(Problem(.peerNotReady, reason))
             }
+        }
+    }
+
+    private static func requireJSON(_ request: Request) throws(Problem) {
+        do throws(Problem) {
+            try MediaType.requireJSON(request)
+        } catch {
+            var problem = error
+            problem.detail = "\(hint) \(error.detail)"
+            throw problem
         }
     }
 
