@@ -24,3 +24,11 @@ def test_library_is_preloaded(sandbox: Sandbox) -> None:
 def test_proxy_exceptions_of_the_caller_remain(sandbox: Sandbox, given: str, expected: str) -> None:
     script = "source 'my sources/deploy/lib.sh' && bypass_proxy_for_loopback && printenv no_proxy"
     assert sandbox.run("env", f"no_proxy={given}", "bash", "-c", script) == expected
+
+
+def test_checkout_with_the_settings_of_windows_changes_no_file(sandbox: Sandbox) -> None:
+    git = ["git", f"--git-dir={ROOT}/.git", "--work-tree=.", "-c", "core.autocrlf=true"]
+    sandbox.run(*git, "checkout-index", "--all")
+    for line in sandbox.run(*git, "ls-files", "--eol").splitlines():
+        stored, checked_out = line.split()[:2]
+        assert stored.removeprefix("i/") == checked_out.removeprefix("w/"), line
