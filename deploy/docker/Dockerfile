@@ -1,12 +1,29 @@
 # Builds Tandem from source. In the repository root, run:
 #   docker build --file deploy/docker/Dockerfile --tag tandem .
 
-FROM docker.io/library/swift:6.3-bookworm AS build
+FROM docker.io/library/swift:6.3-bookworm AS tools
 WORKDIR /src
 COPY deploy/lib.sh deploy/
 # This replaces the base image's libcurl4-openssl-dev, which the scripts would refuse to do.
 RUN apt-get update && apt-get install --yes --no-install-recommends libcurl4-gnutls-dev
-RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" "${packaging_packages[@]}"'
+RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}"'
+
+# Only try.yaml uses this stage. It has the unoptimized build of deploy/run, which needs the toolchain's libraries.
+FROM tools AS trial
+LABEL org.opencontainers.image.description="Tandem for a trial; not optimized"
+COPY . .
+RUN --mount=type=cache,id=tandem-trial,target=/src/.build-run,sharing=locked \
+    echo 'This build is not optimized. To measure speed, use compose.yaml.' && \
+    bash -c 'source deploy/lib.sh && \
+        swift build "${build_settings[@]}" "${quick_settings[@]}" --scratch-path .build-run --product tandem' && \
+    install .build-run/release/tandem /usr/bin/ && install -d -o 10001 -g 10001 -m 750 /var/lib/tandem
+USER 10001:10001
+WORKDIR /var/lib/tandem
+ENV TANDEM_DATA=/var/lib/tandem/data
+ENTRYPOINT ["tandem"]
+
+FROM tools AS build
+RUN bash -c 'source deploy/lib.sh && need_packages "${packaging_packages[@]}"'
 COPY . .
 # The version of the packages. By default, deploy/package chooses one.
 ARG VERSION

@@ -1,9 +1,10 @@
 # Three nodes without TLS or tokens on localhost:12345 to 12347, for trying Tandem. See docs/operate/containers.md.
 #   docker compose --file deploy/docker/try.yaml up --wait
+# The program is not optimized, so that the first start is quick.
 name: tandem-try
 
 x-container: &container
-  image: localhost/tandem
+  image: localhost/tandem-trial
   pull_policy: never
   read_only: true
   cap_drop: [ALL]
@@ -11,6 +12,7 @@ x-container: &container
 
 x-environment: &environment
   TANDEM_VOTER: a=http://127.0.0.1:12345,b=http://127.0.0.1:12346,c=http://127.0.0.1:12347
+  TANDEM_CORS_ORIGIN: ${TANDEM_CORS_ORIGIN:-}
   # For `docker compose exec b tandem ...`.
   TANDEM_URL: http://127.0.0.1:12345,http://127.0.0.1:12346,http://127.0.0.1:12347
 
@@ -30,7 +32,7 @@ services:
   # Holds the network namespace and its ports, so that they outlive any node.
   network:
     <<: *container
-    build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
+    build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: trial }
     entrypoint: [sleep, infinity]
     # As process 1, sleep ignores SIGTERM.
     stop_signal: SIGKILL

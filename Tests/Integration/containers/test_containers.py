@@ -69,9 +69,9 @@ def compose(podman, sandbox, monkeypatch):
 def up(compose, podman, sandbox, monkeypatch):
     """Starts the services of a Compose file, which later commands also use."""
 
-    def start(file):
+    def start(file, **environment):
         monkeypatch.setenv("COMPOSE_FILE", file)
-        process = sandbox.start("docker-compose", "up", "--wait", stdin=subprocess.DEVNULL)
+        process = sandbox.start("docker-compose", "up", "--wait", env=environment, stdin=subprocess.DEVNULL)
 
         def has_finished():
             # Without systemd, podman does not schedule health checks.
@@ -108,7 +108,9 @@ def test_the_readme_and_the_console_work_with_the_trial_cluster(compose, up, san
         return sandbox.run("bash", "-eo", "pipefail", "-c", preamble + script)
 
     start = recipe("Try Tandem", {"$PWD": str(ROOT)}, name="containers")
-    up(re.findall("export COMPOSE_FILE=(.+)", start)[0])
+    up(re.findall("export COMPOSE_FILE=(.+)", start)[0], TANDEM_CORS_ORIGIN="http://localhost:3000")
+    headers = shell("curl --head -H 'Origin: http://localhost:3000' localhost:12347/livez")
+    assert "Access-Control-Allow-Origin: http://localhost:3000" in headers
     alias = recipe("Try Tandem", {}, 1, name="containers")
     readme = (ROOT / "README.md").read_text().replace("kill -9 $(cat data/a.pid)", "docker compose kill a")
     steps = re.findall(r"(?m)^\$ ((?:.*\\\n)*.+)", readme)
