@@ -17,7 +17,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.full-phases && 360 || 90 }}
+    timeout-minutes: ${{ inputs.full-phases && 360 || 180 }}
     container:
       image: swift:6.3-bookworm
       # The system tests mount file systems and create network namespaces.

@@ -33,3 +33,18 @@ jobs:
     uses: ./.github/workflows/ci.yml
     with:
       full-phases: ${{ matrix.phases }}
+
+  # What a new user runs, with the Swift that the README's link installs.
+  latest-swift:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: swift:latest
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - run: deploy/run --detach && deploy/run --stop
+      - run: deploy/test
+      # Unlike the scripts, this uses the default build system.
+      - run: swift test
+        if: ${{ !cancelled() }}
