@@ -5,11 +5,13 @@ import sys
 from pathlib import Path
 
 import alerts
+import contents
 import speed
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES = "deploy/monitoring/alerts.yaml"
 BENCHMARK = "docs/site/benchmark.txt"
+NAVIGATION = "docs/site/mkdocs.yml"
 END = "<!-- End of the generated text. -->"
 
 
@@ -29,7 +31,9 @@ def with_generated_text(page: str, source: str, text: str) -> str:
 def generated_files() -> dict[str, str]:
     alerts_page = "docs/operate/alerts.md"
     performance_page = "docs/reference/performance.md"
+    contents_page = "docs/README.md"
     return {
+        contents_page: with_generated_text(contents_page, NAVIGATION, contents.describe(read(NAVIGATION))),
         alerts_page: with_generated_text(alerts_page, RULES, alerts.describe(read(RULES))),
         performance_page: with_generated_text(performance_page, BENCHMARK, speed.table(read(BENCHMARK))),
         "docs/reference/speed.svg": speed.chart(read(BENCHMARK)),

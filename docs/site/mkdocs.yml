@@ -67,6 +67,7 @@ nav:
       - reference/errors.md
   - Reference:
       - reference/command.md
+      - reference/options.md
       - reference/guarantees.md
       - reference/failures.md
       - reference/limits.md
@@ -112,6 +113,7 @@ extra:
     reference/gateway-behavior.md: 0.4
     reference/guarantees.md: 1.2
     reference/limits.md: 1
+    reference/options.md: 0.3
     reference/upgrade-notes.md: 0.3
     use/sending.md: 1.2
     use/sqs.md: 0.7
