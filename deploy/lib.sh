@@ -38,7 +38,8 @@ bypass_proxy_for_loopback() {
 }
 
 # The same in a terminal and in a pipe: with other settings, everything would be compiled again.
-build_settings=(--no-color-diagnostics)
+# The scripts rely on the native build system's files, such as its single test program. Swift 6.4 defaults to another.
+build_settings=(--no-color-diagnostics --build-system native)
 
 # The build that deploy/run and deploy/test share. The optimizer would take most of its time. It has the run-time checks
 # of a debug build, but the release configuration compiles each module in one job instead of in many batches, and omits
@@ -162,6 +163,16 @@ need_files() {
     need_packages "${missing[@]#*=}"
 }
 
+# Ends the script on a machine that can't build Tandem.
+fail_with_trial() {
+    fail "$1
+To try Tandem in Docker instead, as docs/operate/containers.md describes, run:
+  docker compose --file deploy/docker/try.yaml up --wait"
+}
+
+# Call this first, because the bash of macOS can't run the rest of a script.
+need_linux() { [[ $(uname -s) == Linux ]] || fail_with_trial "Tandem's server builds and runs only on Linux."; }
+
 # Ends the script where no Swift of version 6.3 or newer is found.
 need_swift() {
     local found=none
@@ -170,17 +181,18 @@ need_swift() {
     fi
     [[ $found =~ ^([0-9]+)\.([0-9]+)$ ]] &&
         ((BASH_REMATCH[1] > 6 || (BASH_REMATCH[1] == 6 && BASH_REMATCH[2] >= 3))) && return 0
-    fail "Swift 6.3 or newer is required; found: ${found:-an unknown version}.
+    fail_with_trial "Swift 6.3 or newer is required; found: ${found:-an unknown version}.
 Install it from https://www.swift.org/install/linux/ and check that \`swift --version\` works."
 }
 
 # Prints the toolchain's usr directory. The path of `swift` does not tell, because it can be a proxy such as swiftly's.
 swift_toolchain() { swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p'; }
 
-# Installs or checks everything that a build requires.
+# Installs or checks everything that a build requires. It first checks what apt can't fix, so as not to install in vain.
 need_build_tools() {
-    need_libraries
+    need_recent_libcurl
     need_swift
+    need_libraries
 }
 
 need_libraries() {
@@ -190,18 +202,27 @@ need_libraries() {
     need_recent_libcurl
 }
 
-# Prints the text of the macro $2 of the header $1.
-macro_text() { gcc -E -dM -include "$1" -x c /dev/null | sed -n "s/^#define $2 \"\(.*\)\"$/\1/p"; }
+# Prints the text of the macro $1, from the C source on standard input.
+macro_text() { sed -n "s/^#define $1 \"\(.*\)\"$/\1/p"; }
+
+# Prints the version of libcurl's headers, or else of those that apt would install. Prints nothing if neither is known.
+libcurl_version() {
+    if has_file curl/curlver.h; then
+        gcc -E -dM -include curl/curlver.h -x c /dev/null | macro_text LIBCURL_VERSION
+    elif has_apt; then
+        LC_ALL=C apt-cache policy libcurl4-gnutls-dev | sed -n 's/^ *Candidate: \([0-9.]*\).*/\1/p'
+    fi
+}
 
 # Of all libraries, only libcurl is too old on a supported distribution. The compiler would say so only after minutes.
 need_recent_libcurl() {
     local found required
-    found=$(macro_text curl/curlver.h LIBCURL_VERSION)
-    required=$(macro_text "$root/Sources/System/CCurl/include/CCurl.h" CCURL_VERSION_MIN)
+    found=$(libcurl_version)
+    [[ -n $found ]] || return 0
+    required=$(macro_text CCURL_VERSION_MIN <"$root/Sources/System/CCurl/include/CCurl.h")
     ! say "$required" "$found" | sort --version-sort --check=quiet || return 0
-    fail "libcurl $found is too old: building Tandem requires $required or newer.
-Run Tandem from its archive, which needs no libraries, or build it with a newer libcurl.
-\"Older systems\" in docs/CONTRIBUTING.md has the commands."
+    fail_with_trial "libcurl $found is too old: building Tandem requires $required or newer.
+\"Older systems\" in docs/CONTRIBUTING.md shows how to build with another libcurl."
 }
 
 # Adds tandem-gateway to later builds.

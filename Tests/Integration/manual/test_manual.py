@@ -55,11 +55,12 @@ class Clone:
         self.port = three_free_ports(sandbox)
         self.ports = {str(12345 + offset): str(self.port + offset) for offset in range(3)}
         self.ports["8000"] = str(sandbox.port())
-        for folder in ["deploy", "Sources/Client/Python", "Sources/System/CCurl"]:
+        for folder in ["deploy", "Sources/Client/Python", "Sources/System/CCurl", "Tests/Tools"]:
             shutil.copytree(ROOT / folder, self.directory / folder)
         sandbox.write("deploy/run", self.with_own_ports((ROOT / "deploy/run").read_text()))
-        for folder in ["bin", ".build-run/release"]:
+        for folder in ["bin", ".build-run/release", "Tests/Released"]:
             (self.directory / folder).mkdir(parents=True)
+        shutil.copy(ROOT / "Tests/Released/releases.txt", self.directory / "Tests/Released")
         (self.directory / ".build-run/release/tandem").symlink_to(TANDEM)
         sandbox.write("bin/swift", f'#!/bin/sh\n[ "$1" = build ] || exec {shutil.which("swift")} "$@"\n').chmod(0o755)
         self.environment = {
@@ -127,7 +128,67 @@ def test_run_names_an_old_libcurl_before_it_builds(clone: Clone) -> None:
     process = clone.sandbox.start("deploy/run", env=environment, stdout=PIPE, stderr=PIPE)
     output, errors = process.communicate(timeout=TIMEOUT)
     assert process.returncode == 1 and "Building" not in output
-    assert_in_order(errors, ["libcurl 7.81.0 is too old", "7.87.0 or newer", "archive"])
+    assert_in_order(errors, ["libcurl 7.81.0 is too old", "7.87.0 or newer", "try.yaml"])
+
+
+@pytest.mark.parametrize("script", ["deploy/run", "deploy/test"])
+@pytest.mark.parametrize(
+    ("program", "output", "reason"),
+    [
+        ("uname", "Darwin", "only on Linux"),
+        ("apt-cache", "  Candidate: 7.81.0-1ubuntu1.20", "libcurl 7.81.0 is too old"),
+        ("swift", "Swift version 5.10", "Swift 6.3 or newer"),
+    ],
+)
+def test_unfit_system_gets_the_trial_before_any_package(clone: Clone, script, program, output, reason) -> None:
+    without_packages = {"gcc": "false", "dpkg-query": "false", "apt-cache": "true"}
+    installers = {"sudo": "touch installed", "apt-get": "touch installed"}
+    for name, body in (without_packages | installers | {program: f"echo '{output}'"}).items():
+        clone.sandbox.write(f"bin/{name}", f"#!/bin/sh\n{body}\n").chmod(0o755)
+    status, errors = clone.sandbox.attempt(script, env=clone.environment)
+    assert status == 1 and not (clone.directory / "installed").exists()
+    assert_in_order(errors, [reason, "docker compose --file deploy/docker/try.yaml up"])
+
+
+@pytest.mark.parametrize("script", ["deploy/run", "deploy/test"])
+def test_scripts_choose_the_native_build_system(clone: Clone, script: str) -> None:
+    swift = '#!/bin/sh\necho Swift version 6.4\necho "$@" >arguments\n[ "$1" != build ]\n'
+    clone.sandbox.write("bin/swift", swift)
+    clone.sandbox.attempt(script, env=clone.environment)
+    assert "--build-system native" in (clone.directory / "arguments").read_text()
+
+
+def test_counters_of_the_simulator_stay_in_the_log(clone: Clone) -> None:
+    simulate = shlex.quote(str(Path(TANDEM).with_name("simulate")))
+    # The report has the same lines without a seed.
+    clone.sandbox.write(".build-run/release/simulate", f'#!/bin/sh\nexec {simulate} "$@" --seeds 0\n').chmod(0o755)
+    output = clone.run(["deploy/test seeds"])
+    assert "\n0 seeds, 0 violations\n" in output and "RPCs" not in output
+    assert "RPCs: 0 lost" in (clone.directory / ".build-test/test-output/simulate_few.log").read_text()
+
+
+def test_run_allows_origins_after_the_restart_that_it_advises(clone: Clone) -> None:
+    command = "deploy/run --detach --cors-origin http://localhost:3000 --cors-origin http://app.test"
+    output = clone.run(["deploy/run --nodes 1 --detach", command])
+    [advice] = re.findall(r"need a restart for --cors-origin: a\n(.+)", output)
+    assert "need a restart" not in clone.run([advice, command])
+    url = f"http://127.0.0.1:{clone.port}/messages?sender=alice&recipient=bob"
+    for origin, status in [("http://localhost:3000", 201), ("http://app.test", 201), ("http://other.test", 403)]:
+        assert requests.post(url, "hello", headers={"Origin": origin}, timeout=TIMEOUT).status_code == status
+
+
+def test_run_names_the_current_primary(clone: Clone) -> None:
+    clone.environment["TANDEM_ELECTION_TIMEOUT"] = "3s"
+    clone.run(["deploy/run --detach", ".build-run/release/tandem transfer b"])
+    assert re.findall(r"(\w)\.pid\) +# kill the primary", clone.run(["deploy/run --detach"])) == ["b"]
+
+
+def test_page_of_options_matches_the_help(sandbox: Sandbox) -> None:
+    page = (ROOT / "docs/reference/options.md").read_text()
+    current = sandbox.run("python3", ROOT / "docs/site/options.py", TANDEM)
+    assert page.strip() == current, f"Run: deploy/site options {TANDEM}"
+    options = re.findall(r"(?m)^  (--[a-z-]+)", sandbox.run(TANDEM, "serve", "--help"))
+    assert [*re.findall(r"(?m)^\| `(--[a-z-]+)", page), "--version"] == options
 
 
 def test_installed_python_package_runs_a_task(clone: Clone) -> None:
