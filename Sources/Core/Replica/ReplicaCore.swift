@@ -104,10 +104,10 @@ package final class ReplicaCore: ReplicaComponent {
     }
 
     /// Skips the first election timeout if no other primary can exist: this node has just bootstrapped the cluster, or
-    /// is its only voter.
+    /// is its only member. A sole voter waits, so that it first hears from a learner that was promoted in its absence.
     package func start(in cluster: FormedCluster) {
-        let isSoleVoter = context.node.membership.voters.map(\.identity) == [context.identity]
-        if cluster.campaignsAtOnce || isSoleVoter { context.step(.campaign) }
+        let isSoleMember = context.node.membership.members.map(\.identity) == [context.identity]
+        if cluster.campaignsAtOnce || isSoleMember { context.step(.campaign) }
     }
 
     /// Whether this node has yet to apply entries that its primary committed a while ago.

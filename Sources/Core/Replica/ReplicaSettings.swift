@@ -69,7 +69,7 @@ package struct ReplicaSettings: Sendable {
         package var bootstrapRetry = Duration.milliseconds(100)
         package var joinRetry = Duration.milliseconds(500)
         package var memberCheck = Duration.milliseconds(200)
-        /// How long peers may report a duplicate process of this node before this process exits.
+        /// The minimum time for which peers must report a duplicate process of this node before this process exits.
         package var duplicateProcessMax = Duration.seconds(2)
         /// How many IDs a promotion skips, instead of following the clock. The simulator stores every index.
         package var skippedIDs: Int?

@@ -61,6 +61,20 @@ final class ReachabilityTests: XCTestCase {
         XCTAssertTrue(reachability.isGone("a", now: at(21)))
     }
 
+    /// Otherwise the peer's next process would be rejected as a duplicate.
+    func testForgettingARefusalDoesNotReviveTheProcessThatEnded() {
+        let ways: [(Reachability) -> Void] = [{ $0.recordLeaderLost("b") }, { $0.recordNotReady("a") }]
+        for forget in ways {
+            let reachability = Reachability()
+            reachability.recordContact("a", now: at(0))
+            forget(reachability)
+            XCTAssertTrue(reachability.isAlive("a", within: .seconds(1), now: at(5)), "it has refused nothing")
+            reachability.recordRefused("a", now: at(10))
+            forget(reachability)
+            XCTAssertFalse(reachability.isAlive("a", within: .seconds(1), now: at(20)))
+        }
+    }
+
     func testPeerCountsAsHavingDiskSpaceOnlyIfRecentlyHeardFromAndNotFull() {
         let reachability = Reachability()
         XCTAssertFalse(reachability.hasSpace("b", for: 10, heardWithin: .seconds(1), now: at(0)))

@@ -59,7 +59,7 @@ struct TestReplica {
     var wallOffset: Int64 = 0
 
     /// - Parameters:
-    ///   - members: the first one is this node. A member named `w` is a witness, and all others are voters.
+    ///   - members: the first one is this node. `w` is a witness, `learner` is a learner, and all others are voters.
     ///   - hasMessage: whether the log initially contains a message.
     ///   - segmentBytes: the size of the log's segments; nil for the default.
     init(
@@ -75,7 +75,7 @@ struct TestReplica {
     ) throws {
         let voters = members.enumerated().map { number, id in
             let incarnation = Incarnation(UInt64(number) + 1)
-            let kind: Membership.Member.Kind = id == "w" ? .witness : .voter
+            let kind: Membership.Member.Kind = ["w": .witness, "learner": .learner][id.rawValue] ?? .voter
             return Membership.Member(id: id, kind: kind, incarnation: incarnation, url: "http://\(id)")
         }
         var storage = StorageSettings(preparesInBackground: false)

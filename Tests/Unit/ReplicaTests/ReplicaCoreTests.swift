@@ -39,6 +39,36 @@ final class ReplicaCoreTests: XCTestCase {
         XCTAssertEqual(replica.core.applier.broker.messageCount, 1)
     }
 
+    /// An operator may have promoted the learner while the voter was down.
+    func testSoleVoterSkipsItsElectionTimeoutOnlyWithoutALearner() throws {
+        for members: [NodeID] in [["a"], ["a", "learner"]] {
+            var replica = try TestReplica(members)
+            replica.core.start(in: FormedCluster(cluster: TestReplica.cluster, campaignsAtOnce: false, isNew: false))
+            replica.turn()
+            try replica.writeAll()
+            XCTAssertEqual(replica.core.node.role, members.count == 1 ? .leader : .follower)
+            replica.turn(after: .seconds(1))
+            try replica.writeAll()
+            XCTAssertEqual(replica.core.node.role, .leader)
+        }
+    }
+
+    /// A peer takes a restarted node for a duplicate until the former process has been silent for an election timeout.
+    func testNodeExitsAsADuplicateOnlyAfterTwoElectionTimeouts() throws {
+        var raft = RaftSettings()
+        raft.electionTimeout = .seconds(5)
+        raft.degradeAfter = .seconds(20)
+        var replica = try TestReplica(["a", "b", "c"], raft: raft)
+        replica.turn(after: .seconds(11))
+        let preVote = try XCTUnwrap(replica.shell.sent.first { $0.receiver == TestReplica.peer })
+        let report = ReplicaInput.rpcCompletion(RPCCompletion(of: preVote, .duplicateProcess(by: TestReplica.peer)))
+        replica.turn(report)
+        replica.turn(after: .seconds(9), report)
+        XCTAssertNil(replica.core.context.failure)
+        replica.turn(after: .seconds(3), report)
+        XCTAssertNotNil(replica.core.context.failure)
+    }
+
     func testShutdownDoesNotRejectAProposedChange() throws {
         var replica = try TestReplica(["a"])
         replica.core.context.step(.campaign)

@@ -195,14 +195,16 @@ package final class RPCSender: ReplicaComponent {
         )
     }
 
-    /// Fails the replica if peers keep reporting a duplicate process. After an ordinary restart, such reports soon
-    /// stop.
+    /// Fails the replica if peers keep reporting a duplicate process. After an ordinary restart, such reports stop
+    /// once the former process has been silent for an election timeout and an idle pause.
     private func recordDuplicateProcess(_ peer: NodeID) {
         guard let since = duplicateSince else {
             duplicateSince = now
             return
         }
-        guard now >= since + settings.tuning.duplicateProcessMax, context.failure == nil else { return }
+        let afterRestartMax = settings.raft.electionTimeout * 2 + settings.raft.idleHeartbeatInterval
+        let limit = max(settings.tuning.duplicateProcessMax, afterRestartMax)
+        guard now >= since + limit, context.failure == nil else { return }
         context.fail(
             "node \(context.identity.id) is already running elsewhere, with the same data or a copy of it, according "
                 + "to \(peer). Stop one of the two processes. A copy can't become a new node: to add one, start it "

@@ -23,7 +23,14 @@ package final class Reachability {
     /// Forgets refused connections, except those to the lost leader. A follower contacts only its leader, so its
     /// information about other peers is stale.
     func recordLeaderLost(_ leader: NodeID?) {
-        for (peer, _) in refusedAt where peer != leader { refusedAt[peer] = nil }
+        for (peer, _) in refusedAt where peer != leader { forgetRefusal(by: peer) }
+    }
+
+    /// Also forgets the last contact, because it was with a process that has ended.
+    private func forgetRefusal(by peer: NodeID) {
+        guard refusedAt[peer] != nil else { return }
+        refusedAt[peer] = nil
+        heardAt[peer] = nil
     }
 
     func recordUnanswered(_ peer: NodeID, now: Instant) {
@@ -34,7 +41,7 @@ package final class Reachability {
 
     /// Records that the peer is running, and may vote soon.
     func recordNotReady(_ peer: NodeID) {
-        refusedAt[peer] = nil
+        forgetRefusal(by: peer)
         silence[peer] = nil
     }
 
