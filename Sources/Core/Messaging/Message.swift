@@ -1,7 +1,7 @@
 /// A message as the cluster stores it.
 public struct Message: Hashable, Codable, Identifiable, Sendable {
-    /// The message's index in the replicated log. Ids increase in message order. Gaps are normal, and an id is reused
-    /// only after a forced promotion or a restore.
+    /// The message's index in the replicated log. Ids increase in message order. Gaps are normal, and large after
+    /// a restore or a forced promotion, which skip the ids of lost messages.
     public let id: UInt64
     /// The sender's name: 1 to 256 bytes, no control characters.
     public let sender: String

@@ -45,7 +45,7 @@ extension Problem {
         case .tooSoon:
             self.init(
                 .promotionTooSoon,
-                "The cluster may still elect a primary. Retry in a second."
+                "The cluster may still elect a primary. Retry in a few seconds."
             )
         case .otherEpoch(let number):
             self.init(.otherEpoch, "The cluster is in epoch \(number). Check /status.", Members(field: "epoch"))

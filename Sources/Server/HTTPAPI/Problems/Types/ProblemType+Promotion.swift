@@ -55,6 +55,6 @@ extension ProblemType {
         .serviceUnavailable,
         "Too soon to promote",
         means: "This node started or heard from a primary very recently, so an election may still succeed.",
-        remedy: "Nothing changed. Wait a second, and retry if there is still no primary."
+        remedy: "Nothing changed. Wait a few seconds, and retry if there is still no primary."
     )
 }

@@ -81,10 +81,11 @@ extension ProblemType {
         "no-longer-kept",
         .gone,
         "The message is no longer kept",
-        means: "The message expired or was removed by retention (`GET /retention`). For a list, messages "
-            + "between `after` and `firstId` were deleted. If `after` is beyond the end of the log, the cluster has "
-            + "lost messages and will reuse their ids.",
-        remedy: "Set `after` to `firstId` minus 1, or omit it. To avoid gaps, read more often or increase retention."
+        means: "The message expired, was deleted, was removed by retention (`GET /retention`), or was lost in a "
+            + "restore, a salvage or a forced promotion. For a list, messages between `after` and `firstId` are gone. "
+            + "If `after` is beyond the end of the log, that message was lost, or belongs to another cluster.",
+        remedy: "Set `after` to `firstId` minus 1, or omit it. If retention caused the gap, read more often or keep "
+            + "messages longer."
     )
 
     static let noSuchProblem = ProblemType(
