@@ -20,7 +20,13 @@ static const long NAME_SECONDS_MAX = 1;
 
 bool ccurl_is_supported(void) { return curl_version_info(CURLVERSION_NOW)->version_num >= CCURL_VERSION_MIN_NUMBER; }
 
-bool ccurl_initialize(void) { return ccurl_is_supported() && curl_global_init(CURL_GLOBAL_ALL) == CURLE_OK; }
+/* False with libcurl 8.7.x, whose CURLINFO_REQUEST_SIZE can stay 0 although a request was sent. */
+static bool counts_sent_bytes;
+
+bool ccurl_initialize(void) {
+  counts_sent_bytes = (curl_version_info(CURLVERSION_NOW)->version_num >> 8) != 0x0807;
+  return ccurl_is_supported() && curl_global_init(CURL_GLOBAL_ALL) == CURLE_OK;
+}
 
 void ccurl_set_common_options(CURL *easy) {
   /* Threads and SIGALRM do not mix. */
@@ -84,6 +90,11 @@ static long request_bytes_sent(CURL *easy) {
   return sent;
 }
 
+/* Without a count, any attempt that had a connection may have reached the server. */
+static bool may_have_sent_more(CURL *easy, long bytes) {
+  return !counts_sent_bytes || request_bytes_sent(easy) > bytes;
+}
+
 /* CURLOPT_PREREQFUNCTION. If a reused connection closes before the response begins, libcurl resends the request on
    another one, whatever its method. The server may have acted on the first copy, so this allows the retry only if the
    request is repeatable or nothing was sent. */
@@ -92,15 +103,14 @@ static int request_begins(void *transfer_pointer, char *remote, char *local, int
   struct ccurl_transfer *transfer = transfer_pointer;
   long redirects = 0;
   curl_easy_getinfo(transfer->easy, CURLINFO_REDIRECT_COUNT, &redirects);
-  long sent = request_bytes_sent(transfer->easy);
-  bool repeats = transfer->attempts > redirects && sent > transfer->sent_before_attempt;
+  bool repeats = transfer->attempts > redirects && may_have_sent_more(transfer->easy, transfer->sent_before_attempt);
   if (repeats && !transfer->repeatable) {
     transfer->repetition_refused = true;
     return CURL_PREREQFUNC_ABORT;
   }
   if (repeats) transfer->was_resent = true;
   transfer->attempts = redirects + 1;
-  transfer->sent_before_attempt = sent;
+  transfer->sent_before_attempt = request_bytes_sent(transfer->easy);
   transfer->callbacks.will_send(transfer->owner);
   return CURL_PREREQFUNC_OK;
 }
@@ -242,7 +252,7 @@ void ccurl_transfer_resume(ccurl_transfer *transfer) { curl_easy_pause(transfer-
 
 /* Bytes before the first attempt belong to a proxy's CONNECT. */
 static bool has_sent(const struct ccurl_transfer *transfer) {
-  return transfer->attempts > 0 && request_bytes_sent(transfer->easy) > 0;
+  return transfer->attempts > 0 && may_have_sent_more(transfer->easy, 0);
 }
 
 bool ccurl_transfer_has_sent(ccurl_transfer *transfer) { return has_sent(transfer); }
