@@ -67,12 +67,13 @@ extension Send {
                 stored = try await send(part.map(\.message), key: first.key, with: client)
             } catch {
                 if batch.splits(after: error) { continue }
-                // Skip saved messages that have expired since, according to the cluster's clock.
-                if json, expires == nil, error.problem?.field == "expires",
-                    error.problem?.detail?.contains("in the past") == true
-                {
+                // Skip a saved message that has expired since, according to the cluster's clock. A batch that was not
+                // split is in doubt, and may have live messages too.
+                let hasExpired =
+                    error.problem?.field == "expires" && error.problem?.detail?.contains("in the past") == true
+                if hasExpired, part.count == 1, json, expires == nil {
                     expired += 1
-                    batch.drop(part.count)
+                    batch.drop(1)
                     continue
                 }
                 var failure = failure(error, sending: first.message, count: part.count)

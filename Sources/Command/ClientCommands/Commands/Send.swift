@@ -18,8 +18,9 @@ struct Send: AsyncParsableCommand {
               tandem send --json <messages.jsonl
 
             Each id is printed once the message is committed. Lines are sent in order, in batches. Automatic retries \
-            use idempotency keys, so they never create duplicates. Exit status 75: nothing was stored. Exit status 3: \
-            only some lines were stored, or the outcome is unknown; standard error explains how to check.
+            use idempotency keys, so they never create duplicates. Exit status 75: nothing was stored. Exit status 1: \
+            a line was rejected, but other lines may be stored. Exit status 3: the cluster became unavailable after \
+            some lines, or the outcome is unknown. Standard error names the lines.
             """
     )
 

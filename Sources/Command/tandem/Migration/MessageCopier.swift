@@ -45,7 +45,9 @@ struct MessageCopier: Sendable {
                 for (index, id) in zip(part, try await store(part.map { messages[$0] })) { ids[index] = id }
                 rest = rest.dropFirst(part.count)
             } catch {
-                guard error.problem?.field == "expires", let position = error.problem?.position,
+                // The rest of a batch in doubt may be stored already, and another request would have a new key.
+                let isBatchInDoubt = error.code == .outcomeUnknown && part.count > 1
+                guard !isBatchInDoubt, error.problem?.field == "expires", let position = error.problem?.position,
                     (1...part.count).contains(position)
                 else { throw error }
                 rest.remove(at: rest.startIndex + position - 1)
