@@ -4,7 +4,7 @@ package import HTTPTypes
 extension HTTPField.Name {
     static let accelBuffering = name("X-Accel-Buffering")
     package static let amzTarget = name("X-Amz-Target")
-    static let cluster = name("Tandem-Cluster")
+    package static let cluster = name("Tandem-Cluster")
     package static let consistency = name("Consistency")
     package static let durability = name("Durability")
     package static let forwardedBy = name("Tandem-Forwarded")

@@ -107,6 +107,22 @@ final class ForwardingTests: XCTestCase {
         XCTAssertEqual(Set(backup.read(\.refusals)), ["a"])
     }
 
+    func testOnlyAPrimaryOfTheSameClusterServesForwardedRequests() async throws {
+        let own = ClusterID(high: 1, low: 2)
+        backup.update { $0.status.clusterID = own }
+        primary.update { $0.status.clusterID = ClusterID(high: 3, low: 4) }
+        pointBackup(at: primaryURL, times: 10_000)
+        let write = try await send()
+        let read = try await client.send(HTTPClientRequest(url: "\(backupURL)/messages", timeout: .seconds(10)))
+        XCTAssertEqual([write.status, read.status], [.serviceUnavailable, .serviceUnavailable])
+        XCTAssertEqual(primary.read(\.proposals).count, 0)
+
+        primary.update { $0.status.clusterID = own }
+        let accepted = try await send()
+        XCTAssertEqual(accepted.status, .created)
+        XCTAssertNil(accepted.headers[.cluster], "the client may be anonymous")
+    }
+
     func testNodesThatForwardToEachOtherDoNotLoop() async throws {
         pointBackup(at: primaryURL, times: 10_000)
         primary.update { [backupURL] in

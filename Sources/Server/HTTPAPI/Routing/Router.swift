@@ -109,7 +109,7 @@ package struct Router: Sendable {
         var exchange = exchange
         if found?.routes.first?.audience != .peers {
             try hosts.check(request)
-            if !caller.isAnonymous { exchange = try clusters.check(exchange) }
+            exchange = try clusters.check(exchange, isAnonymous: caller.isAnonymous)
         }
         if route == nil, let problem = unsupported?(request) { throw problem }
         guard let (candidates, pathValues) = found else {

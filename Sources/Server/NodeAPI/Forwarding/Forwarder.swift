@@ -30,6 +30,8 @@ struct Forwarder: Sendable {
     let configuration: APIConfiguration
     /// This node's name.
     let node: NodeID
+    /// Each request names this cluster, because the primary's address may have passed to a node of another one.
+    let cluster: @Sendable () -> ClusterID?
     let sender: any RequestSending
     /// A separate client for long polls and streams, so that they can't use up the connections of other requests.
     let waitingSender: any RequestSending
@@ -101,12 +103,13 @@ struct Forwarder: Sendable {
     /// Response headers that are not relayed: hop-by-hop headers (RFC 9110 §7.6.1), and those that this node's server
     /// sets itself.
     private static let ownResponseHeaders: Set<HTTPField.Name> = Set(
-        [.connection, .contentLength, .date, .server, .te, .trailer, .transferEncoding, .upgrade]
+        [.cluster, .connection, .contentLength, .date, .server, .te, .trailer, .transferEncoding, .upgrade]
             + ["Keep-Alive", "Proxy-Connection"].compactMap { HTTPField.Name($0) }
     )
 
     private func headers(of request: Request) -> HTTPFields {
         var headers: HTTPFields = [.forwardedBy: node.rawValue]
+        headers[.cluster] = cluster()?.description
         headers[.authorization] = request.authorization
         if request.path == "/" {
             for name in [HTTPField.Name.adapterOperation, .adapterOrigin, .adapterTrace] {

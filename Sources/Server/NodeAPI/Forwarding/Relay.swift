@@ -23,8 +23,13 @@ struct Relay: Sendable {
     ) {
         self.configuration = configuration
         self.replica = replica
-        let node = replica.status.nodeID
-        forwarder = Forwarder(configuration: configuration, node: node, sender: sender, waitingSender: waitingSender)
+        forwarder = Forwarder(
+            configuration: configuration,
+            node: replica.status.nodeID,
+            cluster: { replica.status.clusterID },
+            sender: sender,
+            waitingSender: waitingSender
+        )
         forwardingTracker = ForwardingTracker(replica: replica)
         probe = PrimaryProbe(sender: sender, timeout: configuration.requestTimeout)
     }
@@ -170,8 +175,10 @@ extension Response {
         status == .methodNotAllowed || status == .notFound && Problem(self)?.type == .noSuchPath
     }
 
-    /// Whether the responding node is not the primary. A 421 can also have other causes.
+    /// Whether the responding node is not this cluster's primary. A 421 can also have other causes.
     fileprivate var saysNotPrimary: Bool {
-        status == .misdirectedRequest && String(decoding: body, as: UTF8.self).contains(ProblemType.notPrimary.path)
+        guard status == .misdirectedRequest else { return false }
+        let text = String(decoding: body, as: UTF8.self)
+        return text.contains(ProblemType.notPrimary.path) || text.contains(ProblemType.anotherCluster.path)
     }
 }

@@ -90,6 +90,17 @@ final class AuthorizationTests: SecuredTestCase {
         XCTAssertTrue(try get("/", staff(.status)).text.contains("primary"))
     }
 
+    func testForwardedHookEventIsCheckedWithoutRevealingTheClusterID() throws {
+        let cluster = ClusterID(high: 1, low: 2)
+        replica.update { $0.status.clusterID = cluster }
+        for expected in ["other", "?", cluster.description] {
+            let event = try post("/hooks/h", [.forwardedBy: "b", .cluster: expected])
+            XCTAssertEqual(event.outcome == "another-cluster", expected == "other", event.text)
+            XCTAssertFalse(event.text.contains(cluster.description), event.text)
+            XCTAssertNil(try XCTUnwrap(event.response).headers[.cluster])
+        }
+    }
+
     func testRejectionSentBeforeTheBodyIsReadHasCORSHeadersAndAppearsInMetrics() throws {
         configuration.corsOrigins = ["https://a.example", "https://b.example"]
         let headers: HTTPFields = [.origin: "https://b.example"]

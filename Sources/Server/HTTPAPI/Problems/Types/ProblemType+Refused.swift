@@ -80,7 +80,7 @@ extension ProblemType {
         remedy: "Use the node's IP address or advertised name, or allow the name with `--host`."
     )
 
-    static let anotherCluster = ProblemType(
+    package static let anotherCluster = ProblemType(
         "another-cluster",
         .misdirectedRequest,
         "The node belongs to another cluster",
