@@ -121,6 +121,22 @@ final class WorkerTests: TandemClientTestCase {
         XCTAssertEqual(events.all, ["started"])
     }
 
+    func testNegativeDelayIsReportedAsZero() async throws {
+        let node = try node { [requests] _, request in
+            if request.line.contains("/lease") { return Self.delivery("L1") }
+            let body = String(decoding: request.body, as: UTF8.self)
+            if let delay = body.firstMatch(of: #/"delay":"(.*?)"/#) { requests.add(String(delay.1)) }
+            return .respond("204 No Content")
+        }
+        let jobs = client(node.url).consumer("jobs")
+        let deliveries = try await jobs.lease()
+        for delay: Duration in [.seconds(-5), .seconds(5)] {
+            try await jobs.release(deliveries, delay: delay)
+            try await jobs.nack(deliveries, delay: delay)
+        }
+        XCTAssertEqual(requests.all, ["0s", "0s", "5s", "5s"])
+    }
+
     func testFinishedJobIsAcknowledgedWithItsNewLeaseInsteadOfRunningAgain() async throws {
         let worker = try startWorker { [requests] request, count in
             switch (request, count) {

@@ -225,7 +225,7 @@ public struct TandemConsumer: Sendable {
     ///   `not-supported-yet` if the cluster has not been upgraded to version 0.3.0.
     public func release(_ deliveries: [Delivery], delay: Duration? = nil) async throws(TandemError) {
         guard !deliveries.isEmpty else { return }
-        let body = Body(leases: deliveries.map(\.lease), delay: delay?.shortForm)
+        let body = Body(leases: deliveries.map(\.lease), delay: delay?.delayText)
         _ = try await client.perform(write(.post, "/release", body))
     }
 
@@ -250,7 +250,7 @@ public struct TandemConsumer: Sendable {
         guard !deliveries.isEmpty else { return }
         // Truncate the reason, because version 0.2.0 rejects a longer one.
         let reason = reason?.truncatedInTheMiddle(toBytes: 256)
-        var body = Body(leases: deliveries.map(\.lease), delay: delay?.shortForm, reason: reason, dead: dead)
+        var body = Body(leases: deliveries.map(\.lease), delay: delay?.delayText, reason: reason, dead: dead)
         body.detail = detail?.truncatedInTheMiddle(toBytes: Failure.detailBytesMax)
         do throws(TandemError) {
             _ = try await client.perform(write(.post, "/nack", body))
@@ -362,4 +362,9 @@ extension TandemConsumer {
         call.useKey(key)
         return try await client.result(of: call)
     }
+}
+
+extension Duration {
+    /// A computed delay may already be over, and the cluster rejects a negative one.
+    fileprivate var delayText: String { max(self, .zero).shortForm }
 }
