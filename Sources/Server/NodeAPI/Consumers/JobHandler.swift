@@ -19,18 +19,8 @@ struct JobHandler: RouteHandler {
 
     func cancel(_ call: RoutedRequest) throws(Problem) {
         switch try messages.cancelRequest(in: call) {
-        case .ids(let ids, let reason): try cancel(ids, reason: reason, call)
+        case .ids(let ids, let reason): try node.perform(onJobs: ids, for: call) { .cancel(ids: $0, reason: reason) }
         case .search(let fields): try cancel(FailureSelection(fields, states: [.leased, .waiting]), call)
-        }
-    }
-
-    private func cancel(_ ids: [UInt64], reason: String?, _ call: RoutedRequest) throws(Problem) {
-        let name = try call.consumerName()
-        try node.serve(call) { step in
-            let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
-            let operation = TypedOperation.cancel(ids: current, reason: reason)
-            let done = try await step.commit(operation.on(name, visible: call.caller.visibleFilters))
-            return .object { $0.add("count", done.value) }.stored(copies: done.copies)
         }
     }
 
@@ -111,6 +101,22 @@ struct JobHandler: RouteHandler {
             if waiting > 0 { return JobObstacle(.rate) }
         }
         return JobObstacle(consumer.counts.leased > 0 || consumer.settings.push != nil ? .turn : .worker)
+    }
+}
+
+extension NodeContext {
+    /// Performs an operation on open jobs, and responds with its count. An id may be the one that a job's sender got.
+    func perform(
+        onJobs ids: [UInt64],
+        for call: RoutedRequest,
+        _ operation: @escaping @Sendable ([UInt64]) -> TypedOperation<Int>
+    ) throws(Problem) {
+        let name = try call.consumerName()
+        try serve(call) { step in
+            let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
+            let done = try await step.commit(operation(current).on(name, visible: call.caller.visibleFilters))
+            return .object { $0.add("count", done.value) }.stored(copies: done.copies)
+        }
     }
 }
 

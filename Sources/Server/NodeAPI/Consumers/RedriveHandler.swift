@@ -12,8 +12,11 @@ struct RedriveHandler: RouteHandler {
     func redrive(_ call: RoutedRequest) throws(Problem) {
         let body = try RedriveRequest(messages.fields(of: call, RedriveRequest.names, example: nil))
         let (ids, selection, discard, isMoved) = (body.ids, body.selection, body.discard, body.isMoved)
+        if let ids, !isMoved {
+            return try node.perform(onJobs: ids, for: call) { .redrive(ids: $0, discard: discard) }
+        }
         guard isMoved || !selection.selectsAll || selection.state == .waiting else {
-            return try node.perform(.redrive(ids: ids, discard: discard), for: call) { count in
+            return try node.perform(.redrive(ids: nil, discard: discard), for: call) { count in
                 .object { $0.add("count", count) }
             }
         }

@@ -35,6 +35,21 @@ final class ConsumerCommandTests: CommandTestCase {
         )
     }
 
+    func testRedriveAcceptsTheIDThatTheSenderOfADelayedJobGot() throws {
+        try expect(
+            #"""
+            id=$(send --deliver 1s later)
+            until [[ $(t receive --to $PARTY) ]]; do (( SECONDS < 60 )); sleep 0.1; done
+            t work $PARTY --until-empty -- false
+            t queue redrive $PARTY $id
+            t work $PARTY --until-empty -- sh -c 'cat; echo; false'
+            t queue redrive $PARTY $id --discard
+            t queue redrive $PARTY $id
+            """#,
+            prints: ["1", "later", "later", "1", "0"]
+        )
+    }
+
     func testQueueCreateMakesASafeQueueAndNeverChangesAConsumer() throws {
         try expect(
             #"""
