@@ -64,6 +64,7 @@ extension AdministrationHandler {
             case .change(let change, let member, let isLast):
                 let outcome = try await awaiting { replica.changeMembership(change, completion: $0) }
                 switch outcome {
+                case .notAccepted(.noQuorum): throw Problem(noQuorumToChange: member.id, among: replica.status.members)
                 case .notAccepted(let reason): throw reason
                 case .refused(let refusal): return Problem(refusal).response(to: step.request)
                 case .changed:

@@ -1,7 +1,21 @@
 import TandemHTTPAPI
+import TandemNode
 import TandemRaft
+import TandemReplica
 
 extension Problem {
+    /// Names the unreachable voters if the cluster has a majority, which only the change would cost it.
+    init(noQuorumToChange changed: NodeID, among members: [ReplicaStatus.Member]) {
+        self.init(NotAccepted.noQuorum)
+        let voters = members.filter { $0.kind != .learner }
+        let hasMajority = voters.count { $0.reachable == true } > voters.count / 2
+        let missing = voters.filter { $0.reachable == false && $0.id != changed }.map(\.id.rawValue)
+        guard hasMajority, !missing.isEmpty else { return }
+        detail =
+            "Too few voters would be available after this change, because the primary can't reach "
+            + "\(missing.joined(separator: " or ")). Start or remove each unreachable voter first."
+    }
+
     /// The problem for a refused membership change.
     init(_ refusal: MembershipChange.Refusal) {
         switch refusal {

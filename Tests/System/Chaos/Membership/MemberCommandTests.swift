@@ -54,6 +54,23 @@ final class MemberCommandTests: ChaosTestCase {
         try await assertLists(all.joined())
     }
 
+    func testAChangeThatNeedsAStoppedVoterNamesIt() async throws {
+        let cluster = try await startCluster(nodes: 3, flags: Self.steady)
+        try await cluster.makePrimary("a")
+        try await cluster.kill("c")
+        _ = try await cluster.client().send(from: "a", to: "b", content: "the cluster has a majority")
+        try await cluster.waitUntil("a") { $0.members.map(\.reachable) == [true, true, false] }
+        let members = cluster.url(of: "a") + "/members"
+        for change in [["-X", "DELETE", members + "/b"], [members, "-d", #"{"id":"b","kind":"learner"}"#]] {
+            let reply = try Shell.result(of: ["curl", "-s", "--max-time", "30"] + change).output
+            for part in [#""status":503"#, "/problems/no-quorum", "can't reach c."] {
+                XCTAssertTrue(reply.contains(part), reply)
+            }
+        }
+        let removed = try tandem("member", "remove", "c", "--url", cluster.url(of: "a"))
+        XCTAssertEqual(removed.status, 0, removed.errors)
+    }
+
     /// The `--join` target can't admit the node, but its own cluster contacts it and may need its vote.
     func testAddedNodeVotesEvenIfItsJoinTargetHasNoPrimary() async throws {
         let cluster = try await startCluster(nodes: 3, flags: Self.steady)

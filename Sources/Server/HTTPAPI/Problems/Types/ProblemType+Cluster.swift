@@ -35,7 +35,8 @@ extension ProblemType {
         "no-quorum",
         .serviceUnavailable,
         "No quorum",
-        means: "This node can't reach a majority of the voters, so it can't commit writes.",
+        means: "This node can't reach a majority of the voters, so it can't commit writes. A membership change "
+            + "also fails if it would have that result.",
         remedy: "Nothing was stored. Retry, on another node if this one may be partitioned. `GET /status` shows "
             + "unreachable members. Reads with `consistency=stale` still work."
     )
