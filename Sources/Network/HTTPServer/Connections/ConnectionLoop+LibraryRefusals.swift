@@ -9,9 +9,11 @@ extension ConnectionLoop {
         switch status {
         case 413: turnAway(connection, .bodyTooLarge(limit: environment.bodyBytesMax))
         case 431: turnAway(connection, .headersTooLarge)
+        case _ where isAboutChunks: turnAway(connection, .badRequest("The chunked body is malformed."))
         default:
-            let part = isAboutChunks ? "The chunked body is malformed." : "Content-Length is not a number."
-            turnAway(connection, .badRequest(part))
+            // The library's version decides which of these headers it checks itself.
+            let detail = "The server can't parse the request. Check its Host, Content-Length and Transfer-Encoding."
+            turnAway(connection, .badRequest(detail))
         }
     }
 

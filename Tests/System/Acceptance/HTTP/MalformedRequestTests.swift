@@ -41,6 +41,19 @@ class MalformedRequestTests: AcceptanceTestCase {
         try await assertRefused(post.replacing("Host: localhost\r\n", with: "") + "Content-Length: LENGTH", 400)
     }
 
+    /// On a reused connection, libmicrohttpd sees a request first. Its version decides which ones it rejects itself.
+    func testARefusalByTheLibraryMentionsEachPossibleCause() throws {
+        for headers in ["", "Host: localhost\r\nContent-Length: x\r\n"] {
+            let connection = try RawConnection(to: node.url)
+            connection.send("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            _ = try connection.reply()
+            connection.send("POST /messages HTTP/1.1\r\n\(headers)\r\n")
+            let body = try connection.reply().body
+            XCTAssertTrue(body.contains("Host"), body)
+            XCTAssertTrue(headers.isEmpty || body.contains("Content-Length"), body)
+        }
+    }
+
     func testMalformedTargetsAre400() async throws {
         for target in ["/messages%00", "/mess%zzages", "/%ff", "messages"] {
             try await assertRefused(post.replacing("/messages", with: target) + "Content-Length: LENGTH", 400)
