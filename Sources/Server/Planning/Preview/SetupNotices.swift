@@ -13,6 +13,7 @@ struct SetupNotices {
     private enum Risk: Hashable {
         case noFilter
         case keepOff
+        case heldOnlyWithSpace
         case unkept(rule: ExactText?, RetentionPolicy)
         case dropping(rule: ExactText?, RetentionPolicy)
         case uncleaned(rule: ExactText)
@@ -34,6 +35,13 @@ struct SetupNotices {
     func all() -> [SetupPreview.Notice] {
         let (before, after) = (difference.before, difference.after)
         let (oldRules, newRules) = (before.rules.sorted, after.rules.sorted)
+        let candidates = self.candidates
+        let oldCleanups = Cleanups(
+            in: before,
+            rules: oldRules,
+            for: candidates.compactMap { before.consumers[$0.name] }
+        )
+        let newCleanups = Cleanups(in: after, rules: newRules, for: candidates)
         let deadline = MonotonicInstant.now + Self.timeLimit
         var exposed: [Risk: [ExactText]] = [:]
         var partial: [SetupPreview.Notice] = []
@@ -42,8 +50,10 @@ struct SetupNotices {
                 partial = [SetupPreview.Notice("partly-checked", "Only \(index) queues were checked for new risks.")]
                 break
             }
-            let known = before.consumers[consumer.name].map { risks(of: $0.settings, in: before, oldRules) } ?? []
-            for risk in risks(of: consumer.settings, in: after, newRules).subtracting(known) {
+            let known = before.consumers[consumer.name].map {
+                risks(of: $0.settings, in: before, oldRules, oldCleanups)
+            }
+            for risk in risks(of: consumer.settings, in: after, newRules, newCleanups).subtracting(known ?? []) {
                 exposed[risk, default: []].append(consumer.name)
             }
         }
@@ -127,18 +137,29 @@ struct SetupNotices {
                 || old.settings.removeHandled != queue.new?.settings.removeHandled
         }
         guard concernsOthers || difference.changesPolicy || difference.before.rules != difference.after.rules else {
-            return changed
+            return changed + unkeptConsumers(beside: changed)
         }
         let names = Set(changed.map(\.name))
         let all = difference.after.consumers.consumers(prefix: caller.prefix?.text ?? "", limit: Self.checkedMax + 1)
         return changed + all.filter { !names.contains($0.name) && isVisible($0) }
     }
 
+    /// The other consumers without `keep` that share a recipient with one of these queues, and so get its cleanup.
+    private func unkeptConsumers(beside queues: [Consumer]) -> [Consumer] {
+        var seen = Set(queues.map(\.name))
+        return Set(queues.filter(\.settings.keep).flatMap(\.settings.filter.recipientNames)).sorted()
+            .prefix(Self.checkedMin)
+            .flatMap { difference.after.consumers.consumers(receiving: $0, limit: Self.checkedMin) }
+            .filter { !$0.settings.keep && isVisible($0) && seen.insert($0.name).inserted }
+    }
+
     private func isVisible(_ consumer: Consumer) -> Bool {
         caller.mayUse(name: consumer.name) && caller.mayConsume(consumer.settings.filter)
     }
 
-    private func risks(of settings: ConsumerSettings, in setup: Setup, _ rules: [RetentionRule]) -> Set<Risk> {
+    private func risks(of settings: ConsumerSettings, in setup: Setup, _ rules: [RetentionRule], _ cleanups: Cleanups)
+        -> Set<Risk>
+    {
         var risks: Set<Risk> = settings.filter == MessageFilter() ? [.noFilter] : []
         if let deadTo = settings.deadTo {
             let receivers = setup.consumers.consumers(receiving: deadTo, limit: Self.checkedMin).filter {
@@ -151,6 +172,7 @@ struct SetupNotices {
         }
         // Only an administrator may read the rules.
         guard caller.has(.admin) else { return risks }
+        if !settings.keep, cleanups.cover(settings.filter) { risks.insert(.heldOnlyWithSpace) }
         for recipient in Self.representatives(of: settings.filter, among: rules) {
             let rule = setup.rules.rule(for: recipient.text)
             guard rule != nil || !setup.consumers.state.hasCleanup(for: recipient) else { continue }
@@ -196,6 +218,12 @@ struct SetupNotices {
                 "This turns off keep, so limits can remove the unhandled jobs of \(queues).",
                 "To protect them, set removeHandled or keep."
             )
+        case .heldOnlyWithSpace:
+            return notice(
+                "limit-without-keep",
+                "When a disk is filling, another queue's cleanup removes the unhandled jobs of \(queues).",
+                "To protect a queue, set its keep to true."
+            )
         case .unkept(let rule, _):
             return notice(
                 "limit-without-keep",
@@ -227,6 +255,39 @@ struct SetupNotices {
                 "so that queue runs the dead letters of \(queues) as jobs, and then removes them.",
                 "Choose a deadTo outside the prefix."
             )
+        }
+    }
+}
+
+extension SetupNotices {
+    /// The recipients whose handled messages are removed, by a queue's `removeHandled` or a rule's `untilHandled`.
+    private struct Cleanups {
+        private let setup: Setup
+        private let rules: [RetentionRule]
+        /// One such recipient for each name or prefix of a queue.
+        private var examples: [ExactText] = []
+
+        /// - Parameter consumers: those to check. Only a prefix makes it necessary to search all queues.
+        init(in setup: Setup, rules: [RetentionRule], for consumers: [Consumer]) {
+            self.setup = setup
+            self.rules = rules
+            let hasPrefix = consumers.contains { !$0.settings.keep && $0.settings.filter.recipientNames.isEmpty }
+            guard hasPrefix else { return }
+            let queues = setup.consumers.consumers(prefix: "", limit: checkedMax).filter(\.settings.keep)
+            examples = queues.flatMap { representatives(of: $0.settings.filter, among: []) }.filter(include)
+        }
+
+        /// Whether the filter has such a recipient.
+        func cover(_ filter: MessageFilter) -> Bool {
+            if representatives(of: filter, among: rules).contains(where: include) { return true }
+            let prefix = filter.recipientPrefix ?? ""
+            return filter.recipientNames.isEmpty && examples.contains { $0.hasPrefix(prefix) }
+        }
+
+        private func include(_ recipient: ExactText) -> Bool {
+            let state = setup.consumers.state
+            guard let rule = setup.rules.rule(for: recipient.text) else { return state.hasCleanup(for: recipient) }
+            return rule.removesHandled && KeepingConsumers(state).include(recipient, byName: false)
         }
     }
 }

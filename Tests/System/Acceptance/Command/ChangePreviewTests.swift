@@ -23,6 +23,34 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         XCTAssertEqual(output.split(separator: "\n").map(String.init), lines, line: line)
     }
 
+    func testAQueueWithoutKeepGetsAWarningIfAFillingDiskWouldDropItsJobs() async throws {
+        try await expect(
+            #"""
+            exposed() { "$@" >log; grep -oP 'disk is filling.* jobs of \K[^.]+' errors || echo none; }
+            exposed try queue set early --to x
+            exposed try queue set main --to x --remove-handled 1d
+            exposed try queue set late --to x
+            exposed try queue set late --attempts 3
+            exposed try queue set kept --to x --keep true
+            exposed apply 'queues: {listed: {recipient: x, removeHandled: null}}'
+            exposed apply 'queues: {wide: {recipientPrefix: x, removeHandled: null}}'
+            exposed apply 'queues: {apart: {recipientPrefix: z, removeHandled: null}}'
+            tandem queue set owner --to y --keep true >log
+            tandem retention rule set done --to y --until-handled >log
+            exposed try queue set guest --to y
+            """#,
+            prints: "none",
+            "early",
+            "late",
+            "none",
+            "none",
+            "listed",
+            "wide",
+            "none",
+            "guest"
+        )
+    }
+
     func testARenameRepeatsNothingAndFanOutIsOnlyANotice() async throws {
         try await expect(
             #"""
