@@ -33,6 +33,8 @@ package final class FaultyDisk: Disk {
         var faults: [Int: Fault] = [:]
         /// The ranges of bytes that can't be read, by file.
         var spoiled: [Int: [Range<Int>]] = [:]
+        var reads = 0
+        var failingReads: ClosedRange<Int>?
         var isDead = false
         var capacityBytes: Int?
         var writeBytesLeft: Int?
@@ -57,6 +59,12 @@ package final class FaultyDisk: Disk {
     package func inject(_ fault: Fault, at operation: Int) {
         state.withLock { $0.faults[operation] = fault }
     }
+
+    /// The number of reads so far.
+    package var reads: Int { state.withLock { $0.reads } }
+
+    /// Fails the reads with these numbers, counted from 1, with an input/output error.
+    package func failReads(_ numbers: ClosedRange<Int>) { state.withLock { $0.failingReads = numbers } }
 
     /// Removes the faults that have not happened yet.
     package func removeFaults() {
@@ -105,6 +113,8 @@ package final class FaultyDisk: Disk {
         state.isDead = false
         state.faults = [:]
         state.operations = 0
+        state.reads = 0
+        state.failingReads = nil
         return state
     }
 
@@ -117,6 +127,9 @@ package final class FaultyDisk: Disk {
             state.spoiled[file, default: []].append(range)
         }
     }
+
+    /// Makes all spoiled bytes readable again, as after a temporary error.
+    package func heal() { state.withLock { $0.spoiled = [:] } }
 
     /// Flips one bit of a file.
     package func flip(bit: Int, ofByte offset: Int, in path: String) {

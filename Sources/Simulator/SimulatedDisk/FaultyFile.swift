@@ -22,12 +22,16 @@ final class FaultyFile: DiskFile {
         try disk.look { state throws(StorageError) in
             let bytes = state.volume[file].current
             let wanted = offset..<max(offset, min(offset + count, bytes.count))
-            guard state.spoiled[file]?.contains(where: { $0.overlaps(wanted) }) != true else {
+            state.reads += 1
+            let isSpoiled = state.spoiled[file]?.contains { $0.overlaps(wanted) } == true
+            guard !isSpoiled, state.failingReads?.contains(state.reads) != true else {
                 throw StorageError(.ioError, "The disk can't read \(path) at byte \(offset).", cause: 5)
             }
             return Array(bytes[min(offset, bytes.count)..<min(offset + count, bytes.count)])
         }
     }
+
+    func readUncached(at offset: Int, count: Int) throws(StorageError) -> [UInt8] { try read(at: offset, count: count) }
 
     func write(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
         try disk.change(orPart: { state in self.writePart(of: bytes, at: offset, &state) }) {

@@ -70,13 +70,19 @@ package struct LogScrubber {
         let peers = try directory.everyKnownMember().filter { $0.id != directory.identity.node && $0.kind != .witness }
         let sources = peers.map { shell.copySource(for: $0, in: cluster) }
         let repair = LogRepair(directory: directory, sources: sources, withoutPayloads: isWitness) { shell.mustStop }
+        let corruptBefore = corruptFiles
         do throws(StorageError) {
             updateHealth(reasons: try repair.run(), shell)
         } catch {
             guard !error.isFinal else { throw error }
             updateHealth(reasons: [error.description], shell)
         }
+        for file in corruptBefore.subtracting(corruptFiles).sorted() {
+            shell.log(.warning, "repaired a corrupt log segment; check the disk", ["file": file])
+        }
     }
+
+    private var corruptFiles: Set<String> { Set(directory.log.corruption.map(\.file)) }
 
     private mutating func updateHealth(reasons: [String], _ shell: some ScrubberShell) {
         let lost = directory.log.corruption.lostRanges

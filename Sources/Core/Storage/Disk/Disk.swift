@@ -52,6 +52,9 @@ package protocol DiskFile: AnyObject, Sendable {
     /// Reads up to `count` bytes at `offset`. Returns fewer only at the end of the file.
     func read(at offset: Int, count: Int) throws(StorageError) -> [UInt8]
 
+    /// Like `read`, but bypasses the page cache where the file system allows that.
+    func readUncached(at offset: Int, count: Int) throws(StorageError) -> [UInt8]
+
     /// Hints that this range will be read soon, so that it can be prefetched. Never blocks.
     func willRead(at offset: Int, count: Int)
 

@@ -196,6 +196,25 @@ private final class RealFile: DiskFile {
         return bytes
     }
 
+    func readUncached(at offset: Int, count: Int) throws(StorageError) -> [UInt8] {
+        // A repair may have given the path to another file, so reopen the descriptor.
+        let direct = Glibc.open("/proc/self/fd/\(open)", O_RDONLY | O_CLOEXEC | __O_DIRECT)
+        guard direct >= 0 else { return try read(at: offset, count: count) }
+        defer { _ = Glibc.close(direct) }
+        // O_DIRECT requires an aligned offset, length and buffer.
+        let blockBytes = 4096
+        let skipped = offset % blockBytes
+        let length = (skipped + count + blockBytes - 1) / blockBytes * blockBytes
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: length, alignment: blockBytes)
+        defer { buffer.deallocate() }
+        let received = try ignoring(
+            { !$0.isLostData },
+            System.call("read", shownPath) { pread(direct, buffer.baseAddress, length, offset - skipped) }
+        )
+        guard let received, received >= skipped + count else { return try read(at: offset, count: count) }
+        return Array(buffer[skipped..<skipped + count])
+    }
+
     func willRead(at offset: Int, count: Int) {
         // This is only a hint, so errors are ignored.
         _ = posix_fadvise(open, offset, count, POSIX_FADV_WILLNEED)

@@ -58,7 +58,8 @@ package struct ScrubCursor: Sendable {
         var count = max(bytesMax, CommitMark.byteCount)
         while true {
             count = min(count, end - check.position)
-            let read = try ignoring(\.isLostData, segment.file.read(at: check.position, count: count))
+            // A good copy in the page cache would hide corruption on the device. The repair uses that copy.
+            let read = try ignoring(\.isLostData, segment.file.readUncached(at: check.position, count: count))
             guard let bytes = read else { return .unreadable }
             step.bytes += bytes.count
             let outcome = check.advance(bytes, upTo: end)
