@@ -14,7 +14,7 @@ declare -A suites=(
     [compaction]='   release  all   e2fsprogs mount'
     [console]='      mixed    all   chromium libnss3-tools'
     [containers]='   -        all   aardvark-dns chromium iptables netavark podman runc'
-    [disks]='        mixed    none  mkfs.btrfs=btrfs-progs mount=mount'
+    [disks]='        mixed    none  mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
     [gateway]='      mixed    aiohttp,boto3,cryptography,nats-py,pyjwt  node=nodejs'
     [hummingbird]='  -        none'
     [integrations]=' mixed    all   chromium default-jdk-headless esbuild libnss3-tools node-react node-react-dom

@@ -5,25 +5,10 @@ import itertools
 import os
 
 import pytest
-from harness import TANDEM, Node, kill, wait_for_http, wait_until
+from harness import TANDEM, kill, wait_for_http, wait_until
+from volumes import mount, mount_image, problems, start_node
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a file system requires root")
-
-
-def mount(sandbox, *arguments):
-    path = sandbox.directory / "disk"
-    path.mkdir()
-    status, errors = sandbox.attempt("mount", *arguments, path)
-    if status != 0:
-        pytest.skip(f"this machine can't mount the file system: {errors}")
-    sandbox.callback(sandbox.run, "umount", path)
-    return path
-
-
-def start_node(sandbox, disk):
-    node = Node(sandbox, TANDEM, f"127.0.0.1:{sandbox.port()}", "--data", disk / "data", "--segment-size=1MiB")
-    wait_for_http(f"{node.url}/readyz")
-    return node
 
 
 def fill(disk, file_bytes):
@@ -42,14 +27,8 @@ def post(node):
     return node.request("POST", "/messages?sender=a&recipient=b", data="x" * 50_000)
 
 
-def problems(node):
-    return {problem["name"]: problem["detail"] for problem in node.status()["problems"]}
-
-
 def test_a_node_restarts_on_a_full_btrfs_disk(sandbox):
-    sandbox.run("truncate", "--size=128M", "image")
-    sandbox.run("mkfs.btrfs", "--quiet", "image")
-    disk = mount(sandbox, "-o", "loop", "image")
+    disk = mount_image(sandbox, "btrfs")
     node = start_node(sandbox, disk)
     node.send("kept")
     kill(node.process)

@@ -85,7 +85,7 @@ final class RepairTests: CorruptionTestCase {
         }
         assertThrows("damaged", try directory.log.entry(at: model.entries[first].index))
         XCTAssertEqual(directory.log.corruption.lostRanges.map(\.count), [1])
-        let sources = [Copies(id: "b", entries: model.entries)]
+        let sources = [PeerCopies(id: "b", entries: model.entries)]
         let repair = LogRepair(directory: directory, sources: sources, withoutPayloads: false, mustStop: { false })
         XCTAssertEqual(try repair.run(), [])
         XCTAssertEqual(directory.log.corruption, [])
@@ -112,7 +112,7 @@ final class RepairTests: CorruptionTestCase {
                     let context = "\([first, second, third])"
                     let repair = LogRepair(
                         directory: directory,
-                        sources: [Copies(id: "b", entries: model.entries)],
+                        sources: [PeerCopies(id: "b", entries: model.entries)],
                         withoutPayloads: false,
                         mustStop: { false }
                     )
@@ -133,7 +133,7 @@ final class RepairTests: CorruptionTestCase {
         for isOpen in [true, false] {
             let (disk, model) = try makeLog(sealed: true)
             let lost = model.entries[model.entries.count - 3]
-            let others = Copies(id: "b", entries: Array(model.entries.dropLast(2)))
+            let others = PeerCopies(id: "b", entries: Array(model.entries.dropLast(2)))
             let (path, offset) = try XCTUnwrap(place(of: lost, on: disk))
             if !isOpen { disk.flip(bit: 2, ofByte: offset + 4, in: path) }
             let directory = try open(disk)
@@ -170,7 +170,7 @@ final class RepairTests: CorruptionTestCase {
                     expected.trim(to: base)
                     let repair = LogRepair(
                         directory: directory,
-                        sources: [Copies(id: "b", entries: expected.entries, base: base)],
+                        sources: [PeerCopies(id: "b", entries: expected.entries, base: base)],
                         withoutPayloads: false,
                         mustStop: { false }
                     )
@@ -179,20 +179,6 @@ final class RepairTests: CorruptionTestCase {
                     XCTAssertEqual(try contents(of: open(copy.reboot(.lost))), expected, context)
                 }
             }
-        }
-    }
-
-    private struct Copies: CopySource {
-        let id: NodeID
-        let entries: [Entry]
-        var base: StoredSnapshot?
-
-        func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], CopyUnavailable> {
-            if let base, range.lowerBound <= base.entry.index {
-                return .failure(CopyUnavailable(reason: "\(id) has removed them", base: base))
-            }
-            let copies = entries.filter { range.contains($0.index) }
-            return copies.isEmpty ? .failure(CopyUnavailable(reason: "\(id) has none")) : .success(copies)
         }
     }
 

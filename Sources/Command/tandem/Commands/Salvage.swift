@@ -28,11 +28,17 @@ struct Salvage: ParsableCommand {
     @Flag(help: "Confirm that all other members of the cluster are permanently lost.")
     var alone = false
 
+    private var consent: LossConsent {
+        guard acceptLoss else { return .refused }
+        return alone ? .accepted : .acceptedIfAlone
+    }
+
     func run() throws {
         do {
             let directory = try DataDirectory.openExisting(
                 on: try RealDisk(path: data, isMade: false),
-                start: .random(in: 1 ... .max)
+                start: .random(in: 1 ... .max),
+                consent: consent
             )
             let outcome = Result { try salvage(directory) }
             try directory.close()
@@ -46,7 +52,10 @@ struct Salvage: ParsableCommand {
     private func salvage(_ directory: DataDirectory) throws -> String {
         try directory.checkIndex(path: "\(data)/view.db")
         let loss = try directory.findLoss()
-        guard !loss.isEmpty else { return "The log is intact: there is nothing to discard." }
+        guard !loss.isEmpty else {
+            let repairs = directory.recovered.corruption.map { "Repaired the file \($0.file).\n" }
+            return repairs.joined() + "The log is intact: there is nothing to discard."
+        }
         let description = Self.description(of: loss)
         guard alone || loss.others.isEmpty else {
             let others = loss.others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")

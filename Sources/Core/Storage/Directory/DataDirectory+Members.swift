@@ -51,6 +51,15 @@ extension DataDirectory {
         let (identity, base, notes, logged) = published.withLock { published in
             (published.identity, published.base, published.peerBoots, published.memberships)
         }
+        return try Self.everyKnownMember(of: identity, base: base, notes: notes, logged: logged)
+    }
+
+    static func everyKnownMember(
+        of identity: DirectoryIdentity,
+        base: StoredSnapshot?,
+        notes: [PeerBootRecord],
+        logged: LoggedMemberships
+    ) throws(StorageError) -> [Membership.Member] {
         var known: [MemberIdentity: Membership.Member] = [:]
         for member in notes.compactMap(\.member) { known[member.identity] = member }
         for coding in [identity.bootstrap, base?.membership].compactMap({ $0 }) + logged.codings {

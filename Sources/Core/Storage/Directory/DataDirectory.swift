@@ -80,7 +80,11 @@ package final class DataDirectory: Sendable {
     /// Opens an existing directory under its stored identity. Throws `.notFound` if it is not a data directory.
     ///
     /// - Parameter start: the random boot ID, as in `open`.
-    package static func openExisting(on disk: any Disk, start: UInt64) throws(StorageError) -> DataDirectory {
+    package static func openExisting(
+        on disk: any Disk,
+        start: UInt64,
+        consent: LossConsent = .refused
+    ) throws(StorageError) -> DataDirectory {
         guard let identity = try disk.contents(of: IdentityFile.path) else {
             throw StorageError(
                 .notFound,
@@ -88,7 +92,7 @@ package final class DataDirectory: Sendable {
             )
         }
         let owner = try IdentityFile.decode(identity)
-        return try open(on: disk, node: owner.node, incarnation: owner.incarnation, start: start)
+        return try open(on: disk, node: owner.node, incarnation: owner.incarnation, start: start, consent: consent)
     }
 
     /// Opens or creates the directory and recovers its contents. The recovered state is durable on return.
@@ -97,12 +101,14 @@ package final class DataDirectory: Sendable {
     ///   - node: this node's name. Throws `.foreign` if the directory belongs to another member of a cluster.
     ///   - incarnation: a random number, used only if the directory is new.
     ///   - start: a random boot ID, which lets peers distinguish this directory from a clone. Zero disables that check.
+    ///   - consent: whether to continue if a read error hides the end of the log or the latest vote.
     package static func open(
         on disk: any Disk,
         node: NodeID,
         incarnation: Incarnation,
         start: UInt64 = 0,
-        settings: StorageSettings = StorageSettings()
+        settings: StorageSettings = StorageSettings(),
+        consent: LossConsent = .refused
     ) throws(StorageError) -> DataDirectory {
         let lock = try disk.lock("lock")
         let latencies = SyncLatencies(now: settings.now)
@@ -113,6 +119,7 @@ package final class DataDirectory: Sendable {
                 incarnation: incarnation,
                 start: start,
                 settings: settings,
+                consent: consent,
                 latencies: latencies
             )
             return DataDirectory(disk: disk, settings: settings, opened: opened, lock: lock, latencies: latencies)

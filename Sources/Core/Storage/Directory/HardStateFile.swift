@@ -41,7 +41,7 @@ struct HardStateFile: Sendable {
         var sequence: UInt64
     }
 
-    private let file: any DiskFile
+    private var file: any DiskFile
     private let incarnation: Incarnation
     private let latencies: SyncLatencies
     private(set) var record: Record
@@ -49,15 +49,19 @@ struct HardStateFile: Sendable {
     private var newestOffset: Int
     /// Whether both slots contain the same record.
     private(set) var isCopied: Bool
+    /// Describes the read error of one slot, which may have a newer record. Call `recreate` before any update.
+    private(set) var readError: String?
 
     var hardState: HardState { record.hardState }
 
     /// Creates the file for a new node, with a boot count of zero.
     static func create(on disk: any Disk, incarnation: Incarnation) throws(StorageError) {
-        let copy = encode(
-            Record(hardState: .initial, boots: BootHistory(count: 0), lostFrom: nil, sequence: 1),
-            incarnation
-        )
+        let record = Record(hardState: .initial, boots: BootHistory(count: 0), lostFrom: nil, sequence: 1)
+        try create(with: record, on: disk, incarnation: incarnation)
+    }
+
+    private static func create(with record: Record, on disk: any Disk, incarnation: Incarnation) throws(StorageError) {
+        let copy = encode(record, incarnation)
         var bytes: [UInt8] = []
         for offset in copyOffsets {
             bytes.appendZeros(offset - bytes.count)
@@ -89,16 +93,26 @@ struct HardStateFile: Sendable {
         let file = try disk.open(path, creating: false)
         var newest: (Record, offset: Int)?
         var isCopied = false
+        var readError: StorageError?
         for offset in copyOffsets {
-            let bytes = try file.read(at: offset, count: copyBytes)
+            let bytes: [UInt8]
+            do throws(StorageError) {
+                bytes = try file.read(at: offset, count: copyBytes)
+            } catch {
+                guard error.isLostData else { throw error }
+                readError = error
+                continue
+            }
             guard let record = try decode(bytes, incarnation) else { continue }
             isCopied = record == newest?.0
             if record.sequence > (newest?.0.sequence ?? 0) { newest = (record, offset) }
         }
-        guard let (record, offset) = newest else { throw .damaged(path, at: 0, "neither copy of the vote can be read") }
+        guard let (record, offset) = newest else {
+            throw readError ?? .damaged(path, at: 0, "neither copy of the vote can be read")
+        }
         // Sync the newer slot before the older one is overwritten. After a failed sync in the previous process, it may
         // exist only in the page cache, marked clean.
-        if !isCopied {
+        if !isCopied, readError == nil {
             try file.write(encode(record, incarnation), at: offset)
             try latencies.sync(file)
         }
@@ -108,8 +122,20 @@ struct HardStateFile: Sendable {
             latencies: latencies,
             record: record,
             newestOffset: offset,
-            isCopied: isCopied
+            isCopied: isCopied,
+            readError: readError == nil ? nil : "A read error in the file \(path) may hide this node's latest vote."
         )
+    }
+
+    /// Gives up the unreadable slot. This needs a new file, because a write to a part of a block reads the block first.
+    ///
+    /// - Parameter term: the last term in the log. The readable slot may be older.
+    mutating func recreate(on disk: any Disk, reaching term: Term) throws(StorageError) {
+        if term > hardState.term { record.hardState = HardState(term: term, vote: nil) }
+        try Self.create(with: record, on: disk, incarnation: incarnation)
+        file = try disk.open(Self.path, creating: false)
+        isCopied = true
+        readError = nil
     }
 
     /// Updates the term and vote with one sync. Durable on return. A non-fatal error leaves the record unchanged.
@@ -185,6 +211,7 @@ struct HardStateFile: Sendable {
     }
 
     private func write(_ record: Record, at offset: Int) throws(StorageError) {
+        precondition(readError == nil, "an update would overwrite a vote that was not read")
         try file.write(Self.encode(record, incarnation), at: offset)
         try latencies.sync(file)
     }

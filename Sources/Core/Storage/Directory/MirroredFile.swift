@@ -23,20 +23,25 @@ struct MirroredFile<Content: MirroredFileContent> {
 
     /// Returns the newer readable copy and restores the other from it. Returns nil if neither file exists.
     ///
-    /// - Parameter corruption: receives the location of each corrupt copy.
+    /// - Parameter corruption: receives the location of each corrupt or unreadable copy.
     func open(noting corruption: inout [Corruption]) throws(StorageError) -> Content? {
         var found: [Content] = []
         var broken: [Corruption] = []
+        var readError: StorageError?
         for path in paths {
-            guard let bytes = try disk.contents(of: path) else { continue }
             do throws(StorageError) {
+                guard let bytes = try disk.contents(of: path) else { continue }
                 found.append(try Content.decode(bytes))
+            } catch  where error.isLostData {
+                readError = error
+                broken.append(Corruption(file: path, offset: 0))
             } catch {
                 guard case .damaged(let place) = error.code else { throw error }
                 broken.append(Corruption(file: path, offset: place.offset))
             }
         }
         guard let content = found.max(by: { $0.number < $1.number }) else {
+            if let readError { throw readError }
             guard let first = broken.first else { return nil }
             throw .damaged(first.file, at: first.offset, "neither the file nor its mirror can be read")
         }

@@ -1,3 +1,4 @@
+import TandemFormat
 import TandemRaft
 
 /// The recovered, durable contents of a data directory.
@@ -19,17 +20,13 @@ struct OpenedDirectory: Sendable {
         incarnation: Incarnation,
         start: UInt64,
         settings: StorageSettings,
+        consent: LossConsent,
         latencies: SyncLatencies
     ) throws(StorageError) -> OpenedDirectory {
         try disk.createDirectory("log")
         try disk.settleNames(in: "")
         let segments = try LogRecovery.segments(on: disk)
-        let found = try disk.contents(of: IdentityFile.path)
-        var identity =
-            if let found { try IdentityFile.decode(found, reads: settings.reads) } else {
-                try make(DirectoryIdentity(node: node, incarnation: incarnation), on: disk, segments: segments)
-            }
-        try checkOwner(of: identity, is: node)
+        var (identity, isNew) = try openIdentity(of: node, incarnation, on: disk, segments, reads: settings.reads)
         // On a copy-on-write file system such as Btrfs, even overwriting a file needs space.
         let reserve = ReserveFile(disk: disk, bytes: settings.reserveBytes)
         var vote = try reserve.spendIfFull { () throws(StorageError) in
@@ -43,16 +40,18 @@ struct OpenedDirectory: Sendable {
         let peers = try openPeers(identity, on: disk, noting: &corruption)
         let saved = try CheckpointFile.read(CheckpointFile.path, of: identity, on: disk)
         var checkpoint = saved?.base == (base?.base.entry ?? .zero) ? saved?.checkpoint : nil
-        let log = try openLog(
-            identity,
-            base: base,
-            checkpoint: &checkpoint,
-            segments: segments,
-            on: disk,
-            settings: settings,
-            latencies: latencies,
-            lose: recordLoss
-        )
+        let derived = DerivedFiles(disk: disk, settings: settings)
+        var recovery = try readLog(identity, base: base, checkpoint: &checkpoint, segments, on: disk, settings)
+        if let readError = recovery?.readErrorAtEnd ?? vote.readError {
+            let others = try otherMembers(of: identity, base, peers, recovery?.makeLog(latencies, derived))
+            try consent.require(despite: readError, others: others)
+        }
+        if vote.readError != nil {
+            try vote.recreate(on: disk, reaching: recovery?.lastTerm ?? .zero)
+            corruption.append(Corruption(file: HardStateFile.path, offset: 0))
+        }
+        let finished = try recovery?.finish(latencies, derived, lose: recordLoss)
+        let log = finished ?? emptyLog(of: identity, on: disk, settings, latencies, derived)
         // A lost tail looks like a torn write, but a node applies only synced entries, and never truncates them.
         if try lastApplied(saved, base, of: identity, on: disk) > log.summary.last.index {
             try recordLoss(from: log.summary.last.index.next)
@@ -67,7 +66,7 @@ struct OpenedDirectory: Sendable {
         try reserve.grow(to: reserve.usualBytes(with: base))
         let recovered = RecoveredState(
             identity: identity,
-            isNew: found == nil,
+            isNew: isNew,
             hardState: vote.hardState,
             boots: vote.record.boots,
             log: log.summary,
@@ -79,6 +78,22 @@ struct OpenedDirectory: Sendable {
             peerBoots: peers.boots
         )
         return Self(recovered: recovered, vote: vote, log: log, base: base, peers: peers, memberships: memberships)
+    }
+
+    private static func openIdentity(
+        of node: NodeID,
+        _ incarnation: Incarnation,
+        on disk: any Disk,
+        _ segments: [UInt64],
+        reads: Format
+    ) throws(StorageError) -> (DirectoryIdentity, isNew: Bool) {
+        guard let found = try disk.contents(of: IdentityFile.path) else {
+            let identity = DirectoryIdentity(node: node, incarnation: incarnation)
+            return (try make(identity, on: disk, segments: segments), true)
+        }
+        let identity = try IdentityFile.decode(found, reads: reads)
+        try checkOwner(of: identity, is: node)
+        return (identity, false)
     }
 
     /// Only a member's name is permanent. A node without a cluster has cast no vote and stored no entry.
@@ -163,30 +178,56 @@ struct OpenedDirectory: Sendable {
         return file
     }
 
+    private static func otherMembers(
+        of identity: DirectoryIdentity,
+        _ base: SnapshotFile?,
+        _ peers: PeersFile,
+        _ log: SegmentedLog?
+    ) throws(StorageError) -> [Membership.Member] {
+        guard let log else { return [] }
+        let logged = try LoggedMemberships(log)
+        let known = try DataDirectory.everyKnownMember(
+            of: identity,
+            base: base?.base,
+            notes: peers.boots,
+            logged: logged
+        )
+        return known.filter { $0.incarnation != identity.incarnation }
+    }
+
+    private static func emptyLog(
+        of identity: DirectoryIdentity,
+        on disk: any Disk,
+        _ settings: StorageSettings,
+        _ latencies: SyncLatencies,
+        _ derived: DerivedFiles
+    ) -> SegmentedLog {
+        SegmentedLog(
+            disk: disk,
+            settings: settings,
+            incarnation: identity.incarnation,
+            latencies: latencies,
+            preparer: SegmentPreparer(disk: disk, settings: settings, current: 0, ready: nil),
+            derived: derived,
+            positions: LogPositions(),
+            writer: LogTail()
+        )
+    }
+
+    /// Returns nil if the node has no cluster yet, and thus no log.
+    ///
     /// - Parameter checkpoint: set to nil if it does not match this log.
-    private static func openLog(
+    private static func readLog(
         _ identity: DirectoryIdentity,
         base: SnapshotFile?,
         checkpoint: inout Checkpoint?,
-        segments: [UInt64],
+        _ segments: [UInt64],
         on disk: any Disk,
-        settings: StorageSettings,
-        latencies: SyncLatencies,
-        lose: (LogIndex) throws(StorageError) -> Void
-    ) throws(StorageError) -> SegmentedLog {
-        let derived = DerivedFiles(disk: disk, settings: settings)
+        _ settings: StorageSettings
+    ) throws(StorageError) -> LogRecovery? {
         guard let cluster = identity.cluster else {
             for sequence in segments { try removeUnused(sequence, on: disk) }
-            return SegmentedLog(
-                disk: disk,
-                settings: settings,
-                incarnation: identity.incarnation,
-                latencies: latencies,
-                preparer: SegmentPreparer(disk: disk, settings: settings, current: 0, ready: nil),
-                derived: derived,
-                positions: LogPositions(),
-                writer: LogTail()
-            )
+            return nil
         }
         func read(applied: LogIndex) throws(StorageError) -> LogRecovery {
             var recovery = LogRecovery(
@@ -205,7 +246,7 @@ struct OpenedDirectory: Sendable {
             checkpoint = nil
             recovery = try read(applied: .zero)
         }
-        return try recovery.finish(latencies, derived, lose: lose)
+        return recovery
     }
 
     /// Removes a segment left by a crash before the identity file recorded the cluster. Such a segment must be empty.

@@ -82,10 +82,16 @@ extension LogPositions {
         return (next.start.id, next.start.chain)
     }
 
+    /// Recovery can't tell which corrupt segment holds an unreadable entry, so even one that seems empty may.
+    private func mayHoldUnreadableEntries(_ segment: Segment) -> Bool {
+        segment.corruptAt != nil && !unreadable.ranges.isEmpty
+    }
+
     /// The oldest segment, if it can be deleted: it holds nothing that the log needs, and is not the last segment.
     var emptied: SegmentFile? {
         guard segments.count > 1 else { return nil }
         let oldest = segments[0]
+        guard !mayHoldUnreadableEntries(oldest) else { return nil }
         return oldest.records.isEmpty || oldest.next <= summary.base.index.next ? oldest.file : nil
     }
 

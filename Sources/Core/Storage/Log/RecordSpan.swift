@@ -29,7 +29,7 @@ struct RecordSpan: Sendable {
         }
         guard !runStarts.isEmpty else { return (nil, origin) }
         // The unreadable sector may belong to other entries of the runs.
-        locateEntries(in: try file.file.readChunks(at: origin, count: length).0)
+        locateEntries(in: try file.file.readChunks(at: origin, count: length).bytes)
         return try read()
     }
 

@@ -11,6 +11,8 @@ struct FoundSegment {
     var isCut: Bool
     /// The offset of the first corruption that is evident without scanning the records.
     var corruptAt: Int?
+    /// The bytes that the disk failed to read. They may be intact.
+    var unreadable = RangeSet<Int>()
 
     var sequence: UInt64 { segment.header.sequence }
 
@@ -27,10 +29,21 @@ struct FoundSegment {
         CommitMark.first(in: bytes, from: SegmentHeader.byteCount, sequence: 0, key: segment.header.key) != nil
     }
 
+    /// False if read errors leave neither a valid mark nor evidence that the segment is empty.
+    var isUsable: Bool { unreadable.isEmpty || hasMark || hasReadableZeros(at: SegmentHeader.byteCount) }
+
     /// The range from the end of the header through the last non-zero byte, or nil if there are only zeros.
     var unreadBytes: Range<Int>? {
         bytes.lastNonZero(from: SegmentHeader.byteCount).map { SegmentHeader.byteCount..<$0 + 1 }
     }
+
+    /// Whether the disk returned zeros in place of a record header, which shows that no batch begins at `offset`.
+    func hasReadableZeros(at offset: Int) -> Bool {
+        let header = (offset..<offset + RecordHeader.byteCount).clamped(to: bytes.indices)
+        return unreadable.isDisjoint(RangeSet(header)) && bytes[header].allSatisfy { $0 == 0 }
+    }
+
+    func hasReadError(from offset: Int) -> Bool { unreadable.ranges.contains { $0.upperBound > offset } }
 
     /// Opens the segment with this number; nil if there is none. Throws `.foreign` if it belongs to another node.
     static func open(
@@ -43,7 +56,9 @@ struct FoundSegment {
         guard try disk.size(path) != nil else { return nil }
         let file = try disk.open(path, creating: false)
         let size = try file.size()
-        let own = try ownHeader(of: file, sequence: sequence)
+        let head = try file.readChunks(count: SegmentHeader.byteCount)
+        let decoded = try ignoring(\.isCorruption, SegmentHeader.decode(head.bytes, path: path))
+        let own = decoded?.sequence == sequence ? decoded : nil
         if let own, own.cluster != cluster || own.incarnation != incarnation {
             throw StorageError(
                 .foreign,
@@ -59,7 +74,9 @@ struct FoundSegment {
                 sequence: sequence,
                 capacity: max(size, capacityMin)
             )
-        var (bytes, corruptAt) = try file.readChunks(count: min(size, header.capacity))
+        var (bytes, unreadable) = try file.readChunks(count: min(size, header.capacity))
+        unreadable.formUnion(head.unreadable)
+        var corruptAt = unreadable.ranges.first?.lowerBound
         bytes.appendZeros(header.capacity - bytes.count)
         if own == nil { corruptAt = 0 }
         if size != header.capacity { corruptAt = min(corruptAt ?? .max, size, header.capacity) }
@@ -68,37 +85,31 @@ struct FoundSegment {
             bytes: bytes,
             hasHeader: own != nil,
             isCut: size < header.capacity,
-            corruptAt: corruptAt
+            corruptAt: corruptAt,
+            unreadable: unreadable
         )
     }
 
     private static let capacityMin = 512
-
-    /// The header stored in the file, or nil if it is unreadable or has a different sequence number.
-    private static func ownHeader(of file: any DiskFile, sequence: UInt64) throws(StorageError) -> SegmentHeader? {
-        let (bytes, _) = try file.readChunks(count: SegmentHeader.byteCount)
-        let header = try ignoring(\.isCorruption, SegmentHeader.decode(bytes, path: file.path))
-        return header?.sequence == sequence ? header : nil
-    }
 }
 
 /// The smallest unit that a disk can lose.
 private let sectorBytes = 512
 
 extension DiskFile {
-    /// Reads `count` bytes, substituting zeros for unreadable sectors. Also returns the first such offset.
-    func readChunks(at start: Int = 0, count: Int) throws(StorageError) -> ([UInt8], corruptAt: Int?) {
-        if let bytes = try ignoring(\.isLostData, read(at: start, count: count)) { return (bytes, nil) }
+    /// Reads `count` bytes, substituting zeros for unreadable sectors. Also returns the offsets of these sectors.
+    func readChunks(at start: Int = 0, count: Int) throws(StorageError) -> (bytes: [UInt8], unreadable: RangeSet<Int>) {
+        if let bytes = try ignoring(\.isLostData, read(at: start, count: count)) { return (bytes, RangeSet()) }
         var bytes: [UInt8] = []
-        var corruptAt: Int?
+        var unreadable = RangeSet<Int>()
         while bytes.count < count {
             let offset = start + bytes.count
             let piece = min(sectorBytes - offset % sectorBytes, count - bytes.count)
             let sector = try ignoring(\.isLostData, read(at: offset, count: piece))
-            if sector == nil { corruptAt = corruptAt ?? offset }
+            if sector == nil { unreadable.insert(contentsOf: offset..<offset + piece) }
             bytes += sector ?? []
             bytes.appendZeros(piece - (sector?.count ?? 0))
         }
-        return (bytes, corruptAt)
+        return (bytes, unreadable)
     }
 }

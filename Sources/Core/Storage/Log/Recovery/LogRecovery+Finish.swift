@@ -21,7 +21,8 @@ extension LogRecovery {
         lose: (LogIndex) throws(StorageError) -> Void
     ) throws(StorageError) -> SegmentedLog {
         if hasLostEnd {
-            try lose(max(positions.summary.last.index, base?.base.entry.index ?? .zero).next)
+            try lose(firstLost)
+            for path in leftovers where unreadablePaths.contains(path) { try setAside(path) }
             if let missingEnd { try makeEnd(missingEnd) }
         }
         let reserve = ReserveFile(disk: disk, bytes: settings.reserveBytes)
@@ -29,13 +30,21 @@ extension LogRecovery {
         for path in leftovers { try disk.remove(path) }
         try removeStraySummaries()
         try disk.settleNames(in: "log")
+        let log = makeLog(latencies, derived)
+        try begin(log)
+        for summary in missingSummaries { log.keep(summary) }
+        return log
+    }
+
+    /// The log as it was read. Only `finish` makes it safe to write.
+    func makeLog(_ latencies: SyncLatencies, _ derived: DerivedFiles) -> SegmentedLog {
         let preparer = SegmentPreparer(
             disk: disk,
             settings: settings,
             current: writer.segment?.header.sequence ?? 0,
             ready: prepared
         )
-        let log = SegmentedLog(
+        return SegmentedLog(
             disk: disk,
             settings: settings,
             incarnation: incarnation,
@@ -45,9 +54,6 @@ extension LogRecovery {
             positions: positions,
             writer: writer
         )
-        try begin(log)
-        for summary in missingSummaries { log.keep(summary) }
-        return log
     }
 
     /// Overwrites what the last process may have left unsynced or torn.
@@ -56,7 +62,7 @@ extension LogRecovery {
             try withoutHeader.file.write(withoutHeader.header.encoded(), at: 0)
             try latencies.sync(withoutHeader.file)
         }
-        if let (segment, offset, bytes) = lastBatch {
+        for (segment, offset, bytes) in lastBatch {
             try segment.file.write(bytes, at: offset)
             try latencies.sync(segment.file)
         }
@@ -91,13 +97,18 @@ extension LogRecovery {
         try log.trim(to: base.entry, base.chain)
     }
 
-    /// Continues the log in a new segment. An unusable file of the same name is kept with the suffix `.damaged`.
+    /// Continues the log in a new segment, and keeps an unusable file of the same name.
     private mutating func makeEnd(_ sequence: UInt64) throws(StorageError) {
-        let path = SegmentHeader.path(of: sequence)
-        if try disk.size(path) != nil {
-            try disk.rename(path, to: path + ".damaged")
-            try disk.settleNames(in: "log")
-        }
+        try setAside(SegmentHeader.path(of: sequence))
         proceed(in: try createSegment(sequence))
+    }
+
+    /// Adds the suffix `.damaged` to the file's name, if the file exists.
+    private func setAside(_ path: String) throws(StorageError) {
+        guard try disk.size(path) != nil else { return }
+        var newPath = path + ".damaged"
+        while try disk.size(newPath) != nil { newPath += ".damaged" }
+        try disk.rename(path, to: newPath)
+        try disk.settleNames(in: "log")
     }
 }

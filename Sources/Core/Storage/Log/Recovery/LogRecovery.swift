@@ -8,6 +8,8 @@ import TandemRaft
 ///   files are not modified.
 /// - If the final segment is missing or truncated, the latest writes may be lost. Recovery persists that fact, then
 ///   continues the log in a new segment after the last readable entry.
+/// - An unreadable sector is neither a torn write nor unused space. If it may hide the latest writes, recovery reports
+///   `readErrorAtEnd`, and continues as for a truncated segment only with a `LossConsent`.
 /// - A sealed segment whose entries were all applied is loaded from its `SegmentSummary`. If recovery finds any other
 ///   problem, it scans all segments.
 /// - The last batch is rewritten and synced before the node acknowledges anything. After a failed sync in the previous
@@ -28,10 +30,13 @@ struct LogRecovery {
     private(set) var prepared: SegmentFile?
     /// The preallocated segment after the last used one, if its header must be rewritten.
     private(set) var withoutHeader: SegmentFile?
-    private(set) var lastBatch: (SegmentFile, offset: Int, bytes: [UInt8])?
+    /// The readable parts of the last batch.
+    private(set) var lastBatch: [(SegmentFile, offset: Int, bytes: [UInt8])] = []
     private(set) var torns: [(SegmentFile, Range<Int>)] = []
     /// The paths of unused segment files to delete.
     private(set) var leftovers: [String] = []
+    /// The paths of the segments with a read error.
+    private(set) var unreadablePaths: Set<String> = []
     /// The summaries of scanned, sealed segments whose stored summary is missing or different.
     private(set) var missingSummaries: [SegmentSummary] = []
     /// Whether the latest writes may be missing.
@@ -70,6 +75,18 @@ struct LogRecovery {
         return voidsThrough != nil || base.base.entry.index > positions.summary.last.index
     }
 
+    /// Describes the read errors if the end of the log seems lost, because a later read may still find it.
+    var readErrorAtEnd: String? {
+        guard hasLostEnd, let first = unreadablePaths.min() else { return nil }
+        let files = unreadablePaths.count == 1 ? first : "\(first) and later segments"
+        return "A read error in \(files) hides the end of the log, from id \(firstLost) on."
+    }
+
+    /// The first entry after the recovered log.
+    var firstLost: LogIndex { max(positions.summary.last.index, base?.base.entry.index ?? .zero).next }
+
+    var lastTerm: Term { max(positions.summary.last.term, base?.base.entry.term ?? .zero) }
+
     /// Deletes temporary files left by a crash, and returns the segments' sequence numbers in ascending order.
     static func segments(on disk: any Disk) throws(StorageError) -> [UInt64] {
         var sequences: [UInt64] = []
@@ -101,13 +118,15 @@ struct LogRecovery {
             try read(found, isLast: false)
             try recordSummary(of: sequence)
         }
-        guard let last = try find(lastUsed) else {
+        let later = sequences.filter { $0 > lastUsed }
+        guard let last = try find(lastUsed), last.isUsable else {
             hasLostEnd = true
             missingEnd = lastUsed
+            leftovers = later.map(SegmentHeader.path(of:))
             return
         }
         try read(last, isLast: true)
-        try readUnused(sequences.filter { $0 > lastUsed }, behind: last)
+        try readUnused(later, behind: last)
         // A local snapshot can't extend past the log. If it does, the log has lost its tail.
         if voidsThrough == nil, let base, base.base.entry.index > positions.summary.last.index { hasLostEnd = true }
         // Neither can a summary, which is written only after its segment is synced.
@@ -115,12 +134,16 @@ struct LogRecovery {
         {
             hasLostEnd = true
         }
+        // A read error may hide the reset record, and with it all entries after the snapshot.
+        if isReplaced, !unreadablePaths.isEmpty { hasLostEnd = true }
         opened = [:]
     }
 
-    private func find(_ sequence: UInt64) throws(StorageError) -> FoundSegment? {
+    private mutating func find(_ sequence: UInt64) throws(StorageError) -> FoundSegment? {
         if let found = opened[sequence] { return found }
-        return try FoundSegment.open(sequence, cluster: cluster, incarnation: incarnation, on: disk)
+        let found = try FoundSegment.open(sequence, cluster: cluster, incarnation: incarnation, on: disk)
+        if let found, !found.unreadable.isEmpty { unreadablePaths.insert(found.segment.path) }
+        return found
     }
 
     func createSegment(_ sequence: UInt64) throws(StorageError) -> SegmentFile {
@@ -181,7 +204,10 @@ struct LogRecovery {
         if let offset = [scan.corruptAt, found.corruptAt].compactMap({ $0 }).min() {
             self.positions.note(corruptionAt: offset, ofSegment: header.sequence, entries: nil)
         }
-        if !scan.lastBatch.isEmpty { lastBatch = (found.segment, scan.lastBatch.lowerBound, scan.lastBatchBytes) }
+        if !scan.lastBatch.isEmpty {
+            let readable = RangeSet(scan.lastBatch).subtracting(found.unreadable)
+            lastBatch = readable.ranges.map { (found.segment, $0.lowerBound, Array(found.bytes[$0])) }
+        }
         lastMark = scan.lastMark
         if isLast { return end(scan, in: found.segment) }
         tip = scan.working
@@ -237,10 +263,14 @@ struct LogRecovery {
     /// Examines the trailing segments that have no valid mark. Either they are preallocated, or the log had just rolled
     /// over to one of them.
     private mutating func readUnused(_ sequences: [UInt64], behind last: FoundSegment) throws(StorageError) {
+        let isHidden = isEndHidden(in: last, before: sequences.compactMap { opened[$0] })
+        // What follows the last mark is not known to be a torn write, and the log continues in another segment.
+        if isHidden, !last.unreadable.isEmpty { torns = [] }
         var unused: [FoundSegment] = []
         for sequence in sequences {
             guard let found = try find(sequence) else { continue }
-            let isNext = sequence == last.sequence + 1
+            let mayHideWrites = isHidden && !found.unreadable.isEmpty
+            let isNext = sequence == last.sequence + 1 && !mayHideWrites
             if isNext && found.isPristine { unused.append(found) } else { leftovers.append(found.segment.path) }
         }
         if let next = unused.first, let torn = next.unreadBytes { torns.append((next.segment, torn)) }
@@ -248,12 +278,23 @@ struct LogRecovery {
         if let next = unused.first, !next.hasHeader { withoutHeader = next.segment }
         // A `continued` mark is written only after the next segment exists, so a missing next segment means data loss.
         hasLostEnd = lastMark == .continued ? prepared == nil : last.isCut || lastMark == nil && !last.hasHeader
+        if isHidden { hasLostEnd = true }
         if let next = prepared, hasLostEnd || lastMark == .continued {
             proceed(in: next)
         } else if hasLostEnd {
             missingEnd = last.sequence + 1
             leftovers.removeAll { $0 == SegmentHeader.path(of: last.sequence + 1) }
         }
+    }
+
+    /// Whether a sector after the last valid mark is unreadable, and no readable zeros show that the log ends there.
+    private func isEndHidden(in last: FoundSegment, before later: [FoundSegment]) -> Bool {
+        let hasLaterError = later.contains { !$0.unreadable.isEmpty }
+        if lastMark == .continued {
+            return hasLaterError && !later[0].hasReadableZeros(at: SegmentHeader.byteCount)
+        }
+        let hasError = hasLaterError || last.hasReadError(from: writer.position)
+        return hasError && !last.hasReadableZeros(at: writer.position)
     }
 
     /// Continues the log in this segment, which is empty.

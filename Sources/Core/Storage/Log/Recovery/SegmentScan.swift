@@ -96,8 +96,6 @@ struct SegmentScan {
         bytes.lastNonZero(from: end).map { end..<$0 + 1 }
     }
 
-    var lastBatchBytes: [UInt8] { Array(bytes[lastBatch]) }
-
     private func accept(_ mark: CommitMark) -> Bool {
         // Reject a mark that precedes the segment's base record.
         guard let working, position > SegmentHeader.byteCount else { return false }

@@ -130,9 +130,12 @@ extension SegmentedLog {
 
     private static func canRewrite(_ place: Int, with ready: IndexRanges, in positions: LogPositions) -> Bool {
         let segment = positions.segments[place]
-        guard let held = positions.range(of: segment) else { return segment.corruptAt != nil }
+        guard let held = positions.range(of: segment), ready.first(in: held) != nil else {
+            // The corrupt bytes may hold entries that recovery attributed to another segment. After a temporary read
+            // error, they can be the only copy.
+            return segment.corruptAt != nil && positions.unreadable.ranges.allSatisfy { ready.first(in: $0) == $0 }
+        }
         let unreadable = positions.unreadable.ranges.filter { $0.overlaps(held) }.map { $0.clamped(to: held) }
-        guard segment.corruptAt != nil || !unreadable.isEmpty || ready.first(in: held) != nil else { return false }
         return unreadable.allSatisfy { ready.first(in: $0) == $0 }
     }
 

@@ -1,0 +1,32 @@
+import TandemRaft
+
+/// Whether recovery may give up data that a read error hides. The error may be temporary, so only an operator can
+/// decide that.
+package enum LossConsent: Sendable {
+    case refused
+    /// Accepted only if the node knows no other member, which would rely on its votes and acknowledgements.
+    case acceptedIfAlone
+    case accepted
+
+    /// Throws unless recovery may continue without the hidden data.
+    ///
+    /// - Parameters:
+    ///   - readError: a sentence that says what can't be read.
+    ///   - others: the other known members.
+    func require(despite readError: String, others: [Membership.Member]) throws(StorageError) {
+        let isGiven = self == .accepted || (self == .acceptedIfAlone && others.isEmpty)
+        guard !isGiven else { return }
+        let names = others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
+        let remedy =
+            others.isEmpty
+            ? "replace the node with tandem restore, or give up the unreadable data with tandem salvage --accept-loss."
+            : "replace the node: move this directory aside, and start with an empty one and --join URL --rejoin. If "
+                + "the other members (\(names)) are permanently lost, give up the unreadable data with tandem "
+                + "salvage --accept-loss --alone."
+        throw StorageError(
+            .ioError,
+            "\(readError) Nothing was changed. Check the disk, and start the node again. If the error persists, "
+                + remedy
+        )
+    }
+}
