@@ -323,6 +323,7 @@ paths:
         - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Last-Event-ID'
         - $ref: '#/components/parameters/preferKeepAlive'
+        - $ref: '#/components/parameters/pretty'
       responses:
         '200':
           description: A page or a stream of messages.
@@ -460,6 +461,7 @@ paths:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/content'
         - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/pretty'
       responses:
         '200':
           description: The message.
@@ -3566,6 +3568,14 @@ components:
         With `follow=true`, adds lines such as `{"position":{"through":1042}}`. Resume with `after=1042`, so that the
         deletion of other recipients' messages is not reported as a gap.
       schema: { type: string, enum: ['true', 'false'] }
+    pretty:
+      name: pretty
+      in: query
+      description: >-
+        Indent the first four levels of a JSON response, unless the node is short of memory. Streams and NDJSON stay
+        unchanged, and `next` omits the parameter.
+      allowEmptyValue: true
+      schema: { type: string }
     lastEventId:
       name: lastEventId
       in: query
