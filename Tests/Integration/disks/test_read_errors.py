@@ -12,10 +12,10 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a file syste
 MESSAGES = [f"{'<' * 4200} message {number} {'>' * 4200}" for number in range(13)]
 
 
-def unreadable(paths):
+def unreadable(paths, fault="error=EIO"):
     """The start of a command line, whose program can't read these files."""
     selection = [f"--trace-path={path}" for path in paths]
-    return ["strace", "--follow-forks", "--output=/dev/null", "--inject=pread64:error=EIO", *selection]
+    return ["strace", "--follow-forks", "--output=/dev/null", f"--inject=pread64:{fault}", *selection]
 
 
 def expect_refusal(sandbox, *command):
@@ -56,10 +56,25 @@ def test_unreadable_segments_survive_a_start_and_a_salvage_report(sandbox):
 
     expect_refusal(sandbox, *unreadable(segments), node.program, "serve", *node.flags)
     expect_refusal(sandbox, *unreadable(segments), node.program, "salvage", "--data", data)
+    expect_refusal(sandbox, *unreadable(segments, "retval=0"), node.program, "serve", *node.flags)
     assert all(path.read_bytes() == content for path, content in segments.items())
     node.restart()
     assert node.contents("bob") == 12 * MESSAGES
     assert [message["id"] for message in node.pages("/messages?consumer=jobs", "messages")] == ids[20:]
+
+
+def test_an_interrupted_salvage_reports_the_loss_and_can_be_repeated(sandbox):
+    node = start_node(sandbox, sandbox.directory)
+    node.send("lost")
+    kill(node.process)
+    salvage = [node.program, "salvage", "--data", sandbox.directory / "data", "--accept-loss"]
+    # The new segment has the same path, so it is unreadable too.
+    status, errors = sandbox.attempt(*unreadable([sandbox.directory / "data/log/0000000001.log"]), *salvage)
+    assert status == 1 and "The end of the log is missing" in errors and "run this command again" in errors, errors
+    sandbox.run(*salvage)
+    node.restart()
+    node.send("after")
+    assert node.contents("bob") == ["after"]
 
 
 @needs_root

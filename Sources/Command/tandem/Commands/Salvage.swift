@@ -15,7 +15,8 @@ struct Salvage: ParsableCommand {
             repairing, or the node exits at startup. If you have a recent backup, consider tandem restore instead. \
             Otherwise, stop the node and run this command on its machine, as its user. The command scans the log and \
             reports the lost entries; --accept-loss discards them. All other messages keep their ids. If the end of \
-            the log is lost, new ids start far above it. Exit status 1: nothing was changed.
+            the log is lost, new ids start far above it. Exit status 1: the command refused, or a disk error \
+            interrupted it. You can safely run it again.
             """
     )
 
@@ -41,8 +42,10 @@ struct Salvage: ParsableCommand {
                 consent: consent
             )
             let outcome = Result { try salvage(directory) }
-            try directory.close()
+            // A fatal error makes the close fail too, but only the outcome describes the loss.
+            let closed = Result { try directory.close() }
             try StandardOutput.print(outcome.get())
+            try closed.get()
         } catch let error as StorageError {
             throw CommandFailure(status: .refused, message: "\(error)")
         }
@@ -77,9 +80,15 @@ struct Salvage: ParsableCommand {
         }
         let pause = loss.mayHaveDirective ? try RetentionPause(salvaging: directory, despite: loss) : nil
         var lines = [description] + (pause?.instructions ?? [])
-        try directory.discard(loss, directives: pause?.directives ?? []) {
-            guard let end = loss.end else { return }
-            lines.append(NewIDs.notice(skippedThrough: try Self.skipIDs(from: end, in: directory)))
+        do {
+            try directory.discard(loss, directives: pause?.directives ?? []) {
+                guard let end = loss.end else { return }
+                lines.append(NewIDs.notice(skippedThrough: try Self.skipIDs(from: end, in: directory)))
+            }
+        } catch let error as StorageError {
+            lines.append("\(error)")
+            lines.append("The lost entries may be discarded already. Check the disk, and run this command again.")
+            throw CommandFailure(status: .refused, message: lines.joined(separator: "\n"))
         }
         let next = loss.others.isEmpty ? "" : " If it finds no primary, run tandem promote."
         lines.append("Discarded the lost entries. Restart the node.\(next)")

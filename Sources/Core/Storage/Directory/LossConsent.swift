@@ -20,9 +20,9 @@ package enum LossConsent: Sendable {
         let remedy =
             others.isEmpty
             ? "replace the node with tandem restore, or give up the unreadable data with tandem salvage --accept-loss."
-            : "replace the node: move this directory aside, and start with an empty one and --join URL --rejoin. If "
-                + "the other members (\(names)) are permanently lost, give up the unreadable data with tandem "
-                + "salvage --accept-loss --alone."
+            : "replace the node: move this directory aside, and start with an empty one and --join URL --rejoin. A "
+                + "witness also needs its --witness option. If the other members (\(names)) are permanently lost, "
+                + "give up the unreadable data with tandem salvage --accept-loss --alone."
         throw StorageError(
             .ioError,
             "\(readError) Nothing was changed. Check the disk, and start the node again. If the error persists, "

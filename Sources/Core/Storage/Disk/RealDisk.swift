@@ -193,6 +193,8 @@ private final class RealFile: DiskFile {
             } catch { failure = error }
         }
         if let failure { throw failure }
+        // Recovery would take a premature end of file for the end of the log.
+        if bytes.count < count, try offset + bytes.count < size() { throw System.error("read", shownPath, EIO) }
         return bytes
     }
 
