@@ -318,7 +318,7 @@ class Driver(Workers):
     def set_policy(self) -> None:
         policy = {} if self.model.policy else {"maxAge": "1s"}
         self.call("PUT", "/retention", policy)
-        self.model.policy = policy
+        self.model.set_policy(policy, self.last_id)
         self.reconfigured()
 
     def add_filler(self, count: int, size: int) -> None:
@@ -353,6 +353,9 @@ class Driver(Workers):
         gracefully = self.random.random() < 0.3
         self.script.append(f"restart {'TERM' if gracefully else 'KILL'}")
         self.node.stop(gracefully)
+        self.recover()
+
+    def recover(self) -> None:
         self.node.start()
         for consumer in self.model.consumers.values():
             consumer.grants.clear()

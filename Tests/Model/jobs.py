@@ -86,6 +86,11 @@ class Message:
     stays_hidden: bool = False
     # Whether it may be beyond a limit in which it takes no space, because it is handled.
     is_handled_excess: bool = False
+    deleted_at: float = math.inf
+    # Whether a limit may ever have hidden or removed it, which is a gap for readers.
+    may_be_lost: bool = False
+    # Whether a cleanup may ever have done so, which is no gap.
+    may_be_cleaned: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)
 

@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from random import Random
 
-from changes import Changes
 from jobs import Violation
 from node import FLAGS, Node
 from plan import FEATURES, FIGURES, plan
+from readers import FORMS, Readers
 
 SCRIPT_HEAD = f"""\
 # Start a node with: tandem serve {FLAGS[0]} --push-to RECEIVER
@@ -32,8 +32,8 @@ class Failure:
 def run(options: argparse.Namespace, seed: int, only: list[int] | None, patience: float) -> Failure | None:
     features, steps = plan(seed, set(options.without))
     done = []
-    with Node(options.binary, 3 if "failover" in features else 1) as node:
-        driver = Changes(node, features, patience)
+    with Node(options.binary, 3 if "failover" in features else 1, "witness" in features) as node:
+        driver = Readers(node, features, patience)
         try:
             driver.begin()
             for number in range(len(steps)) if only is None else only:
@@ -78,7 +78,7 @@ def parse_options() -> argparse.Namespace:
     add("--seeds", type=int, default=12, help="the number of seeds")
     add("--jobs", type=int, default=4, help="how many seeds run at a time")
     add("--steps", type=numbers, help="run only these steps of each seed, such as 0,4,17")
-    names = [*FEATURES, *FIGURES, "failover", "change_queues_freely"]
+    names = [*FEATURES, *FIGURES, *FORMS, "readers", "failover", "witness", "change_queues_freely"]
     add("--without", nargs="+", default=[], choices=names, metavar="NAME", help=f"leave out: {', '.join(names)}")
     add("--patience", type=float, default=75, help="the seconds that the node's background work may take")
     add("--shrink", type=float, default=90, help="the seconds to spend on shortening the first failure")

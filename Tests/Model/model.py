@@ -25,6 +25,8 @@ class Model:
         self.consumers: dict[str, Consumer] = {}
         self.rules: list[JSON] = []
         self.policy: JSON = {}
+        # Up to this ID, a reader may get a gap for the messages of other recipients.
+        self.shared_gap: float = 0
         # For each `deadTo`, how many copies it may have that expired before they were listed.
         self.unseen_copies: collections.Counter[str] = collections.Counter()
         # After a restart on a machine whose clock is not synchronized, retention ignores age and expiry.
@@ -55,6 +57,7 @@ class Model:
 
     def delete(self, message: Message) -> None:
         message.is_stored = False
+        message.deleted_at = self.ended
         for _, job in self.pending(message):
             job.state = "deleted"
 
@@ -140,7 +143,14 @@ class Model:
     def rule(self, recipient: str) -> JSON | None:
         return next((rule for rule in self.rules if covers(rule, recipient)), None)
 
+    def set_policy(self, policy: JSON, last: int) -> None:
+        self.policy = policy
+        self.shared_gap = math.inf if policy else last
+
     def set_rules(self, rules: list[JSON]) -> None:
+        if len(rules) < len(self.rules):
+            # The rule around a removed one inherits its gap.
+            self.shared_gap = max([self.shared_gap, *(m.id for m in self.messages.values() if m.may_be_lost)])
         before = {message: self.rule(message.recipient) for message in self.stored()}
         # An exact name overrides every prefix, and a longer prefix a shorter one.
         self.rules = sorted(rules, key=lambda rule: ("recipient" not in rule, -len(rule.get("recipientPrefix", ""))))
@@ -241,10 +251,15 @@ class Model:
         counted = {name: self.counted(name, certain=True) for name in {m.recipient for m in stored if m.was_excess}}
         for message in stored:
             is_droppable = self.is_beyond_limit(message, certain=False)
-            message.is_at_risk = message.is_at_risk or is_droppable or self.is_finished(message, certain=False)
-            if is_droppable and self.rule(message.recipient):
+            is_finished = self.is_finished(message, certain=False)
+            message.is_at_risk = message.is_at_risk or is_droppable or is_finished
+            if is_droppable and (rule := self.rule(message.recipient)):
                 message.limited_at = ended
+                if "recipientPrefix" in rule:
+                    self.shared_gap = max(self.shared_gap, message.id)
             is_cleaned = is_droppable and self.is_cleaned(message, certain=False)
+            message.may_be_lost |= is_droppable
+            message.may_be_cleaned |= is_finished or (is_cleaned and not self.is_protected(message))
             # Without its `keep` consumer, a handled message counts towards the size limit, which then applies anew.
             counts_again = message.is_handled_excess and not is_cleaned
             message.is_handled_excess = is_cleaned and message.was_excess and not self.is_protected(message)

@@ -53,13 +53,14 @@ class PushHandler(http.server.BaseHTTPRequestHandler):
 class Node(contextlib.ExitStack):
     """One node, or the primary of several."""
 
-    def __init__(self, program: str, size: int) -> None:
+    def __init__(self, program: str, size: int, has_witness: bool) -> None:
         super().__init__()
         self.program = program
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tandem-model-")))
         self.receiver = self.enter_context(Receiver())
         self.callback(self.receiver.shutdown)
         self.addresses = {name: self.reserve_address() for name in "abc"[:size]}
+        self.witness = max(self.addresses) if has_witness else None
         self.primary = "a"
         self.connection = http.client.HTTPConnection(self.addresses["a"], timeout=TIMEOUT)
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
@@ -75,8 +76,12 @@ class Node(contextlib.ExitStack):
 
     def start(self) -> None:
         """Starts the nodes that are not running, and connects to the primary."""
-        voters = [f"--voter={name}=http://{address}" for name, address in self.addresses.items()]
-        flags = [*FLAGS, f"--push-to={self.receiver.url}", *(voters + CLUSTER_FLAGS if len(voters) > 1 else [])]
+        if self.processes:
+            # Another node must take over before the stopped one returns.
+            self.await_primary()
+        roles = {name: "witness" if name == self.witness else "voter" for name in self.addresses}
+        members = [f"--{roles[name]}={name}=http://{address}" for name, address in self.addresses.items()]
+        flags = [*FLAGS, f"--push-to={self.receiver.url}", *(members + CLUSTER_FLAGS if len(members) > 1 else [])]
         for name in self.addresses.keys() - self.processes.keys():
             serve = [self.program, "serve", f"--id={name}", f"--listen={self.addresses[name]}", *flags]
             with open(self.directory / "log", "ab") as log:
@@ -108,8 +113,17 @@ class Node(contextlib.ExitStack):
         self.primary = name
         return name
 
+    def await_backup(self) -> None:
+        """A degraded pair can't fail over."""
+        deadline = time.monotonic() + TIMEOUT
+        while (status := self.request("GET", "/status")[1])["degraded"]:
+            require(time.monotonic() < deadline, "start", f"the backup does not catch up: {status}")
+            time.sleep(0.05)
+
     def stop(self, gracefully: bool) -> None:
         """Stops the primary. If there are other nodes, one of them takes over."""
+        if self.witness:
+            self.await_backup()
         self.connection.close()
         process = self.processes.pop(self.primary)
         if gracefully:
@@ -119,7 +133,6 @@ class Node(contextlib.ExitStack):
         process.wait(TIMEOUT)
         if self.processes:
             self.connect(min(self.processes))
-            self.await_primary()
 
     def run(self, arguments: tuple[str, ...], text: str) -> subprocess.CompletedProcess[str]:
         """Runs a command against the last node, which need not be the primary."""
@@ -129,18 +142,19 @@ class Node(contextlib.ExitStack):
     def log(self) -> str:
         return "the node's log ends with:\n" + (self.directory / "log").read_text(errors="replace")[-2000:]
 
-    def request(self, method: str, path: str, body: JSON | list[JSON] | None = None) -> tuple[int, Any]:
+    def request(self, method: str, path: str, body: JSON | list[JSON] | None = None, key: str = "") -> tuple[int, Any]:
         """Repeats the request after a 503, which means that nothing was stored."""
         deadline = time.monotonic() + TIMEOUT
         content = None if body is None else json.dumps(body).encode()
+        headers = {"Content-Type": "application/json"} | ({"Idempotency-Key": key} if key else {})
         while True:
             try:
-                self.connection.request(method, path, content, {"Content-Type": "application/json"})
+                self.connection.request(method, path, content, headers)
                 response = self.connection.getresponse()
                 text = response.read()
             except (OSError, http.client.HTTPException) as error:
                 raise Violation("connection", f"{method} {path}: {error!r}; {self.log()}") from error
             if response.status != 503 or time.monotonic() > deadline:
                 is_json = "json" in response.getheader("Content-Type", "")
-                return response.status, json.loads(text) if is_json else None
+                return response.status, json.loads(text) if is_json else text.decode()
             time.sleep(0.1)

@@ -5,6 +5,7 @@ from random import Random
 
 from changes import Changes
 from driver import Driver
+from readers import FORMS, Readers
 from removals import change_queues_freely
 
 # What messages, consumers and rules may use, besides the steps.
@@ -13,7 +14,7 @@ OPTIONS += ["collapse", "rates", "queueLimits"]
 # Figures that version 0.3.0 lacks. Version 0.4.0 lacks only the last.
 FIGURES = ["totals", "states", "outcomes"]
 
-Step = Callable[[Changes], None]
+Step = Callable[[Readers], None]
 
 # Every run has these steps, with these weights.
 BASIC_STEPS: dict[Step, int] = {Driver.send: 14, Driver.work: 16, Driver.create: 3, Driver.audit: 6, Driver.compact: 3}
@@ -48,18 +49,38 @@ OPTIONAL_STEPS: dict[Step, int] = {
     Driver.audit_usage: 2,
 }
 FEATURES = OPTIONS + [step.__name__ for step in OPTIONAL_STEPS]
+# These come in addition, so that readers take no steps from the queues.
+READER_STEPS: dict[Step, int] = {
+    Readers.open_reader: 9,
+    Readers.drain_reader: 4,
+    Readers.change_under_reader: 1,
+    Readers.overtake_reader: 1,
+}
+
+
+def add_readers(steps: list[Step], features: set[str], random: Random) -> None:
+    for step in random.choices(list(READER_STEPS), list(READER_STEPS.values()), k=15):
+        steps.insert(random.randrange(3, len(steps)), step)
+    steps.append(Readers.drain_readers)
+    if {"witness", "polls"} <= features:
+        steps.insert(0, Readers.fail_over_under_poll)
+    if "set_policy" in features and random.random() < 0.5:
+        steps.insert(0, Readers.empty_log)
 
 
 def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
     """The features and the steps of a seed."""
     random = Random(seed)
-    features = {feature for feature in FEATURES if random.random() < 0.7}.union(FIGURES) - without
+    features = {feature for feature in FEATURES if random.random() < 0.7}.union(FIGURES, FORMS) - without
     weights = BASIC_STEPS | {step: weight for step, weight in OPTIONAL_STEPS.items() if step.__name__ in features}
     steps = [Driver.create] * 3 + random.choices(list(weights), list(weights.values()), k=60)
-    # Every tenth seed has three nodes, where a restart is a failover.
-    if seed % 10 == 0 and "failover" not in without:
-        features.add("failover")
+    # Of ten seeds, one has three voters, and two have a pair with a witness. There, a restart is a failover.
+    has_witness = seed % 10 in (3, 7) and "witness" not in without
+    if (seed % 10 == 0 or has_witness) and "failover" not in without:
+        features |= {"failover", "witness"} if has_witness else {"failover"}
         steps.insert(random.randrange(20, 50), Driver.restart)
+    if "readers" not in without:
+        add_readers(steps, features, random)
     if change_queues_freely.__name__ not in without:
         steps.append(change_queues_freely)
     audits = [Driver.audit, Driver.audit_usage] if "audit_usage" not in without else [Driver.audit]

@@ -15,6 +15,8 @@ from node import Node
 PREFIX = "q"
 # After this many seconds, `heldBy` includes the consumers that the node has not ruled out yet.
 HOLDER_SEARCH = 1
+# The checks that may fail until the node has caught up.
+TRANSIENT = {"background", "figure", "conservation", "usage", "job", "cleanup", "unread"}
 TOTALS = {
     "expired": {"expired", "expiredDead"},
     "expiredDead": {"expiredDead"},
@@ -80,8 +82,7 @@ class Session:
                 check()
                 return
             except Violation as violation:
-                is_transient = violation.check in ("background", "figure", "conservation", "usage", "job", "cleanup")
-                if not is_transient or is_last:
+                if violation.check not in TRANSIENT or is_last:
                     raise
             time.sleep(pause)
             pause = min(2 * pause, 0.5)

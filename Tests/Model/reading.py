@@ -1,0 +1,141 @@
+"""The model of one reader: what the documentation promises about its messages and gaps. It does no I/O.
+
+- Each matching message arrives once and in order, unless it has expired, was deleted or cleaned up, or a gap covers it.
+- A gap excuses only the messages that a limit may have removed, and needs such a message.
+"""
+
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+
+from jobs import JSON, LATE, Consumer, Message, covers, require, selects
+from model import Model
+from reader import Delivery, Event, Gap, Jump, Refusal
+
+
+@dataclass
+class Reading:
+    model: Model
+    source: Consumer | JSON
+    # The reader starts after an ID between these two.
+    earliest: int
+    latest: int
+    # Copies of the consumer since the reader began. Each but the last has an entry in `ends`.
+    versions: list[Consumer] = field(default_factory=list)
+    # The last message that was stored while the version applied.
+    ends: list[int] = field(default_factory=list)
+    received: list[int] = field(default_factory=list)
+    gaps: list[Gap] = field(default_factory=list)
+    jumps: list[Jump] = field(default_factory=list)
+    is_refused: bool = False
+    is_name_reused: bool = False
+
+    @property
+    def is_orphaned(self) -> bool:
+        return isinstance(self.source, Consumer) and self.source not in self.model.consumers.values()
+
+    def follow_consumer(self, last_id: int) -> None:
+        """Called at the start, and after each change of the set-up."""
+        if isinstance(self.source, Consumer):
+            self.is_name_reused |= self.is_orphaned and self.source.name in self.model.consumers
+            if self.versions:
+                self.ends.append(last_id)
+            self.versions.append(replace(self.source, periods=list(self.source.periods)))
+
+    def verdicts(self, message: Message) -> set[bool]:
+        """Whether the message is for the reader. Both values, if that depends on when the node has read it."""
+        if self.is_orphaned:
+            return {True, False}
+        if message.id <= self.earliest:
+            return {False}
+        verdicts = {False} if message.id <= self.latest else set()
+        if not isinstance(self.source, Consumer):
+            return verdicts | {selects(self.source, message)}
+        if message in self.source.near_takeover:
+            return {True, False}
+        outdated = sum(end < message.id for end in self.ends)
+        return verdicts | {version.matches(message) for version in self.versions[outdated:]}
+
+    def addresses(self, recipient: str) -> bool:
+        if not isinstance(self.source, Consumer):
+            return covers(self.source, recipient)
+        filters = [each.settings for each in self.versions]
+        filters += [settings for each in self.versions for _, settings in each.periods]
+        return self.is_orphaned or any(covers(each, recipient) for each in filters)
+
+    def record(self, event: Event) -> None:
+        match event:
+            case Delivery():
+                self.deliver(event)
+            case Gap():
+                self.report(event)
+            case Jump():
+                self.jumps.append(event)
+            case Refusal(status):
+                has_lost_periods = any(old.periods and not new.periods for old, new in pairwise(self.versions))
+                is_allowed = self.is_orphaned if status == 404 else has_lost_periods or self.is_name_reused
+                require(is_allowed, "status", f"the reader got {status}")
+                self.is_refused = True
+
+    def deliver(self, delivery: Delivery) -> None:
+        id = delivery.fields["id"]
+        last = max(self.received, default=0)
+        require(id > last, "sequence", f"message {id} arrives after {last}")
+        self.received.append(id)
+        message = self.model.messages.get(id)
+        if message is None:
+            # The copy of a dead letter can expire before the model lists it.
+            is_unseen_copy = {"dead", "expires"} <= delivery.fields.keys()
+            require(is_unseen_copy, "filter", f"no request explains message {id}")
+            return
+        require(True in self.verdicts(message), "filter", f"message {id} is not for this reader")
+        gone_at = min(message.deleted_at, message.expires + LATE)
+        require(delivery.requested_at < gone_at, "return", f"message {id} was deleted or expired before the request")
+
+    def report(self, gap: Gap) -> None:
+        self.gaps.append(gap)
+        lost = [m for m in self.model.messages.values() if m.id > gap.after and m.may_be_lost]
+        is_real = gap.after < self.model.shared_gap or any(self.addresses(m.recipient) for m in lost)
+        require(is_real or not gap.is_reported, "gap", f"no limit explains {gap}")
+
+    def may_be_jumped(self, message: Message) -> bool:
+        if not any(jump.after < message.id <= jump.through for jump in self.jumps):
+            return False
+        assert isinstance(self.source, Consumer)
+        jobs = [job for job in [*self.source.former, *self.source.jobs.values()] if job.message is message]
+        return [job.outcomes for job in jobs] != [{"unread"}]
+
+    def is_gone(self, message: Message) -> bool:
+        return self.model.may_have_expired(message) or message.deleted_at <= self.model.ended
+
+    def may_omit_gap(self, lost: Message) -> bool:
+        """The node postpones a gap until the reader has the surviving messages, and may then no longer report it."""
+        survivors = [id for id in self.received if id > lost.id]
+        if not survivors:
+            return False
+        ends_period = any(last in survivors for version in self.versions for last, _ in version.periods)
+        hidden = [m for m in self.model.messages.values() if m.id > survivors[0] and m.limited_at]
+        has_lapsed = any(
+            self.is_gone(m) or m.may_be_cleaned or m.id in survivors or False in self.verdicts(m)
+            for m in hidden
+            if True in self.verdicts(m)
+        )
+        return ends_period or (lost.limited_at > 0 and has_lapsed)
+
+    def is_excused(self, message: Message) -> bool:
+        if self.is_gone(message) or self.may_be_jumped(message):
+            return True
+        # A message that a rule has hidden can return.
+        was_always_visible = message.is_stored and not message.limited_at
+        if was_always_visible:
+            return False
+        # Messages that outlive a lost one come first, so a reported gap can begin after it.
+        is_covered = any(message.id <= gap.through and (gap.is_reported or gap.after < message.id) for gap in self.gaps)
+        return message.may_be_cleaned or (message.may_be_lost and (is_covered or self.may_omit_gap(message)))
+
+    def check_complete(self) -> None:
+        """Needs a listing that is newer than the reader's events."""
+        absent = [m for m in self.model.messages.values() if m.id not in self.received]
+        owed = [m for m in absent if self.verdicts(m) == {True} and not self.is_excused(m)]
+        skipped = [m.id for m in owed if m.id < max(self.received, default=0) and not m.may_be_lost]
+        require(not skipped, "skip", f"messages {skipped} were skipped")
+        require(not owed or self.is_refused, "unread", f"neither {[m.id for m in owed]} nor a gap for them arrive")
