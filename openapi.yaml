@@ -1783,6 +1783,8 @@ paths:
         is retried now. `group` and `reason` select dead letters instead. They are then processed in atomic pages of up
         to 1,000, so a failed request may have processed some, and can be repeated.
 
+        Without `moved`, `ids` also accepts the ID that the sender of a scheduled job got.
+
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/redrive -d '{}'
         ```
