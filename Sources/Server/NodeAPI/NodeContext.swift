@@ -91,7 +91,7 @@ package final class NodeContext: Sendable {
         isRepeatable: Bool = false,
         render: @escaping @Sendable (Value) -> Response
     ) throws(Problem) {
-        let request = operation.on(try call.consumerName(), visible: call.caller.visibleFilters)
+        let request = operation.on(try call.consumerName(), visible: call.caller.usableConsumers)
         try begin(call, isRepeatable: isRepeatable) { $0.respond(to: request, render: render) }
     }
 

@@ -41,7 +41,7 @@ struct SQSCall: Sendable {
         return operation.on(name, visible: Self.isQueue(named: name))
     }
 
-    private static func isQueue(named name: ExactText) -> @Sendable (MessageFilter) -> Bool {
+    private static func isQueue(named name: ExactText) -> @Sendable (ConsumerSettings) -> Bool {
         { $0.recipient == name }
     }
 }

@@ -26,6 +26,26 @@ final class CutoverTests: XCTestCase {
         return isAccepted
     }
 
+    func testAChangeOfTheFilterAnswersTheWaitingLeasesWithNoJobs() throws {
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        var paused = queue("z")
+        paused.paused = true
+        let cases: [(step: SetupTransaction.Step, endsWait: Bool)] = [
+            (.cutOver("a", queue("y")), true), (.refilter("a", queue("z"), unread: Departures()), true),
+            (.request(.consumer("a", .put(paused))), false),
+        ]
+        for (step, endsWait) in cases {
+            XCTAssertTrue(dispatcher.decide(.consumer("a", .lease(max: 1, duration: nil, wait: .seconds(20))), for: 7))
+            _ = dispatcher.takeBatch()
+            XCTAssertTrue(dispatcher.decide(.setup(SetupTransaction([step])), for: 8))
+            let replies = try XCTUnwrap(dispatcher.takeBatch()).replies
+            var emptyLeases: [UInt64] = []
+            for case (let call, .success(.leased([]))) in replies { emptyLeases.append(call) }
+            XCTAssertEqual(emptyLeases, endsWait ? [7] : [])
+            XCTAssertEqual(dispatcher.waiterCount(of: "a"), endsWait ? 0 : 1)
+        }
+    }
+
     func testTwoAcksThatHaveCountedTheSameExpiredJobsAddThemOnce() {
         commit(.request(.consumer("a", .put(queue("x")))), after: 0)
         for (through, expired) in [(UInt64(5), UInt64(2)), (8, 3)] {

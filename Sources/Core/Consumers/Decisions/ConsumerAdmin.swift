@@ -90,6 +90,11 @@ final class ConsumerAdmin: DispatcherPart {
             context.count(unread, for: consumer.name, becomesWatched: settings.isMonitored)
         }
         if settings.removeHandled != consumer.settings.removeHandled { updateFormerCleanups(of: changed) }
+        let changesAccess = settings.filter != consumer.settings.filter || settings.push != consumer.settings.push
+        if changesAccess, let queue = queues[consumer.name] {
+            // The waiting requests were authorized for the former settings, so their workers must ask again.
+            context.batch.replies += queue.takeWaiters().map { ($0, .success(.leased([]))) }
+        }
         define(changed, replacing: consumer.settings)
     }
 

@@ -268,7 +268,7 @@ package final class ConsumerDispatcher {
     /// Whether the request may be a retry of a stored one. A request that acknowledges unhandled messages is no retry.
     package func mayBeRetry(_ request: ConsumerRequest) -> Bool {
         guard case .consumer(let name, let operation, let isVisible) = request, let consumer = context.state[name],
-            isVisible?(consumer.settings.filter) ?? true
+            isVisible?(consumer.settings) ?? true
         else { return true }
         switch operation {
         case .ack(let leases, _): return leases.allSatisfy { context.state.open[name]?[$0.id]?.stamp != $0.stamp }
@@ -286,11 +286,14 @@ package final class ConsumerDispatcher {
         case .consumer(let name, let operation, let isVisible):
             guard let consumer = context[name] else {
                 guard case .set(let start, let update, let isReadable) = operation else { throw .noSuchConsumer }
-                return try admin.create(name, with: update(nil).get(), at: start) {
-                    isReadable?($0) != false && isVisible?($0) != false
+                let settings = try update(nil).get()
+                return try admin.create(name, with: settings, at: start) { filter in
+                    var former = settings
+                    former.filter = filter
+                    return isReadable?(filter) != false && isVisible?(former) != false
                 }
             }
-            guard isVisible?(consumer.settings.filter) ?? true else { throw .noSuchConsumer }
+            guard isVisible?(consumer.settings) ?? true else { throw .noSuchConsumer }
             return try perform(operation, on: consumer, key: key, call)
         case .schedule(let drafts):
             scheduler.schedule(try scheduler.schedules(for: drafts), key: key, for: call)

@@ -4,8 +4,8 @@ package import TandemBroker
 ///
 /// It and the large cases of the results are indirect, because a request is copied many times on its way.
 package indirect enum ConsumerRequest: Sendable {
-    /// A consumer whose filter is not `visible` is treated as missing.
-    case consumer(ExactText, ConsumerOperation, visible: (@Sendable (MessageFilter) -> Bool)? = nil)
+    /// A consumer that is not `visible` is treated as missing.
+    case consumer(ExactText, ConsumerOperation, visible: (@Sendable (ConsumerSettings) -> Bool)? = nil)
     /// Returns `.scheduled` or `.repeated`.
     case schedule([(draft: Draft, deliver: Expiry)])
     /// With an envelope, the queues that would have received the message count it as deleted.

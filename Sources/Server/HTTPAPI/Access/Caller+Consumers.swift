@@ -22,7 +22,14 @@ extension Caller {
         throw mayView(filter) ? lack(of: scope) : Problem(ConsumerError.noSuchConsumer)
     }
 
-    /// Selects the consumers that the caller may use; nil for all consumers.
+    /// Selects the consumers that the caller may use; nil for all consumers. The replica applies it when it decides a
+    /// request, because the settings may have changed since the request was authorized.
+    package var usableConsumers: (@Sendable (ConsumerSettings) -> Bool)? {
+        if has(.admin), has(.receive(nil)) { return nil }
+        return { mayConsume($0.filter) && ($0.push == nil || has(.admin)) }
+    }
+
+    /// Selects the filters whose messages the caller may receive; nil for all filters.
     package var visibleFilters: (@Sendable (MessageFilter) -> Bool)? {
         if has(.receive(nil)) { return nil }
         return { mayConsume($0) }

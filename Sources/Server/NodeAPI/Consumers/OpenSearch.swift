@@ -114,7 +114,7 @@ extension FailureSelection {
             page = try await search.page(after: page.last, limit: ConsumerLimits.batchMax, in: snapshot, step)
             guard !page.found.isEmpty else { continue }
             let next = operation(page.found.map(\.open.id))
-            let done = try await step.commit(next.on(consumer.name, visible: step.caller.visibleFilters))
+            let done = try await step.commit(next.on(consumer.name, visible: step.caller.usableConsumers))
             total = (total.count + done.value, done.copies)
         }
         return total

@@ -128,7 +128,7 @@ private struct MovedRedrive: Sendable {
             discard: discard,
             readAt: readAt
         )
-        let request = operation.on(consumer.name, visible: step.caller.visibleFilters)
+        let request = operation.on(consumer.name, visible: step.caller.usableConsumers)
         return try await step.commit(request).value
     }
 }

@@ -68,7 +68,7 @@ package struct TypedOperation<Value: Sendable>: Sendable {
     fileprivate let extract: @Sendable (ConsumerResult) -> Value?
 
     /// The request that performs this operation on a consumer. One whose filter is not `visible` counts as missing.
-    package func on(_ name: ExactText, visible: (@Sendable (MessageFilter) -> Bool)? = nil) -> TypedRequest<Value> {
+    package func on(_ name: ExactText, visible: (@Sendable (ConsumerSettings) -> Bool)? = nil) -> TypedRequest<Value> {
         TypedRequest(untyped: .consumer(name, untyped, visible: visible), extract: extract)
     }
 

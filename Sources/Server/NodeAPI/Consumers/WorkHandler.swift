@@ -49,7 +49,7 @@ struct WorkHandler: RouteHandler {
         let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
         guard let source = ack.send else {
             let name = try call.consumerName()
-            let visible = call.caller.visibleFilters
+            let visible = call.caller.usableConsumers
             return try node.begin(call, isRepeatable: ack.from == nil) { step in
                 step.skipped.countLost(of: name, through: handled.lastID) { lost in
                     let ack = ConsumerRequest.consumer(name, handled.ack(lost: lost), visible: visible)
@@ -87,7 +87,7 @@ struct WorkHandler: RouteHandler {
             )
         }
         let payloads = Command.adding(key, to: body.payloads)
-        let visible = call.caller.visibleFilters
+        let visible = call.caller.usableConsumers
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try node.begin(call, isRepeatable: key != nil) { step in
             step.skipped.countLost(of: name, through: handled.lastID) { lost in
@@ -134,7 +134,7 @@ struct WorkHandler: RouteHandler {
                 let (after, hidden) = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
                 seek = .seek(.after(after), unread: unread, hidden: hidden, countedIn: snapshot)
             }
-            let copies = try await step.commit(.consumer(name, seek, visible: call.caller.visibleFilters)).copies
+            let copies = try await step.commit(.consumer(name, seek, visible: call.caller.usableConsumers)).copies
             return .noContent.stored(copies: copies)
         }
     }

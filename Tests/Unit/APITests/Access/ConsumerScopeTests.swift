@@ -16,6 +16,19 @@ final class ConsumerScopeTests: SecuredTestCase {
         }
     }
 
+    /// The handler can't see a change that is decided but not yet committed.
+    func testTheReplicaRefusesAWorkersLeaseOnceTheQueueHasPush() throws {
+        var settings = ConsumerSettings(recipient: "jobs")
+        replica.update { $0.consumers.apply(.create("jobs", settings)) }
+        _ = try post("/consumers/jobs/lease", staff(.receive(nil)), "{}")
+        guard case .consumer(_, _, let isVisible?)? = replica.read(\.consumers.requests.last) else {
+            return XCTFail("the request has no check")
+        }
+        XCTAssertTrue(isVisible(settings))
+        settings.push = ConsumerSettings.Push(url: "http://127.0.0.1", secrets: [])
+        XCTAssertFalse(isVisible(settings))
+    }
+
     func testRecipientCanInspectButNotUseItsPushConsumer() throws {
         create("hook") { $0.push = .init(url: "https://hooks.test/private", secrets: ["whsec_x"]) }
         let bodies = [
