@@ -111,10 +111,16 @@ private struct OutgoingMessage: Sendable {
         if let group { draft.group = group }
         if !queue.isFIFO, case let delay = delay ?? queue[.delay], delay > 0 { draft.deliver = .after(.seconds(delay)) }
         // The size is checked above. Base64 can make the stored form of binary attributes a third larger.
-        if let violation = limits.ignoringContentSize.violation(of: draft) {
-            throw SQSError(.invalidParameterValue, "MessageAttributes \(violation.rule).")
-        }
+        if let violation = limits.ignoringContentSize.violation(of: draft) { throw SQSError(violation) }
         return PreparedMessage(message: self, draft: draft, deduplicationID: parts.deduplicationID(in: queue))
+    }
+}
+
+extension SQSError {
+    /// Names the field as SQS does.
+    init(_ violation: Draft.Violation) {
+        let names = ["content": "MessageBody", "attributes": "MessageAttributes", "group": "MessageGroupId"]
+        self.init(.invalidParameterValue, "\(names[violation.field] ?? "The \(violation.field)") \(violation.rule).")
     }
 }
 

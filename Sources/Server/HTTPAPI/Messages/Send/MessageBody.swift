@@ -171,7 +171,7 @@ package struct MessageBody: Sendable {
     private mutating func append(_ draft: DraftBytes, _ limits: MessageLimits) -> Problem? {
         guard payloads.count < limits.batchMax else { return Self.tooMany(limits.batchMax) }
         if let violation = limits.violation(of: draft) {
-            return locate(Problem(violation, of: limits), at: payloads.count)
+            return locate(Problem(violation, contentBytes: draft.content.count, of: limits), at: payloads.count)
         }
         let deliver = draft.deliver
         guard payloads.isEmpty || isScheduled == (deliver != nil) else {
@@ -206,14 +206,14 @@ package struct MessageBody: Sendable {
 }
 
 extension Problem {
-    fileprivate init(_ violation: Draft.Violation, of limits: MessageLimits) {
+    init(_ violation: Draft.Violation, contentBytes: Int, of limits: MessageLimits) {
         let field = violation.field
         let detail = "The field \(field) \(violation.rule)."
-        if field == "content" {
+        if field == "content", contentBytes > limits.contentBytesMax {
             let members = Members(field: field, limit: limits.contentBytesMax)
             self.init(.messageTooLarge, "\(detail) \(limits.contentRemedy)", members)
         } else {
-            let limit = MessageFields.metadataNames.contains(field) ? nil : Draft.partyBytesMax
+            let limit = ["sender", "recipient"].contains(field) ? Draft.partyBytesMax : nil
             self.init(.invalidField, detail, Members(field: field, limit: limit))
         }
     }
