@@ -4,6 +4,8 @@ package import HTTPTypes
 extension HTTPField.Name {
     static let accelBuffering = name("X-Accel-Buffering")
     package static let amzTarget = name("X-Amz-Target")
+    /// The client's own `wait` in a forwarded request, whose URL has only the remaining time.
+    package static let clientWait = name("Tandem-Wait")
     package static let cluster = name("Tandem-Cluster")
     package static let consistency = name("Consistency")
     package static let durability = name("Durability")
@@ -19,7 +21,7 @@ extension HTTPField.Name {
     package static let lastEventID = name("Last-Event-ID")
     /// In a forwarded request, asks the primary to list the leases of its response. See `LeaseReturn`.
     package static let leases = name("Tandem-Leases")
-    static let link = name("Link")
+    package static let link = name("Link")
     /// Marks a request from a witness that accepts a stream in chunks. Earlier releases don't send it.
     package static let acceptsChunks = name("Tandem-Pieces")
     package static let prefer = name("Prefer")

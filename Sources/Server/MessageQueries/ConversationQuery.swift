@@ -12,6 +12,8 @@ package struct ConversationQuery: Sendable {
     package var before: UInt64 = .max
     /// The last index visible to the read.
     package var through: UInt64 = 0
+    /// Whether `through` is only a minimum. See `MessageQuery.latestThrough`.
+    package var showsLatestState: Bool = false
     package let limit: Int
 
     package var participant: ExactText { filter.participants[0] }
@@ -46,8 +48,10 @@ package struct ConversationResult: Sendable {
     package var conversations: [Conversation] = []
     /// The `before` of the next page; nil if this is the last.
     package var nextBefore: UInt64?
+    /// The last index that the page reflects.
+    package let position: UInt64
 
-    package init() {}
+    package init(position: UInt64) { self.position = position }
 
     /// The approximate size, in memory or as JSON.
     package var approximateBytes: Int { conversations.map(\.latest).approximateBytes }

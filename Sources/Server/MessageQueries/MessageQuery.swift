@@ -25,6 +25,9 @@ package struct MessageQuery: Hashable, Sendable {
     package var after: UInt64
     /// Only messages with an id up to this one, the last index visible to the read.
     package var through: UInt64
+    /// If set, the page shows one applied state: the latest when a reader thread begins it. `through` is then only a
+    /// minimum, and this is the maximum.
+    package var latestThrough: UInt64?
     package var order: Order
     /// The maximum number of messages in the page; at least 1.
     package var limit: Int

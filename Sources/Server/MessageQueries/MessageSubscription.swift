@@ -8,6 +8,8 @@ package enum FeedEvent: Sendable {
     case stored(through: UInt64)
     /// All matching messages up to this id have been delivered.
     case passed(through: UInt64)
+    /// The filter of some consumer has changed.
+    case filterChanged
     /// This node is stopping or has lost its primary, so it may miss new messages.
     case cutOff
 }

@@ -115,15 +115,16 @@ extension FakeReplica {
         _ query: MessageQuery,
         completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void
     ) {
-        if read({ $0.countsEveryID && $0.readFailure == nil }) {
+        if let failure = read(\.readFailure) { return completion(.failure(failure)) }
+        if read(\.countsEveryID) {
             let count = min(query.limit, Int(query.through - query.after))
             return completion(.success(MessageCount(count, emptyThrough: query.after)))
         }
         let stop = read(\.countBudget).map { query.after + $0 }.flatMap { $0 < query.through ? $0 : nil }
-        var step = query
-        step.through = stop ?? query.through
-        page(step) {
-            completion($0.map { MessageCount($0.messages.count, emptyThrough: query.after, stoppedAt: stop) })
-        }
+        let last = stop ?? query.through
+        let page = PageBuilder(query: query, now: query.time ?? time)
+        let messages = read { $0.candidates(for: query) }
+        let count = messages.count { query.after < $0.id && $0.id <= last && page.wants($0) }
+        completion(.success(MessageCount(min(count, query.limit), emptyThrough: query.after, stoppedAt: stop)))
     }
 }

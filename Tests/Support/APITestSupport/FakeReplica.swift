@@ -73,6 +73,12 @@ package final class FakeReplica: ReplicaService {
         package var subscribers: [Int: (filter: MessageFilter, receive: @Sendable (FeedEvent) -> Void)] = [:]
         package var lastSubscriber = 0
         fileprivate var notified: UInt64 = 0
+
+        /// Stands in for the index, so that measuring many mailboxes does not judge every message for each.
+        func candidates(for query: MessageQuery) -> [Message] {
+            guard let name = query.filter.recipient?.text, !query.allowsEncoded else { return messages }
+            return query.filter == MessageFilter(recipient: name) ? messages.filter { $0.recipient == name } : messages
+        }
     }
 
     private let state: Mutex<State>
@@ -117,12 +123,14 @@ package final class FakeReplica: ReplicaService {
             state.status.appliedIndex = id
             return message
         }
-        let news = NewMessages([message], through: message.id)
-        var index = FilterIndex<@Sendable (FeedEvent) -> Void>()
-        for (filter, receive) in read(\.subscribers).values {
-            index.insert({ event in receive(filter.since.map(event.droppingMessages) ?? event) }, for: filter)
+        var groups = MessageFeed.Groups()
+        for (number, (filter, receive)) in read(\.subscribers) {
+            let subscriber = MessageFeed.Subscriber(id: UInt64(number), filter: filter, from: 0, since: .zero) {
+                receive(filter.since.map($0.droppingMessages) ?? $0)
+            }
+            groups.add(subscriber)
         }
-        index.forEach(matching: message.envelope, id: message.id) { receive in receive(.messages(news)) }
+        _ = groups.tell([message], through: message.id, at: time)
         update { $0.notified = message.id }
     }
 
@@ -326,7 +334,8 @@ package final class FakeReplica: ReplicaService {
             state.pageReadings.append(query)
             if let failure = state.readFailure { return .failure(failure) }
             if let page = state.page { return .success(page) }
-            return Result { try Self.page(query, of: state.messages, at: now) }.mapError { .storage("\($0)") }
+            let messages = state.candidates(for: query)
+            return Result { try Self.page(query, of: messages, at: now) }.mapError { .storage("\($0)") }
         }
         completion(result)
     }
@@ -352,7 +361,7 @@ package final class FakeReplica: ReplicaService {
         completion: @escaping @Sendable (Result<ConversationResult?, ReadFailure>) -> Void
     ) {
         if let failure = read({ $0.readFailure }) { return completion(.failure(failure)) }
-        var result = ConversationResult()
+        var result = ConversationResult(position: query.through)
         if let latest = read({ $0.messages.last { query.filter.matches($0) } }) {
             result.conversations = [.init(name: ExactText(latest.sender), latest: latest, seen: 0)]
         }

@@ -53,6 +53,7 @@ class ReceiveTests: APITestCase {
         var plain = MessageQuery(after: 0, through: 5, limit: 100)
         (resumed.allowsEncoded, plain.allowsEncoded) = (true, true)
         (resumed.excess, plain.excess) = (.reportedAsGap, .hidden)
+        (resumed.latestThrough, plain.latestThrough) = (.max, .max)
         XCTAssertEqual(replica.read(\.pageReadings), [resumed, plain])
     }
 

@@ -31,8 +31,8 @@ package struct ConsumerState: Sendable {
     package private(set) var deleted = IDSet()
     /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
     package private(set) var protectionVersion = 0
-    /// Changes with every cutover. It is not stored.
-    package private(set) var cutoverVersion = 0
+    /// Changes whenever the filter or the periods of a consumer do. It is not stored.
+    package private(set) var filterVersion = 0
     var history = JobHistory()
     var removed = RemovedQueueTable()
     private var variableBytes = 0
@@ -188,7 +188,10 @@ package struct ConsumerState: Sendable {
 
     private mutating func define(_ defined: Consumer) {
         var consumer = table[defined.name] ?? defined
-        if consumer.settings.filter != defined.settings.filter { recordFilterChange(of: consumer) }
+        if consumer.settings.filter != defined.settings.filter {
+            recordFilterChange(of: consumer)
+            filterVersion += 1
+        }
         consumer.settings = defined.settings
         if defined.settings.keep { protectionVersion += 1 }
         consumer.start = defined.start
@@ -202,7 +205,7 @@ package struct ConsumerState: Sendable {
         if unknownThrough > 0 { forgetOutcomes(of: name, through: unknownThrough) }
         consumer.periods = Periods(stored: periods)
         protectionVersion += 1
-        cutoverVersion += 1
+        filterVersion += 1
         set(name, consumer)
     }
 

@@ -14,7 +14,8 @@ package final class LogApplier: ReplicaComponent {
     private let applied: AppliedState
     /// As last published.
     private(set) var limits: RuleLimits?
-    private var cutoverVersion = 0
+    /// As last published; nil if the state was replaced since.
+    private var filterVersion: Int? = 0
     /// The last index that may be applied.
     private(set) var applicable: LogIndex
     private(set) var checkpoints: CheckpointSchedule
@@ -84,11 +85,10 @@ package final class LogApplier: ReplicaComponent {
             }
         }
         if let limits, limits.protectionVersion != consumers.protectionVersion { publishLimits() }
-        if cutoverVersion != consumers.cutoverVersion {
-            // A consumer's streams must learn of its cutover before any later message. Without messages, all wake up.
-            cutoverVersion = consumers.cutoverVersion
+        if filterVersion != consumers.filterVersion {
+            // A consumer's readers must learn of its new filter before any later message.
+            filterVersion = consumers.filterVersion
             shell.publish(ConsumerSnapshot(consumers, log: LogExtent(broker)))
-            messages = nil
         }
         shell.advance(to: appliedIndex, messages)
     }
@@ -282,8 +282,7 @@ package final class LogApplier: ReplicaComponent {
         retention.snapshotRestored()
         clock.merge(broker.latestStamp)
         enforceRetention()
-        // The new state counts its cutovers from zero.
-        cutoverVersion = 0
+        filterVersion = nil
         publish(nil)
         context.observer?.restoredSnapshot()
     }

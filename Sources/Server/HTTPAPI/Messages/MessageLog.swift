@@ -40,6 +40,8 @@ package struct LogView: Sendable {
     /// Increases when ids after `fork` are reassigned.
     package var epoch: UInt64 = 0
     package var fork: UInt64 = 0
+    /// The id that `after=latest` stands for, if the read has already waited on another node.
+    package var latestAtArrival: UInt64?
 
     package init(through: UInt64, consistency: ConsistencyReport, forgottenThrough: UInt64, firstID: UInt64?) {
         self.through = through

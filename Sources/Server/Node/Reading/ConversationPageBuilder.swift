@@ -27,7 +27,7 @@ struct ConversationPageBuilder {
     /// - Parameter candidates: in descending order of `newest`.
     mutating func page(of candidates: [Candidate]) throws -> ConversationResult {
         let (ranked, uncheckedThrough) = try rank(candidates)
-        var page = ConversationResult()
+        var page = ConversationResult(position: query.through)
         var bytes = 0
         budget = ScanBudget()
         for (id, candidate) in ranked where id > uncheckedThrough {

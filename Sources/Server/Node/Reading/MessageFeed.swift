@@ -12,12 +12,13 @@ final class MessageFeed: Sendable {
         case unsubscribe(UInt64)
         /// The applied messages, or nil if they were not collected.
         case applied([Message]?, through: UInt64)
+        case filterChanged
         case leave
         case cutOff
         case stop
     }
 
-    fileprivate struct Subscriber: Sendable {
+    struct Subscriber: Sendable {
         let id: UInt64
         let filter: MessageFilter
         /// The applied index at subscription time. The subscriber reads earlier messages from the log.
@@ -66,6 +67,9 @@ final class MessageFeed: Sendable {
 
     /// Tells every subscriber to reconnect, because a new epoch has reassigned message ids.
     func cutOff() { inbox.send(.cutOff) }
+
+    /// Makes the subscribers that use a consumer's filter check it. Unlike `stored`, this causes no reads.
+    func announceFilterChange() { inbox.send(.filterChanged) }
 
     /// Stops the thread. Subscribers get no further events.
     func stop() {
@@ -136,6 +140,7 @@ final class MessageFeed: Sendable {
                     deliveries += groups.tell(messages, through: through, at: time())
                     notified.store(through, ordering: .releasing)
                     queuedBytes.subtract(messages?.approximateBytes ?? 0, ordering: .relaxed)
+                case .filterChanged: groups.tellAll(.filterChanged)
                 case .leave:
                     isLeaving = true
                     groups.cutOff { _ in true }
@@ -151,7 +156,7 @@ final class MessageFeed: Sendable {
             if isCutOff() { groups.cutOff { now.since($0) >= Self.leaderlessTimeout } }
             guard now >= nextPlace else { continue }
             nextPlace = now + Self.placeInterval
-            groups.tellPlace()
+            groups.tellAll(.passed(through: groups.through))
         }
     }
 
@@ -185,7 +190,7 @@ final class MessageFeed: Sendable {
     }
 
     /// The subscribers, grouped by filter.
-    private struct Groups {
+    struct Groups {
         private var groups: [MessageFilter: Group] = [:]
         private var subscribers: [UInt64: Subscriber] = [:]
         private var index = FilterIndex<Group>()
@@ -215,7 +220,7 @@ final class MessageFeed: Sendable {
         mutating func tell(_ messages: [Message]?, through: UInt64, at now: Timestamp) -> Int {
             self.through = max(self.through, through)
             guard let messages else {
-                for subscriber in subscribers.values { subscriber.receive(.stored(through: through)) }
+                tellAll(.stored(through: through))
                 return 0
             }
             var matched: [Group] = []
@@ -235,8 +240,8 @@ final class MessageFeed: Sendable {
             return matched.reduce(0) { $0 + $1.members.count }
         }
 
-        func tellPlace() {
-            for subscriber in subscribers.values { subscriber.receive(.passed(through: through)) }
+        func tellAll(_ event: FeedEvent) {
+            for subscriber in subscribers.values { subscriber.receive(event) }
         }
 
         /// - Parameter isDue: called with the time of each subscription.

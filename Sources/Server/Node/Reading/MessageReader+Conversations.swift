@@ -15,9 +15,18 @@ extension MessageReader {
         read(completion) { [self] in try conversations(query) }
     }
 
-    /// The index only proposes ids. Each message is then read and judged as for a page.
     func conversations(_ query: ConversationQuery) throws -> ConversationResult? {
-        let (snapshot, now, limits) = (try snapshot(), time.now, limits)
+        guard query.showsLatestState else { return try conversations(query, in: nil) }
+        return try readLatestState { attempt in
+            var query = query
+            query.through = max(query.through, attempt.state.index)
+            return try conversations(query, in: attempt)
+        }
+    }
+
+    /// The index only proposes ids. Each message is then read and judged as for a page.
+    private func conversations(_ query: ConversationQuery, in attempt: Attempt?) throws -> ConversationResult? {
+        let (snapshot, now, limits) = (try snapshot(for: attempt), time.now, self.limits(in: attempt))
         var search = ConversationSearch(
             participant: query.participant,
             rooms: query.filter.recipientNames,

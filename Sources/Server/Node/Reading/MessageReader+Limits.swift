@@ -19,7 +19,16 @@ extension MessageReader {
 
     var limits: RuleLimits? { published.withLock { $0.limits } }
 
-    func hide(beyond limits: RuleLimits?) { published.withLock { $0 = PublishedLimits(limits: limits, gaps: $0.gaps) } }
+    func hide(beyond limits: RuleLimits?) {
+        published.withLock { $0 = PublishedLimits(limits: limits, gaps: $0.gaps) }
+        // The limits of a later index take effect with `advance`.
+        visible.withLock { if $0.index == limits?.appliedIndex { $0.limits = limits } }
+    }
+
+    func limits(in attempt: Attempt?) -> RuleLimits? {
+        guard let attempt else { return limits }
+        return attempt.state.limits
+    }
 
     func publish(gaps: RecipientGaps?) { published.withLock { $0.gaps = gaps } }
 
@@ -32,12 +41,12 @@ extension MessageReader {
     }
 
     /// Nil if no limit concerns the query.
-    func limits(for query: MessageQuery) -> RuleLimits? {
-        guard query.excess != .included, let limits, limits.mayHideMessages(of: query.filter) else { return nil }
-        return limits
+    func limits(for query: MessageQuery, in attempt: Attempt? = nil) -> RuleLimits? {
+        guard query.excess != .included, let limits = limits(in: attempt) else { return nil }
+        return limits.mayHideMessages(of: query.filter) ? limits : nil
     }
 
-    func page(_ query: MessageQuery, within limits: RuleLimits) throws -> QueryResult {
+    func page(_ query: MessageQuery, within limits: RuleLimits, in attempt: Attempt?) throws -> QueryResult {
         let now = time.now
         let extent = try extent(of: query, limits, at: now)
         var visible = query
@@ -47,7 +56,8 @@ extension MessageReader {
         } else if query.excess == .reportedAsGap, query.after < extent.allThrough {
             lastHidden = try lastGap(of: query, through: extent.allThrough, limits, at: now)
         }
-        var result = try page(visible, snapshots: snapshot) { page in
+        let snapshots = { try self.snapshot(for: attempt) }
+        var result = try page(visible, snapshots: snapshots) { page in
             if query.order == .ascending { page.skip(to: extent.allThrough) }
             page.lastHidden = lastHidden
             let gapFilter = query.excess == .reportedAsGap ? query.filter : nil

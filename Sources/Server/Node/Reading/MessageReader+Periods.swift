@@ -3,7 +3,7 @@ import TandemMessageQueries
 
 // A filter with periods is read one segment at a time, so that the index only ever sees plain filters.
 extension MessageReader {
-    func pageAcrossPeriods(_ query: MessageQuery) throws -> QueryResult {
+    func pageAcrossPeriods(_ query: MessageQuery, in attempt: Attempt?) throws -> QueryResult {
         let isAscending = query.order == .ascending
         var result = QueryResult(
             messages: [],
@@ -15,7 +15,14 @@ extension MessageReader {
             segment.limit -= result.messages.count
             segment.bytesMax -= result.approximateBytes
             segment.allowsEncoded = false
-            let part = try page(segment)
+            let part = try page(segment, in: attempt)
+            // A page has one gap at most, and that precedes its messages.
+            let hasContents = !result.messages.isEmpty || result.forgottenThrough != nil
+            if query.endsBeforeGap, hasContents, part.forgottenThrough != nil {
+                result.more = true
+                result.scannedThrough = segment.after
+                break
+            }
             result.messages += part.messages
             result.forgottenThrough = result.forgottenThrough ?? part.forgottenThrough
             result.precedesGap = part.precedesGap

@@ -21,7 +21,8 @@ package final class MessageReader: Sendable {
     private let contents = Mutex(LogContents())
     /// Every removed message up to this id is known to have expired.
     private let expired = Atomic<UInt64>(0)
-    private let deleted = Mutex(IDSet())
+    let deleted = Mutex(IDSet())
+    let visible = Mutex(VisibleState())
     let published = Mutex(PublishedLimits())
 
     /// How long a read is retried while trims keep interrupting it.
@@ -60,12 +61,15 @@ package final class MessageReader: Sendable {
         let floor: UInt64
     }
 
-    func snapshot() throws(ReadFailure) -> Snapshot {
+    func snapshot(for attempt: Attempt? = nil) throws(ReadFailure) -> Snapshot {
         // Read the deleted ids before the contents. Retention drops an id from that set when it removes the message, so
         // a newer set with older contents would show a deleted message.
-        let ids = deleted.withLock { $0 }
+        let ids = attempt?.state.deleted ?? deleted.withLock { $0 }
         let contents = contents.withLock { $0 }
         guard contents.isComplete else { throw .catchingUp }
+        if let attempt, let carry = contents.compaction.lastCarry, carry.index > attempt.state.index {
+            attempt.isOutdated = true
+        }
         let start = contents.isCompacted ? 0 : log.summary.base.index.rawValue
         return Snapshot(contents: contents, isDeleted: { ids.contains($0) }, floor: max(contents.floor, start))
     }
@@ -152,14 +156,27 @@ package final class MessageReader: Sendable {
     }
 
     func page(_ query: MessageQuery) throws -> QueryResult {
-        guard query.filter.periods.isEmpty else { return try pageAcrossPeriods(query) }
+        guard let last = query.latestThrough else { return try page(query, in: nil) }
+        return try readLatestState { attempt in
+            var query = query
+            query.through = max(query.through, min(attempt.state.index, last))
+            return try page(query, in: attempt)
+        }
+    }
+
+    /// Without an attempt, the current deletions and limits apply.
+    func page(_ query: MessageQuery, in attempt: Attempt?) throws -> QueryResult {
+        guard query.filter.periods.isEmpty else { return try pageAcrossPeriods(query, in: attempt) }
         guard query.excess != .only else { return try pageOfExcess(query) }
-        guard let limits = limits(for: query) else { return try page(query, snapshots: snapshot) }
-        return try page(query, within: limits)
+        if let limits = limits(for: query, in: attempt) { return try page(query, within: limits, in: attempt) }
+        return try page(query, snapshots: { try snapshot(for: attempt) })
     }
 
     /// After a trim, the page continues from its position with a new snapshot. A scan that started again could never
     /// finish if it takes longer than the time between trims.
+    ///
+    /// A page with `endsBeforeGap` ends there instead, if it has messages. The new snapshot may count them as removed,
+    /// which would conceal the gap before them.
     func page(_ query: MessageQuery, snapshots: () throws -> Snapshot, prepare: (inout PageBuilder) -> Void = { _ in })
         throws -> QueryResult
     {
@@ -167,7 +184,11 @@ package final class MessageReader: Sendable {
         prepare(&page)
         let whole = page.remaining
         do {
-            try Self.untilIntact(logStart: { log.summary.base.index }, { try fill(&page, from: snapshots()) })
+            let logStart = { self.log.summary.base.index }
+            try Self.untilIntact(logStart: logStart) {
+                let endsAtTrim = query.endsBeforeGap && !page.ids.isEmpty
+                if !endsAtTrim { try fill(&page, from: snapshots()) }
+            }
         } catch ReadFailure.overloaded where page.remaining != whole {
             // The time is up, so leave the rest to the next page.
         }

@@ -82,7 +82,10 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     func publish(gaps: RecipientGaps?) { reader.publish(gaps: gaps) }
     func enforce(_ list: RevocationList) { node.published.revocations.publish(list) }
 
-    func publish(_ snapshot: ConsumerSnapshot) { node.publishedConsumers.withLock { $0 = snapshot } }
+    func publish(_ snapshot: ConsumerSnapshot) {
+        let previous = node.publishedConsumers.withLock { exchange(&$0, with: snapshot) }
+        if previous.state.filterVersion != snapshot.state.filterVersion { node.feed.announceFilterChange() }
+    }
 
     func readCandidates(_ read: CandidateRead, token: UInt64) {
         reader.candidates(read) { [inbox, logger] result in
@@ -102,6 +105,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     func offer(_ applied: [Entry]) { node.indexer?.offered.append(applied) }
 
     func advance(to index: UInt64, _ messages: [Message]?) {
+        reader.advance(to: index)
         node.feed.advance(to: index, messages)
         node.indexer?.advance(to: LogIndex(index))
     }

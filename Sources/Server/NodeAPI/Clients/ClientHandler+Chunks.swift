@@ -16,17 +16,40 @@ extension ClientHandler {
 
     /// - Parameter resumed: the last event that the client got.
     func forwardChunks(after resumed: EventID?, as form: StreamFormat, to exchange: any Responder) {
-        // Start the stream even without a primary: browsers reconnect after a stream ends, but never after a 503.
+        guard let resumed else { return forwardFirstChunk(as: form, to: exchange) }
         let stream = form.respond(to: exchange, at: resumed)
         replica.awaitPrimary(otherThan: nil, within: configuration.hold) { primary in
             guard let primary else { return stream.finish() }
-            forwardChunk(of: exchange.request, after: resumed?.description, as: form, from: primary, to: stream)
+            forwardChunk(of: exchange.request, after: resumed, as: form, from: primary, to: stream)
+        }
+    }
+
+    /// Responds only once the stream has a position, so that it gets every message that is sent after its 200.
+    ///
+    /// A stream that fails starts too: browsers reconnect after a stream ends, but never after a 503 or a 504.
+    private func forwardFirstChunk(as form: StreamFormat, to exchange: any Responder) {
+        let request = exchange.request
+        exchange.park(until: configuration.requestTimeout) { form.emptyStream }
+        let hangUp = CancellationToken()
+        exchange.onHangUp { hangUp.cancel() }
+        replica.awaitPrimary(otherThan: nil, within: configuration.hold) { primary in
+            guard let primary else { return form.respond(to: exchange, at: nil).finish() }
+            let forwarder = node.relay.forwarder
+            let cancel = forwarder.send(request, isPiece: true, to: primary, within: Self.pieceTimeout) { result, _ in
+                guard case .success(let response) = result, let start = response.endOfChunk else {
+                    return form.end(form.respond(to: exchange, at: nil), after: result)
+                }
+                let stream = form.respond(to: exchange, at: start)
+                guard stream.write(response.body, holding: response.reservation) else { return }
+                forwardChunk(of: request, after: start, as: form, from: primary, to: stream)
+            }
+            hangUp.onCancel(cancel)
         }
     }
 
     private func forwardChunk(
         of request: Request,
-        after place: String?,
+        after place: EventID,
         as form: StreamFormat,
         from primary: Primary,
         to stream: any StreamWriting
@@ -44,17 +67,10 @@ extension ClientHandler {
                     forwardChunk(of: request, after: place, as: form, from: primary, to: stream)
                 }
             }
-            if case .success(let response) = result, response.status == .unauthorized {
-                return stream.finish(with: form.unauthorized(response))
+            guard case .success(let response) = result, let next = response.endOfChunk else {
+                return form.end(stream, after: result)
             }
-            guard case .success(let response) = result, response.status == .ok,
-                let next = response.headers[.lastEventID], let id = EventID(next)
-            else { return stream.finish() }
-            if place == nil {
-                stream.write(form.beginning(at: id), holding: nil)
-            } else if response.body.isEmpty, next != place {
-                stream.write(form.place(id), holding: nil)
-            }
+            if response.body.isEmpty, next != place { stream.write(form.place(next), holding: nil) }
             guard stream.write(response.body, holding: response.reservation) else { return }
             stream.whenDrained {
                 forwardChunk(of: request, after: next, as: form, from: primary, to: stream)
@@ -79,7 +95,7 @@ extension ClientHandler {
             source: replica,
             memory: configuration.server.memory,
             filter: read.selection.filter,
-            until: read.filterEnd,
+            watch: read.filterWatch,
             after: start.after.message,
             pageLimit: configuration.listLimitMax
         ) { follower, event in
@@ -108,7 +124,18 @@ extension ClientHandler {
     }
 }
 
+extension Response {
+    /// The id after which the next chunk starts; nil if this is no chunk.
+    fileprivate var endOfChunk: EventID? { status == .ok ? headers[.lastEventID].flatMap { EventID($0) } : nil }
+}
+
 extension StreamFormat {
+    /// Ends a stream whose chunk has failed.
+    fileprivate func end(_ stream: any StreamWriting, after result: Result<Response, HTTPClientError>) {
+        guard case .success(let response) = result, response.status == .unauthorized else { return stream.finish() }
+        stream.finish(with: unauthorized(response))
+    }
+
     /// A chunk of a stream, for a witness. The next chunk starts after `id`.
     func piece(_ text: [UInt8], through id: EventID) -> Response {
         Response(

@@ -11,7 +11,7 @@ import TandemReplica
 
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {
-    /// The consumer whose filter applies. A link with `via` has its own filter, until that consumer has a cutover.
+    /// The consumer whose filter applies. Nil also for a link with `via` that still has that filter.
     func consumer(of read: inout MessageRead, for call: RoutedRequest) throws(Problem) -> String? {
         if let name = try MessageFilter.party("consumer", call.query) {
             try Self.refuse(MessageFilter.parameterNames + ["since", "via"], in: call)
@@ -19,37 +19,40 @@ extension ClientHandler {
         }
         guard let name = try MessageFilter.party("via", call.query) else { return nil }
         read.selection.via = name
-        let found = try? call.caller.viewedConsumer(ExactText(name), in: replica.recentConsumers)
-        return keepFilter(ofLink: &read, via: found) ? nil : name
+        let recent = replica.recentConsumers
+        let found = try? call.caller.viewedConsumer(ExactText(name), in: recent)
+        guard let found, found.filter == read.selection.filter else { return name }
+        read.filterWatch = watch(found, since: recent.log.applied, for: call)
+        return nil
     }
 
-    /// Prepares a link to read with its own filter. Returns false if its consumer has had a cutover.
-    private func keepFilter(ofLink read: inout MessageRead, via consumer: Consumer?) -> Bool {
-        guard let consumer else { return true }
-        guard consumer.periods.isEmpty else { return false }
-        let after: UInt64 = if case .after(let id) = read.selection.start { id } else { 0 }
-        read.filterEnd = filterEnd(of: consumer, notBefore: read.resumed?.message ?? after)
-        return true
-    }
-
-    private func filterEnd(of consumer: Consumer, notBefore start: UInt64) -> SubscriptionCursor.FilterEnd {
-        let later = consumer.lastCutover...
-        return { [replica, name = consumer.name, created = consumer.created, known = consumer.periods.ended] in
-            guard let latest = replica.recentConsumers[name], latest.created == created else { return nil }
-            let ended = latest.periods.ended.first { later.contains($0.through) && !known.contains($0) }
-            return ended.map { max($0.through, start) }
+    private func watch(_ consumer: Consumer, since index: UInt64, for call: RoutedRequest) -> FilterWatch {
+        let name = consumer.name
+        return FilterWatch { [replica, filter = consumer.filter] in
+            let recent = replica.recentConsumers
+            // An older state may have a removed consumer with the same name.
+            guard recent.log.applied >= index, let latest = recent[name] else { return false }
+            return latest.filter != filter
+        } restart: { read in
+            serve(read, of: name.text, for: call)
         }
     }
 
     func receive(_ read: MessageRead, of name: String, for call: RoutedRequest) throws(Problem) {
+        var read = read
+        read.exchange = try authorizer?.guardRead(call, staysOpen: read.staysOpen) ?? call.exchange
+        messages.park(read.exchange, longer: read.wait)
+        serve(read, of: name, for: call)
+    }
+
+    private func serve(_ read: MessageRead, of name: String, for call: RoutedRequest) {
         let stream = read.format
         let wait = read.wait
-        let exchange = try authorizer?.guardRead(call, staysOpen: read.staysOpen) ?? call.exchange
-        let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { pending in
+        let exchange = read.exchange
+        let pending = PendingRequest(exchange, configuration: configuration, wait: wait, begun: read.begun) { pending in
             let step = ConsumerAttempt(node: node, pending: pending, caller: call.caller, copies: 1, wait: wait)
             let start: @Sendable (ConsumerSnapshot) throws -> Void = { snapshot in
                 var read = read
-                read.exchange = exchange
                 try select(from: ExactText(name), in: snapshot, for: call, &read)
                 serve(read)
             }
@@ -64,7 +67,6 @@ extension ClientHandler {
                 }
             }
         }
-        messages.park(exchange, longer: wait)
         pending.attempt(pending)
     }
 
@@ -81,19 +83,20 @@ extension ClientHandler {
         _ read: inout MessageRead
     ) throws {
         let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
-        let isLink = read.selection.via != nil
-        // The snapshot that routed the link here may have had a consumer that has since been removed.
-        if isLink, keepFilter(ofLink: &read, via: try? found.get()) {
+        let isLink = read.selection.via != nil && read.selection.consumer == nil
+        // The link of a removed consumer keeps its own filter.
+        if isLink, case .failure = found {
+            read.filterWatch = nil
             return try call.caller.requireRead(read.selection.filter)
         }
-        // The links of a draining consumer have `after` too.
-        if !isLink, (try? found.get())?.periods.isEmpty != false { try Self.refuse(["after"], in: call) }
         let consumer = try found.get()
+        // The links of a draining consumer have `after` too.
+        if !isLink, consumer.periods.isEmpty { try Self.refuse(["after"], in: call) }
         try consumer.settings.filter.requireFitsInURL()
         let position = max(isLink ? 0 : max(consumer.after, replica.status.forgottenThrough), try call.afterNumber())
         let start = read.resumed?.message ?? position
         try call.caller.requireEarlierFilters(of: consumer, after: start)
-        read.filterEnd = filterEnd(of: consumer, notBefore: start)
+        read.filterWatch = watch(consumer, since: snapshot.log.applied, for: call)
         // An older node would reject the parameter.
         if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
         read.selection.filter = consumer.filter

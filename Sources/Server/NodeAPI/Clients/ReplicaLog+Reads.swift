@@ -93,7 +93,9 @@ extension ReplicaLog {
                 case .notAccepted(let reason): relay.settle(pending, after: reason)
                 case .readable(let index):
                     whenApplied(minimumID > index ? minimumID : 0, pending) { [self] in
-                        completion(.success(replica.status.view(through: max(index, minimumID))))
+                        var view = replica.status.view(through: max(index, minimumID))
+                        view.latestAtArrival = pending.latestAtArrival
+                        completion(.success(view))
                     }
                 }
             }

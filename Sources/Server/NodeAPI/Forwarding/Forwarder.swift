@@ -43,7 +43,7 @@ struct Forwarder: Sendable {
     /// - Returns: a function that cancels the request.
     func send(
         _ request: Request,
-        after place: String? = nil,
+        after place: EventID? = nil,
         isPiece: Bool = false,
         isRepeatable: Bool = true,
         to primary: Primary,
@@ -51,8 +51,9 @@ struct Forwarder: Sendable {
         completion: @escaping @Sendable (Result<Response, HTTPClientError>, _ isResentWrite: Bool) -> Void
     ) -> @Sendable () -> Void {
         var headers = headers(of: request)
-        if let place { headers[.lastEventID] = place }
+        if let place { headers[.lastEventID] = place.description }
         if isPiece { headers[.acceptsChunks] = "1" }
+        if request.path == "/messages" { headers[.clientWait] = request.query.first { $0.name == "wait" }?.value }
         var target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
         if isPiece { target = Self.removing(["lastEventId", "positions"], from: target) }
         var outgoing = HTTPClientRequest(

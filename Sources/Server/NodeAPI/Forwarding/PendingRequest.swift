@@ -20,6 +20,8 @@ struct PendingRequest: Sendable {
     var alwaysForwards = false
     /// The request to forward instead of the client's own.
     var rewritten: (@Sendable () -> Request)?
+    /// The id that `after=latest` stands for in a long poll, once a primary has named it.
+    var latestAtArrival: UInt64?
     /// Submits the request to this node's replica, initially and whenever the primary may have changed.
     let attempt: @Sendable (PendingRequest) -> Void
 
@@ -66,9 +68,13 @@ extension Request {
     func originForm(answeredWithin time: Duration, besides requestTimeout: Duration) -> String {
         guard query.contains(where: { $0.name == "wait" }) else { return originForm }
         let left = max(.zero, time - requestTimeout) / .milliseconds(1)
-        let others = query.filter { $0.name != Self.tokenParameter }.map {
-            "\($0.name)=\($0.name == "wait" ? "\(Int(left.rounded(.up)))ms" : $0.value.percentEncoded())"
-        }
-        return "\(encodedPath)?\(others.joined(separator: "&"))"
+        let wait = "\(Int(left.rounded(.up)))ms"
+        return originForm(with: query.map { $0.name == "wait" ? ($0.name, wait) : $0 })
+    }
+
+    /// The path with another query. Never contains a token.
+    func originForm(with query: [(name: String, value: String)]) -> String {
+        let pairs = query.filter { $0.name != Self.tokenParameter }.map { "\($0.name)=\($0.value.percentEncoded())" }
+        return "\(encodedPath)?\(pairs.joined(separator: "&"))"
     }
 }

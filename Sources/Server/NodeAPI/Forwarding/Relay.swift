@@ -91,7 +91,7 @@ struct Relay: Sendable {
     private func forward(_ pending: PendingRequest, to primary: Primary) {
         let left = pending.answerBy - .now
         guard left > .zero else { return pending.refuse(.timedOut) }
-        let request = pending.rewritten?() ?? pending.exchange.request
+        let request = pending.outgoing
         let failover = pending.isRepeatable ? forwardingTracker.begin(to: primary.id, within: left) : nil
         // Register before sending, because the next attempt may register its own handler before `send` returns.
         let hangUp = [.get, .head].contains(request.method) || request.waitsForMessages ? CancellationToken() : nil
@@ -113,6 +113,10 @@ struct Relay: Sendable {
             // Report an unknown outcome: this attempt was rejected, but an earlier one may have taken effect.
             case .success(let response) where pending.isInDoubt && response.status.leavesOutcomeUnknown:
                 pending.refuse(.timedOut)
+            case .success(let response) where pending.needsPosition && response.status == .ok:
+                guard let position = response.positionOfEmptyPage else { return pending.exchange.respond(response) }
+                pending.latestAtArrival = position
+                forward(pending, to: primary)
             case .success(let response): pending.exchange.respond(response)
             case .failure where failover?.isCancelled == true:
                 let message = "the primary has changed"

@@ -90,11 +90,14 @@ final class SubjectLimitTests: SecuredTestCase {
     }
 
     func testWitnessCancelsItsRequestToThePrimaryWhenTheClientsStreamEnds() throws {
-        replica.update { ($0.status.kind, $0.primaries) = (.witness, [.b]) }
+        replica.update { ($0.status.kind, $0.primaries) = (.witness, [.b, .b]) }
         sender.hang()
-        let read = try get("/messages?recipient=bob&follow=true", user("bob"))
+        let read = try get("/messages?recipient=bob&follow=true&lastEventId=1", user("bob"))
         XCTAssertEqual(sender.cancelled, 0)
         read.stream?.end()
         XCTAssertEqual(sender.cancelled, 1)
+        sender.hang()
+        try get("/messages?recipient=bob&follow=true", user("bob")).hangUp()
+        XCTAssertEqual(sender.cancelled, 2, "a new stream has no response before its first chunk")
     }
 }

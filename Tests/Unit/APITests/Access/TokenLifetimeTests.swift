@@ -64,13 +64,16 @@ final class TokenLifetimeTests: SecuredTestCase {
     }
 
     func testWitnessStreamEndsWhenEitherNodeRejectsItsToken() throws {
-        replica.update { ($0.status.kind, $0.primaries) = (.witness, [.b, .b]) }
+        replica.update { ($0.status.kind, $0.primaries) = (.witness, [.b, .b, .b]) }
         primaryResponds(.unauthorized)
         XCTAssertEqual(try get("/messages?recipient=bob&follow=true", user("bob")).text, "\n{\"unauthorized\":{}}\n")
         sender.hang()
-        let read = try get("/messages?recipient=bob&follow=true", user("bob"))
+        let read = try get("/messages?recipient=bob&follow=true&lastEventId=1", user("bob"))
+        sender.hang()
+        let starting = try get("/messages?recipient=bob&follow=true", user("bob"))
         revoke("bob")
         waitUntil { read.stream?.isFinished == true && read.text.contains("token-revoked") }
+        waitUntil { starting.outcome == "token-revoked" }
     }
 
     func testRevocationResponseIsDelayedUntilTheNextSecond() async throws {

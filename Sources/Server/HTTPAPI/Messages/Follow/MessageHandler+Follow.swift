@@ -65,7 +65,7 @@ extension MessageHandler {
             source: source,
             memory: configuration.server.memory,
             filter: read.selection.filter,
-            until: read.filterEnd,
+            watch: read.filterWatch,
             after: start.after.message,
             skipsHidden: start.ignoresGapsThrough != nil,
             pageLimit: configuration.listLimitMax

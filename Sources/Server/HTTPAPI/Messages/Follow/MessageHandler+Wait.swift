@@ -19,7 +19,7 @@ extension MessageHandler {
             source: source,
             memory: configuration.server.memory,
             filter: selection.filter,
-            until: read.filterEnd,
+            watch: read.filterWatch,
             after: page.scannedThrough,
             pageLimit: limit
         ) { follower, event in

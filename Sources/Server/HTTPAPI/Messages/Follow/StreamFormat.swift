@@ -25,7 +25,10 @@ package enum StreamFormat: String, Sendable {
     private static let padding = Array(":\(String(repeating: " ", count: 510))\n".utf8)
 
     /// An empty event stream. `EventSource` reconnects after a stream ends, but never after an error status.
-    package static var retryLater: Response { events.head(at: nil, followedBy: retry) }
+    package static var retryLater: Response { events.emptyStream }
+
+    /// A stream that ends before it has a position.
+    package var emptyStream: Response { head(at: nil, followedBy: self == .events ? Self.retry : []) }
 
     /// Starts a stream, with keep-alives at the interval that the client prefers.
     ///
@@ -60,7 +63,7 @@ package enum StreamFormat: String, Sendable {
     }
 
     /// The first fields of a stream: how soon to reconnect, and where to resume if no message arrives.
-    package func beginning(at id: EventID) -> [UInt8] { (self == .events ? Self.retry : []) + place(id) }
+    private func beginning(at id: EventID) -> [UInt8] { (self == .events ? Self.retry : []) + place(id) }
 
     /// Tells a client where to resume, without a message.
     package func place(_ id: EventID) -> [UInt8] {

@@ -14,7 +14,7 @@ package final class SubscriptionCursor: Sendable {
         case passed(through: UInt64)
         /// Messages up to this id were deleted.
         case forgotten(through: UInt64)
-        /// This node has lost its primary or can't read its log, or the filter has ended. The client should resume.
+        /// This node has lost its primary or can't read its log, or the filter has changed. The client should resume.
         case ended
     }
 
@@ -32,9 +32,6 @@ package final class SubscriptionCursor: Sendable {
         /// The memory reserved for the body. Nil only if the body is small and memory is short.
         package let reservation: MemoryReservation?
     }
-
-    /// Returns the last id for which a filter holds, or nil while it holds for all. It must not block.
-    package typealias FilterEnd = @Sendable () -> UInt64?
 
     /// The four positions are ids. While the receiver holds a page of the log, they lie like this:
     ///
@@ -87,7 +84,8 @@ package final class SubscriptionCursor: Sendable {
     private let source: any MessageSource
     private let memory: MemoryBudget
     private let filter: MessageFilter
-    private let filterEnd: FilterEnd?
+    private let watch: FilterWatch?
+    private let origin: UInt64
     private let pageLimit: Int
     private let state: Mutex<State>
     private let receive: @Sendable (SubscriptionCursor, Event) -> Reply
@@ -104,7 +102,7 @@ package final class SubscriptionCursor: Sendable {
         source: any MessageSource,
         memory: MemoryBudget,
         filter: MessageFilter,
-        until filterEnd: FilterEnd? = nil,
+        watch: FilterWatch? = nil,
         after position: UInt64,
         skipsHidden: Bool = false,
         pageLimit: Int,
@@ -113,7 +111,8 @@ package final class SubscriptionCursor: Sendable {
         self.source = source
         self.memory = memory
         self.filter = filter
-        self.filterEnd = filterEnd
+        self.watch = watch
+        origin = position
         self.pageLimit = pageLimit
         self.receive = receive
         state = Mutex(State(position: position, delivered: position, announced: position, skipsHidden: skipsHidden))
@@ -126,10 +125,14 @@ package final class SubscriptionCursor: Sendable {
             state.subscription = subscription
             return false
         }
-        if isOver { subscription.cancel() }
+        guard !isOver else { return subscription.cancel() }
+        // The feed announces only later changes.
+        handle(.filterChanged)
     }
 
-    /// Ends the delivery, from any thread. Returns the id after which the client can resume.
+    private var isFilterOutdated: Bool { watch?.hasChanged() ?? false }
+
+    /// Ends the delivery, from any thread. Returns the id after which a client without messages can resume.
     @discardableResult
     package func stop() -> UInt64 {
         let (subscription, delivered) = state.withLock { state in
@@ -139,7 +142,8 @@ package final class SubscriptionCursor: Sendable {
             return (state.subscription.take(), state.delivered)
         }
         subscription?.cancel()
-        return min(delivered, filterEnd?() ?? .max)
+        // The position may have passed messages that only the new filter matches.
+        return isFilterOutdated ? origin : delivered
     }
 
     /// Encodes the first `count` messages within the memory budget, once for all receivers with the same `key`.
@@ -175,6 +179,7 @@ package final class SubscriptionCursor: Sendable {
         case .stored(let through): readLog(through: through)
         case .messages(let messages): deliverLive(messages)
         case .passed(let through): pass(through: through)
+        case .filterChanged: if isFilterOutdated { offer(.ended) }
         case .cutOff:
             pass(through: state.withLock { $0.subscription?.position() ?? 0 })
             offer(.ended)
@@ -226,7 +231,7 @@ package final class SubscriptionCursor: Sendable {
         if case .messages(let batch, _) = event, let last = batch.messages.last {
             state.withLock { $0.announced = last.id }
         }
-        switch receive(self, filterEnd?() == nil ? event : .ended) {
+        switch receive(self, isFilterOutdated ? .ended : event) {
         case .proceed: resume()
         case .pause: break
         case .stop: stop()
@@ -260,7 +265,7 @@ package final class SubscriptionCursor: Sendable {
     }
 
     private func deliver(_ result: Result<QueryResult, ReadFailure>) {
-        guard filterEnd?() == nil else { return offer(.ended) }
+        guard !isFilterOutdated else { return offer(.ended) }
         switch result {
         case .success(let page):
             state.withLock {

@@ -33,7 +33,7 @@ private struct ConversationRead: Sendable {
     func response(with page: ConversationResult, in view: LogView) -> Response {
         var response = call.page(next: ("before", "\(page.nextBefore ?? 1)"), more: page.nextBefore != nil) { json in
             json.add("conversations", objects: page.conversations) { add($1, to: &$0) }
-            json.add("position", view.through)
+            json.add("position", page.position)
         }
         response.headers[.consistency] = view.consistency.fieldValue
         return response
@@ -75,6 +75,7 @@ extension MessageHandler {
         inTurn(of: caller, for: exchange) { [self] turn in
             var query = read.query
             query.through = view.through
+            query.showsLatestState = view.consistency == .linearizable
             read.source.conversations(query) { [self] result in
                 defer { turn?.end() }
                 switch result {

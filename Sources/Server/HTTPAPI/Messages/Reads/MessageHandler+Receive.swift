@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemThreads
+package import TandemThreads
 
 /// A validated `GET /messages`.
 package struct MessageRead: Sendable {
@@ -12,9 +12,9 @@ package struct MessageRead: Sendable {
     package let resumed: EventID?
     package var exchange: any Responder
     let caller: Caller
-    let begun = MonotonicInstant.now
-    /// Set if the filter is a consumer's, which a cutover can end.
-    package var filterEnd: SubscriptionCursor.FilterEnd?
+    package let begun = MonotonicInstant.now
+    /// Set if the filter is a consumer's.
+    package var filterWatch: FilterWatch?
 
     package var wait: Duration { selection.effectiveWait ?? .zero }
     package var staysOpen: Bool { format != nil || selection.wait != nil }
@@ -38,6 +38,9 @@ extension MessageHandler {
         let format = type == MediaType.events ? .events : selection.isFollowed ? lines : nil
         if format != nil { try selection.requireEndless() }
         selection.comesAsLines = type == MediaType.lines
+        if selection.linkedWait != nil, let original = call.exchange.request.header(.clientWait) {
+            selection.linkedWait = Duration(original).map { min($0, MessageSelection.waitMax) }
+        }
         return MessageRead(
             selection: selection,
             format: format,
@@ -63,6 +66,8 @@ extension MessageHandler {
             switch $0 {
             case .failure(let failure): refuse(read.exchange, failure)
             case .success(let view):
+                var read = read
+                if let id = view.latestAtArrival { read.selection.start = .after(id) }
                 if case .after(let id) = read.selection.start, view.isUnassigned(id) {
                     return read.exchange.refuse(.unassigned(id, in: view))
                 }
@@ -96,14 +101,16 @@ extension MessageHandler {
 
     private func page(_ read: MessageRead, in view: LogView, granted: MemoryReservation?, turn: ReadTurns?) {
         let (selection, exchange) = (read.selection, read.exchange)
-        let last = min(view.through, read.filterEnd?() ?? .max)
-        var query = selection.query(through: last, listLimit: configuration.listLimit)
+        var query = selection.query(through: view.through, listLimit: configuration.listLimit)
+        let showsLatestState = view.consistency == .linearizable && selection.start != .latest
+        if showsLatestState { query.latestThrough = selection.before.map { $0 - 1 } ?? .max }
         query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
         let bytesMax = query.bytesMax
         let isProbe = granted == nil && isAwaitingMemory(read.caller)
         if isProbe { query.bytesMax = Self.probeBytes }
         source.page(query) { [self] result in
             defer { turn?.end() }
+            if let watch = read.filterWatch, watch.hasChanged() { return watch.restart(read) }
             switch result {
             case .success(let page) where isProbe && page.more && page.approximateBytes >= Self.probeBytes:
                 awaitMemory(bytesMax, afterDropping: page.approximateBytes, for: exchange, of: read.caller) {
@@ -113,7 +120,7 @@ extension MessageHandler {
                 // Only a client that resumes from an id can miss removed messages.
                 if let last = page.forgottenThrough, selection.missesMessages {
                     let detail = "Messages up to \(last) are no longer kept. Resume with after=\(last)."
-                    return exchange.refuse(.noLongerKept(detail, firstID: view.firstID.map { max($0, last + 1) }))
+                    return exchange.refuse(.noLongerKept(detail, firstID: max(view.firstID ?? 0, last + 1)))
                 }
                 if selection.wait != nil, page.firstID == nil, !page.more {
                     return wait(read, after: page, view.consistency)

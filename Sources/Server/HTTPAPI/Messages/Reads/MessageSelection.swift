@@ -28,6 +28,8 @@ package struct MessageSelection: Hashable, Sendable {
     package var minimumID: UInt64?
     /// How long the node waits for a message if there is none.
     var wait: Duration?
+    /// The `wait` of the next page. It differs if a forwarding node has shortened this one.
+    var linkedWait: Duration?
     /// Whether the response is an open-ended stream.
     var isFollowed: Bool
     /// Whether a stream of lines also reports its position.
@@ -36,7 +38,7 @@ package struct MessageSelection: Hashable, Sendable {
     var comesAsLines = false
     /// The consumer at whose position the read starts. It reports any gap.
     package var consumer: String?
-    /// The consumer whose filter this is. Links name it, so that they follow its cutovers.
+    /// The consumer whose filter this is. Links name it, so that they follow changes of its filter.
     package var via: String?
     /// Whether gaps go unreported, because the client began at the oldest message or at a time.
     var skipsGaps: Bool
@@ -66,7 +68,8 @@ package struct MessageSelection: Hashable, Sendable {
         limit = try query.number("limit", in: 1...UInt64(limitMax)).map { Int($0) }
         consistency = try query.word("consistency")
         minimumID = try query.number("min_id", in: 0...UInt64(Int64.max))
-        wait = try query.duration("wait", atMost: Self.waitMax).flatMap { $0 > .zero ? $0 : nil }
+        linkedWait = try query.duration("wait", atMost: Self.waitMax)
+        wait = linkedWait.flatMap { $0 > .zero ? $0 : nil }
         isFollowed = try query.word("follow") == Flag.true
         reportsPositions = try query.word("positions") == Flag.true
         skipsGaps = try query.word("skip_gaps") == Flag.true
@@ -182,7 +185,7 @@ package struct MessageSelection: Hashable, Sendable {
     func previous(before page: QueryResult) -> String? {
         var previous = self
         previous.skipsGaps = false
-        (previous.wait, previous.start) = (nil, .after(0))
+        (previous.linkedWait, previous.start) = (nil, .after(0))
         if order == .descending {
             guard let first = page.firstID else { return nil }
             previous.order = .ascending
@@ -218,7 +221,9 @@ package struct MessageSelection: Hashable, Sendable {
         if let limit { target.appendParameter("limit=", UInt64(limit)) }
         if let consistency { target.appendParameter("consistency=", consistency.rawValue) }
         if let minimumID { target.appendParameter("min_id=", minimumID) }
-        if let wait { target.appendParameter("wait=", "\(Int((wait / .seconds(1)).rounded(.up)))s") }
+        if let linkedWait, linkedWait > .zero {
+            target.appendParameter("wait=", "\(Int((linkedWait / .seconds(1)).rounded(.up)))s")
+        }
         if skipsGaps { target.appendParameter("skip_gaps=", "true") }
         if embedsJSON { target.appendParameter("content=", "json") }
         if let previewBytes { target.appendParameter("preview=", UInt64(previewBytes)) }
