@@ -108,4 +108,11 @@ package struct ReplicatedState: Equatable, Sendable {
     package static func withoutConsumers(_ base: [UInt8]) throws(ByteCodingError) -> [UInt8] {
         try Broker(base: base).encodedAsBase
     }
+
+    /// Adopts a snapshot's state. That counts its definitions from zero, but readers must never see a version twice.
+    package mutating func replace(with state: ReplicatedState) {
+        let version = consumers.definitionVersion
+        self = state
+        consumers.definitionVersion = version + 1
+    }
 }

@@ -32,7 +32,9 @@ package struct ConsumerState: Sendable {
     /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
     package private(set) var protectionVersion = 0
     /// Changes whenever the filter or the periods of a consumer do. It is not stored.
-    package private(set) var filterVersion = 0
+    package internal(set) var filterVersion = 0
+    /// Changes whenever a consumer is created, changed or removed. It is not stored.
+    package var definitionVersion = 0
     var history = JobHistory()
     var removed = RemovedQueueTable()
     private var variableBytes = 0
@@ -188,10 +190,7 @@ package struct ConsumerState: Sendable {
 
     private mutating func define(_ defined: Consumer) {
         var consumer = table[defined.name] ?? defined
-        if consumer.settings.filter != defined.settings.filter {
-            recordFilterChange(of: consumer)
-            filterVersion += 1
-        }
+        if consumer.settings.filter != defined.settings.filter { recordFilterChange(of: consumer) }
         consumer.settings = defined.settings
         if defined.settings.keep { protectionVersion += 1 }
         consumer.start = defined.start
@@ -274,6 +273,7 @@ package struct ConsumerState: Sendable {
         receivers.replace(table[name], with: consumer)
         monitor(name, consumer?.settings)
         table.set(name, consumer)
+        definitionVersion += 1
     }
 
     private mutating func monitor(_ name: ExactText, _ settings: ConsumerSettings?) {

@@ -274,7 +274,7 @@ package final class LogApplier: ReplicaComponent {
 
     /// Replaces the applied state with a snapshot's.
     private func restore(from state: ReplicatedState) {
-        applied.state = state
+        applied.state.replace(with: state)
         applicable = max(applicable, LogIndex(broker.appliedIndex))
         // The snapshot covers any corrupt entries that blocked applying.
         awaitsRepair = false

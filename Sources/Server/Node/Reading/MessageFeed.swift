@@ -129,6 +129,7 @@ final class MessageFeed: Sendable {
         while true {
             inbox.receive(into: &inputs, until: groups.isEmpty ? nil : nextCheck)
             var deliveries = 0
+            var hasFilterChange = false
             for input in Self.merged(inputs) {
                 switch input {
                 case .subscribe(let subscriber):
@@ -140,7 +141,7 @@ final class MessageFeed: Sendable {
                     deliveries += groups.tell(messages, through: through, at: time())
                     notified.store(through, ordering: .releasing)
                     queuedBytes.subtract(messages?.approximateBytes ?? 0, ordering: .relaxed)
-                case .filterChanged: groups.tellAll(.filterChanged)
+                case .filterChanged: hasFilterChange = true
                 case .leave:
                     isLeaving = true
                     groups.cutOff { _ in true }
@@ -148,6 +149,7 @@ final class MessageFeed: Sendable {
                 case .stop: return
                 }
             }
+            if hasFilterChange { groups.tellAll(.filterChanged) }
             inputs.removeAll(keepingCapacity: true)
             Self.pause(after: deliveries)
             let now = Clocks.monotonic()

@@ -1,4 +1,5 @@
 import HTTPTypes
+import Synchronization
 import TandemBroker
 import TandemConsumers
 import TandemFormat
@@ -22,17 +23,21 @@ extension ClientHandler {
         let recent = replica.recentConsumers
         let found = try? call.caller.viewedConsumer(ExactText(name), in: recent)
         guard let found, found.filter == read.selection.filter else { return name }
-        read.filterWatch = watch(found, since: recent.log.applied, for: call)
+        read.filterWatch = watch(found, in: recent, for: call)
         return nil
     }
 
-    private func watch(_ consumer: Consumer, since index: UInt64, for call: RoutedRequest) -> FilterWatch {
+    private func watch(_ consumer: Consumer, in snapshot: ConsumerSnapshot, for call: RoutedRequest) -> FilterWatch {
         let name = consumer.name
+        let checkedVersion = Atomic(snapshot.state.definitionVersion)
         return FilterWatch { [replica, filter = consumer.filter] in
             let recent = replica.recentConsumers
-            // An older state may have a removed consumer with the same name.
-            guard recent.log.applied >= index, let latest = recent[name] else { return false }
-            return latest.filter != filter
+            let version = recent.state.definitionVersion
+            // Every event of a stream asks, so decode the consumer only if it may have changed.
+            guard version > checkedVersion.load(ordering: .relaxed) else { return false }
+            if let latest = recent[name], latest.filter != filter { return true }
+            checkedVersion.store(version, ordering: .relaxed)
+            return false
         } restart: { read in
             serve(read, of: name.text, for: call)
         }
@@ -96,7 +101,7 @@ extension ClientHandler {
         let position = max(isLink ? 0 : max(consumer.after, replica.status.forgottenThrough), try call.afterNumber())
         let start = read.resumed?.message ?? position
         try call.caller.requireEarlierFilters(of: consumer, after: start)
-        read.filterWatch = watch(consumer, since: snapshot.log.applied, for: call)
+        read.filterWatch = watch(consumer, in: snapshot, for: call)
         // An older node would reject the parameter.
         if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
         read.selection.filter = consumer.filter
