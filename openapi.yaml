@@ -3712,7 +3712,9 @@ components:
     via:
       name: via
       in: query
-      description: Set in the links of a consumer's page. Once that consumer has a cutover, its filter applies instead.
+      description: |
+        Set in the links of a consumer's page. While that consumer exists, its current filter applies instead of the
+        link's. Messages that the reader has passed before a change of the filter are not replayed.
       schema: { $ref: '#/components/schemas/Party' }
     scheduledRecipient:
       name: recipient
@@ -5870,7 +5872,7 @@ components:
     NoLongerKept:
       description: |
         The message is no longer retained. For a list, messages between `after` and `firstId` were deleted, and you may
-        have missed some. A message that was lost in a restore, a salvage or a forced promotion gets this status too.
+        have missed some. Resume with `after` set to one less than `firstId`, which a list reports even if the log is empty. A message that was lost in a restore, a salvage or a forced promotion gets this status too.
       x-problems: [no-longer-kept]
       content: { application/problem+json: { schema: { $ref: '#/components/schemas/Problem' } } }
     NoSuchProblem:
