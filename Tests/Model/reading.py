@@ -108,18 +108,9 @@ class Reading:
         return self.model.may_have_expired(message) or message.deleted_at <= self.model.ended
 
     def may_omit_gap(self, lost: Message) -> bool:
-        """The node postpones a gap until the reader has the surviving messages, and may then no longer report it."""
+        """The node postpones a gap until the reader has the surviving messages, and omits it if one ends a period."""
         survivors = [id for id in self.received if id > lost.id]
-        if not survivors:
-            return False
-        ends_period = any(last in survivors for version in self.versions for last, _ in version.periods)
-        hidden = [m for m in self.model.messages.values() if m.id > survivors[0] and m.limited_at]
-        has_lapsed = any(
-            self.is_gone(m) or m.may_be_cleaned or m.id in survivors or False in self.verdicts(m)
-            for m in hidden
-            if True in self.verdicts(m)
-        )
-        return ends_period or (lost.limited_at > 0 and has_lapsed)
+        return any(last in survivors for version in self.versions for last, _ in version.periods)
 
     def is_excused(self, message: Message) -> bool:
         if self.is_gone(message) or self.may_be_jumped(message):
