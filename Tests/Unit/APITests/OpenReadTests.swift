@@ -38,6 +38,13 @@ final class OpenReadTests: APITestCase {
         XCTAssertEqual(sender.sent.map { $0.headers[.clientWait] }, [nil, "20s", "20s"])
     }
 
+    func testAForwardedReadOmitsPrettyForAReleasedPrimary() throws {
+        replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
+        sender.answer(page())
+        XCTAssertEqual(try exchange(.get, "/messages?pretty&limit=1").outcome, "200")
+        XCTAssertEqual(sender.sent.map(\.url), ["http://127.0.0.1:12346/messages?limit=1"])
+    }
+
     func testAForwardedPollKeepsItsPositionIfThisNodeTakesOver() throws {
         for content in ["old", "new"] { replica.store(content) }
         replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
@@ -82,6 +89,17 @@ final class OpenReadTests: APITestCase {
 
     func testTheLinkOfADrainingConsumerReportsItsRemoval() throws {
         XCTAssertEqual(try exchange(.get, "/messages?consumer=bob&after=1").response?.status, .notFound)
+    }
+
+    func testTheStreamLinkOfARemovedConsumerNeedsNoPrimary() throws {
+        replica.store(to: "a", "stored")
+        replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
+        XCTAssertTrue(try exchange(.get, "/messages?recipient=a&via=gone&follow=true").text.contains("stored"))
+    }
+
+    func testALinkWithAFormerFilterCanStartAtTheLatestMessage() throws {
+        setRecipients("a", "b")
+        XCTAssertEqual(try exchange(.get, "/messages?recipient=a&via=bob&after=latest").outcome, "200")
     }
 
     func testAPageThatOverlapsANewFilterIsReadAgain() throws {

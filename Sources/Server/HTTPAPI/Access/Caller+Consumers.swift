@@ -13,6 +13,15 @@ extension Caller {
         throw Problem(.scopeMissing, "The token must also cover the recipients that the consumer had before.")
     }
 
+    /// Refuses the link of a consumer that has outgrown the token, because the link would skip the new recipients'
+    /// messages. A consumer that has nothing in common with the link is another user's, and stays secret.
+    package func requireUnrelated(_ hidden: Consumer, toLink link: MessageFilter) throws(Problem) {
+        let recipients = link.recipientPrefix.map { [$0] } ?? link.recipientNames
+        let isRelated = recipients.contains { $0 == hidden.name || hidden.settings.filter.addresses($0.text) }
+        guard isRelated, mayView(link), mayUse(name: hidden.name) else { return }
+        throw Problem(.scopeMissing, "The consumer's filter has changed. The token must cover all of its recipients.")
+    }
+
     /// Whether the caller may see a consumer with this filter, and its jobs.
     package func mayView(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter, onlyReads: true) == nil }
 

@@ -12,7 +12,7 @@ import TandemReplica
 
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {
-    /// The consumer whose filter applies. Nil also for a link with `via` that still has that filter.
+    /// The consumer whose filter applies. Nil also for a link with `via` whose consumer has no other filter.
     func consumer(of read: inout MessageRead, for call: RoutedRequest) throws(Problem) -> String? {
         if let name = try MessageFilter.party("consumer", call.query) {
             try Self.refuse(MessageFilter.parameterNames + ["since", "via"], in: call)
@@ -21,16 +21,19 @@ extension ClientHandler {
         guard let name = try MessageFilter.party("via", call.query) else { return nil }
         read.selection.via = name
         let recent = replica.recentConsumers
-        let found = try? call.caller.viewedConsumer(ExactText(name), in: recent)
-        guard let found, found.filter == read.selection.filter else { return name }
-        read.filterWatch = watch(found, in: recent, for: call)
+        if let found = recent[ExactText(name)], found.filter != read.selection.filter { return name }
+        read.filterWatch = watch(read.selection.filter, of: ExactText(name), in: recent, for: call)
         return nil
     }
 
-    private func watch(_ consumer: Consumer, in snapshot: ConsumerSnapshot, for call: RoutedRequest) -> FilterWatch {
-        let name = consumer.name
+    private func watch(
+        _ filter: MessageFilter,
+        of name: ExactText,
+        in snapshot: ConsumerSnapshot,
+        for call: RoutedRequest
+    ) -> FilterWatch {
         let checkedVersion = Atomic(snapshot.state.definitionVersion)
-        return FilterWatch { [replica, filter = consumer.filter] in
+        return FilterWatch { [replica] in
             let recent = replica.recentConsumers
             let version = recent.state.definitionVersion
             // Every event of a stream asks, so decode the consumer only if it may have changed.
@@ -92,16 +95,19 @@ extension ClientHandler {
         // The link of a removed consumer keeps its own filter.
         if isLink, case .failure = found {
             read.filterWatch = nil
-            return try call.caller.requireRead(read.selection.filter)
+            try call.caller.requireRead(read.selection.filter)
+            if let hidden = snapshot[name] { try call.caller.requireUnrelated(hidden, toLink: read.selection.filter) }
+            return
         }
         let consumer = try found.get()
         // The links of a draining consumer have `after` too.
         if !isLink, consumer.periods.isEmpty { try Self.refuse(["after"], in: call) }
         try consumer.settings.filter.requireFitsInURL()
-        let position = max(isLink ? 0 : max(consumer.after, replica.status.forgottenThrough), try call.afterNumber())
+        var position = isLink ? 0 : max(consumer.after, replica.status.forgottenThrough, try call.afterNumber())
+        if isLink, case .after(let id) = read.selection.start { position = id }
         let start = read.resumed?.message ?? position
         try call.caller.requireEarlierFilters(of: consumer, after: start)
-        read.filterWatch = watch(consumer, in: snapshot, for: call)
+        read.filterWatch = watch(consumer.filter, of: name, in: snapshot, for: call)
         // An older node would reject the parameter.
         if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
         read.selection.filter = consumer.filter

@@ -56,6 +56,8 @@ struct Forwarder: Sendable {
         if request.path == "/messages" { headers[.clientWait] = request.query.first { $0.name == "wait" }?.value }
         var target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
         if isPiece { target = Self.removing(["lastEventId", "positions"], from: target) }
+        let isMessageRead = request.method != .post && request.path.hasPrefix("/messages")
+        if isMessageRead { target = Self.removing(["pretty"], from: target) }
         var outgoing = HTTPClientRequest(
             method: request.method == .head ? .get : request.method,
             url: primary.url + target,

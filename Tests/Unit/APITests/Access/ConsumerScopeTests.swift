@@ -29,6 +29,14 @@ final class ConsumerScopeTests: SecuredTestCase {
         XCTAssertFalse(isVisible(settings))
     }
 
+    func testALinkIsRefusedOnceItsConsumerHasOutgrownTheToken() throws {
+        var settings = ConsumerSettings(recipient: nil)
+        settings.filter.recipients = ["bob", "room"]
+        replica.update { $0.consumers.apply(.create("bob", settings)) }
+        XCTAssertEqual(try get("/messages?recipient=bob&via=bob", user("bob")).outcome, "scope-missing")
+        XCTAssertEqual(try get("/messages?recipient=eve&via=bob", user("eve")).outcome, "200")
+    }
+
     func testRecipientCanInspectButNotUseItsPushConsumer() throws {
         create("hook") { $0.push = .init(url: "https://hooks.test/private", secrets: ["whsec_x"]) }
         let bodies = [

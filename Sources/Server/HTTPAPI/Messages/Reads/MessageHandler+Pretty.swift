@@ -6,8 +6,7 @@ extension MessageHandler {
     func indenting(_ handler: @escaping Route.Handler) -> Route.Handler {
         let memory = configuration.server.memory
         return { call throws(Problem) in
-            // The node that has forwarded a request indents the response.
-            guard try call.query.flag("pretty"), !call.exchange.request.isForwarded else { return try handler(call) }
+            guard try call.query.flag("pretty") else { return try handler(call) }
             let share = call.caller.memoryShare
             var indented = call
             indented.exchange = TransformingResponder(exchange: call.exchange) { $0.indent(in: memory, share: share) }
