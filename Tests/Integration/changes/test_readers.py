@@ -78,6 +78,18 @@ def test_every_kind_of_reader_gets_the_messages_of_an_added_recipient(sandbox):
         assert ids([*page["messages"], *node.pages(page["next"].replace("&wait=40s", ""), "messages")]) == sent
 
 
+def test_the_link_of_a_draining_consumer_reports_a_gap(sandbox, node):
+    node.call("PUT", "/consumers/old", {"recipient": "room", "keep": True})
+    sent = [send(node, "room") for _ in range(4)]
+    file = sandbox.write("tandem.json", json.dumps({"version": 2, "queues": {"new": {"recipient": "room"}}}))
+    sandbox.run(TANDEM, "apply", "-f", file, "--prune", f"--url={node.url}")
+    link = node.get("/messages?consumer=old&limit=1").json()["next"]
+    assert "consumer=old" in link
+    node.call("PUT", "/retention/rules/room", {"recipient": "room", "maxMessages": 1, "whenFull": "drop"})
+    wait_until("the limit", lambda: ids(node.messages("room")) == sent[-1:])
+    assert node.request("GET", link).status_code == 410
+
+
 def test_a_poll_on_a_witness_keeps_its_position_and_its_wait_through_a_failover(sandbox):
     *voters, witness = sandbox.cluster(2, "--hold=20s", "--request-timeout=30s", witness=True)
     primary = find_primary(voters)

@@ -91,7 +91,7 @@ extension ClientHandler {
         _ read: inout MessageRead
     ) throws {
         let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
-        let isLink = read.selection.via != nil && read.selection.consumer == nil
+        let isLink = call.query.all("consumer").isEmpty
         // The link of a removed consumer keeps its own filter.
         if isLink, case .failure = found {
             read.filterWatch = nil
@@ -112,7 +112,8 @@ extension ClientHandler {
         if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
         read.selection.filter = consumer.filter
         guard !isLink else { return }
-        read.selection.consumer = name.text
+        // The link of a draining consumer resumes from an id, so it reports gaps like any other link.
+        if try call.afterNumber() == 0 { read.selection.consumer = name.text }
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
     }
 
