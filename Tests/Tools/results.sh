@@ -29,26 +29,42 @@ quietly() {
 
 # Runs the function $1 in the background, unless it was started before. Most tests with real processes wait more than
 # they compute, so other phases use that time. `finish` reports the result.
+#
+# The exit status goes to a file. In a long run, process IDs are reused, and bash then forgets the earlier job's status.
 declare -A background
 start() {
     [[ -z ${background[$1]:-} ]] || return 0
+    rm -f "$logs/$1.status"
     # A process group of its own, so that its children don't outlive a run that ends early.
     set -m
-    "$1" &>"$logs/$1.log" </dev/null &
+    (
+        set +e
+        (set -e && "$1")
+        say "$?" >"$logs/$1.status"
+    ) &>"$logs/$1.log" </dev/null &
     background[$1]=$!
     set +m
 }
 
+has_ended() { [[ -s $logs/$1.status ]]; }
+
 stop_background() {
-    local group
-    for group in "${background[@]}"; do kill -- "-$group" 2>/dev/null || true; done
+    local job
+    for job in "${!background[@]}"; do
+        has_ended "$job" || kill -- "-${background[$job]}" 2>/dev/null || true
+    done
 }
 trap stop_background EXIT
+
+await_success() {
+    has_ended "$1" || wait "${background[$1]}" || return 1
+    [[ $(<"$logs/$1.status") == 0 ]]
+}
 
 finish() {
     local lines=1 result=0
     start "$1"
-    check wait "${background[$1]}" || lines=200 result=1
+    check await_success "$1" || lines=200 result=1
     unset "background[$1]"
     tail -n "$lines" "$logs/$1.log"
     return "$result"
