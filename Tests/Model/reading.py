@@ -107,11 +107,6 @@ class Reading:
     def is_gone(self, message: Message) -> bool:
         return self.model.may_have_expired(message) or message.deleted_at <= self.model.ended
 
-    def may_omit_gap(self, lost: Message) -> bool:
-        """The node postpones a gap until the reader has the surviving messages, and omits it if one ends a period."""
-        survivors = [id for id in self.received if id > lost.id]
-        return any(last in survivors for version in self.versions for last, _ in version.periods)
-
     def is_excused(self, message: Message) -> bool:
         if self.is_gone(message) or self.may_be_jumped(message):
             return True
@@ -121,7 +116,7 @@ class Reading:
             return False
         # Messages that outlive a lost one come first, so a reported gap can begin after it.
         is_covered = any(message.id <= gap.through and (gap.is_reported or gap.after < message.id) for gap in self.gaps)
-        return message.may_be_cleaned or (message.may_be_lost and (is_covered or self.may_omit_gap(message)))
+        return message.may_be_cleaned or (message.may_be_lost and is_covered)
 
     def check_complete(self) -> None:
         """Needs a listing that is newer than the reader's events."""

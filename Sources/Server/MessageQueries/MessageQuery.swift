@@ -43,6 +43,9 @@ package struct MessageQuery: Hashable, Sendable {
     package var isForFollower = false
     /// Whether to end the page at the last retained message before a gap, so that the next page reports the gap.
     package var endsBeforeGap: Bool = false
+    /// Whether the reader continues after `through` with another filter, so that no later page reports this one's gap.
+    package var endsAtCutover: Bool = false
+    package var origin: StreamOrigin?
     /// Whether the page may have its messages in `encoded` instead of `messages`.
     package var allowsEncoded: Bool = false
 
@@ -99,7 +102,7 @@ package struct QueryResult: Sendable {
 
 /// Why messages could not be read.
 package enum ReadFailure: Error, Sendable {
-    /// Too many reads are already queued.
+    /// Too many reads are already queued, or compaction keeps interrupting this one.
     case overloaded
     /// The messages are corrupt on disk, and are being repaired from other nodes' copies.
     case repairing

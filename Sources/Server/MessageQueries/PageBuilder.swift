@@ -117,6 +117,13 @@ package struct PageBuilder: Sendable {
         }
     }
 
+    /// The greatest id up to `last` that an ascending page does not have.
+    private func lastOmitted(through last: UInt64) -> UInt64 {
+        var omitted = last
+        for id in ids.reversed() where id == omitted { omitted -= 1 }
+        return omitted
+    }
+
     package var page: QueryResult {
         let scannedThrough =
             switch query.order {
@@ -132,7 +139,12 @@ package struct PageBuilder: Sendable {
             return result
         }
         // Report the gap only after all retained messages within it are read, or the client would skip them.
-        let gapEnd = hasSurvivors ? min(lastRemoved, query.through) : lastRemoved
+        var gapEnd = hasSurvivors ? min(lastRemoved, query.through) : lastRemoved
+        if query.endsBeforeGap, query.endsAtCutover, gapEnd < lastRemoved {
+            // All further ids of the period may be surviving messages, which would leave no id for the gap.
+            gapEnd = lastOmitted(through: scannedThrough)
+            guard gapEnd > query.after else { return result }
+        }
         guard remaining == nil || scannedThrough >= gapEnd else {
             result.precedesGap = true
             return result

@@ -117,12 +117,13 @@ final class OpenReadTests: APITestCase {
         eventually { reads.allSatisfy { $0.text.contains("welcome") } }
     }
 
-    func testANewStreamGetsAGapOnlyForALaterCompaction() throws {
+    /// `OverlappingReadTests` checks what a node makes of the origin.
+    func testOnlyANewStreamAsksToIgnoreEarlierLosses() throws {
         for _ in 1...9 { replica.store("x") }
-        replica.update { $0.page = QueryResult(messages: [], more: false, scannedThrough: 9, forgottenThrough: 5) }
-        for (floor, text) in [(UInt64(5), ""), (4, "{\"gap\":{\"through\":5}}\n")] {
-            replica.update { $0.status.compactedThrough = floor }
-            XCTAssertEqual(try exchange(.get, "/messages?follow=true").text, text)
+        replica.update { $0.page = QueryResult(messages: [], more: false, scannedThrough: 99, forgottenThrough: 5) }
+        for (start, isNew) in [("", true), ("&after=1", false), ("&lastEventId=1", false)] {
+            XCTAssertEqual(try exchange(.get, "/messages?follow=true\(start)").text, "{\"gap\":{\"through\":5}}\n")
+            XCTAssertEqual(replica.read { $0.pageReadings.last?.origin != nil }, isNew, start)
         }
     }
 }

@@ -79,6 +79,31 @@ final class PageBuilderTests: XCTestCase {
         XCTAssertEqual([page(after: 7).forgottenThrough, page(after: 50).forgottenThrough], [50, nil])
     }
 
+    func testAGapBeforeACutoverIsReportedWhicheverMessagesSurvive() {
+        let ids: ClosedRange<UInt64> = 1...6
+        for mask in 0..<64 {
+            let survivors = ids.filter { mask >> ($0 - 1) & 1 == 1 }
+            for limit in 1...7 {
+                var query = MessageQuery(after: 0, through: ids.upperBound, limit: limit)
+                (query.endsBeforeGap, query.endsAtCutover) = (true, true)
+                var received: [UInt64] = []
+                var lastGap: UInt64?
+                for _ in ids where query.after < query.through {
+                    var builder = PageBuilder(query: query)
+                    (builder.lastRemoved, builder.hasSurvivors) = (50, true)
+                    for id in survivors where id > query.after && !builder.isDone { builder.take(message(id)) }
+                    if !builder.isDone { builder.skip(to: query.through) }
+                    let page = builder.page
+                    if page.forgottenThrough == nil { received += page.messages.map(\.id) }
+                    lastGap = page.forgottenThrough ?? lastGap
+                    query.after = page.forgottenThrough ?? page.scannedThrough
+                }
+                XCTAssertEqual(received, survivors, "limit \(limit)")
+                XCTAssertEqual(lastGap, ids.last { !survivors.contains($0) }, "\(survivors), limit \(limit)")
+            }
+        }
+    }
+
     func testEncodedPageHasTheSameMessagesAsADecodedOne() throws {
         var expiring = Draft(sender: "alice", recipient: "bob", content: "late")
         expiring.expires = .at(Timestamp(millisecondsSinceEpoch: 5))

@@ -115,6 +115,82 @@ final class OverlappingReadTests: XCTestCase {
         XCTAssertEqual(pages.last, [new])
     }
 
+    func testAFinalAttemptEndsWhereCompactionOvertakesIt() throws {
+        let first = try send()
+        try sendNoise(mebibytes: 5)
+        let old = try send()
+        let reader = replica.reader
+        let query = MessageQuery(room, after: 0, through: old, limit: 9)
+        nonisolated(unsafe) let test = self
+        let page = try reader.readLatestState(within: .zero) { attempt in
+            let snapshots = { try reader.snapshot(for: attempt) }
+            let page = try reader.page(query, snapshots: snapshots) { builder in
+                builder.limits = { _ in
+                    do {
+                        try test.compact(leaving: test.send())
+                    } catch {
+                        XCTFail("\(error)")
+                    }
+                    return .visible
+                }
+            }
+            XCTAssertThrowsError(try reader.page(query, in: attempt), "the page would have neither value")
+            return page
+        }
+        XCTAssertEqual(page.messages.map(\.id), [first])
+        XCTAssertLessThan(page.scannedThrough, old)
+        XCTAssertTrue(page.more)
+    }
+
+    /// The gaps that a stream gets from the query's position on.
+    private func gaps(of query: MessageQuery) throws -> [UInt64] {
+        var query = query
+        (query.excess, query.endsBeforeGap) = (.reportedAsGap, true)
+        let page = try replica.reader.page(query)
+        query.after = page.scannedThrough
+        return try [page.forgottenThrough].compactMap { $0 } + (page.more ? gaps(of: query) : [])
+    }
+
+    func testANewStreamGetsAGapOnlyForWhatIsHiddenLater() throws {
+        // With this much live data, the hidden messages are not worth a compaction.
+        try sendNoise(mebibytes: 1)
+        let lost = try send(to: "quiet")
+        for recipient in ["quiet", "room"] { try send(to: recipient) }
+        let last = try send()
+        try hideAll(but: last)
+        var query = MessageQuery(room, after: 0, through: last, limit: 1)
+        query.origin = StreamOrigin(through: last)
+        XCTAssertEqual(try gaps(of: query), [])
+        query.filter = MessageFilter()
+        XCTAssertEqual(try gaps(of: query), [])
+        try keepOnlyTheLatest(of: "quiet")
+        try cluster.eventually("the loss is reported") { (try? gaps(of: query)) == [lost] ? true : nil }
+    }
+
+    func testANewStreamGetsAGapOnlyForALaterCompaction() throws {
+        try send()
+        let survivor = try send()
+        try compact(leaving: survivor)
+        var query = MessageQuery(room, after: 0, through: survivor, limit: 1)
+        XCTAssertNotEqual(try gaps(of: query), [])
+        try cluster.eventually("a stream begins between two carries") { () -> Bool? in
+            query.origin = StreamOrigin(through: survivor)
+            return (try? gaps(of: query)) == [] ? true : nil
+        }
+        try compact(leaving: send())
+        XCTAssertEqual(try gaps(of: query), [survivor])
+    }
+
+    func testASurvivorAtACutoverDoesNotConcealAGap() throws {
+        let (lost, survivor) = (try send(), try send(to: "quiet"))
+        try send()
+        let last = try send()
+        try compact(leaving: last)
+        var query = MessageQuery(MessageFilter(recipient: "other"), after: lost - 1, through: last, limit: 9)
+        query.filter.periods = [.init(MessageFilter(), through: survivor)]
+        XCTAssertEqual(try gaps(of: query), [survivor - 1])
+    }
+
     func testATrimDuringAPageDoesNotConcealAnEarlierGap() throws {
         let (position, lost, read) = (try send(), try send(), try send())
         // More than one step of a scan.

@@ -38,7 +38,9 @@ package final class MessageHandler: Sendable {
     /// Responds to a failed read.
     package func refuse(_ exchange: any Responder, _ failure: ReadFailure, firstID: UInt64? = nil) {
         switch failure {
-        case .overloaded: exchange.refuse(Problem(.overloaded, "Too many reads are queued on this node. Retry later."))
+        case .overloaded:
+            let detail = "Too many reads are queued on this node, or compaction has interrupted this one. Retry later."
+            exchange.refuse(Problem(.overloaded, detail))
         case .repairing:
             exchange.refuse(Problem(.repairing, "This node is repairing corrupt data. Retry, or use another node."))
         case .indexing:

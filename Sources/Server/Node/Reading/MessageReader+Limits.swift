@@ -40,6 +40,14 @@ extension MessageReader {
         return gaps.lastRemoved(matching: filter, in: contents)
     }
 
+    /// Nil unless the query is for a new stream.
+    func priorLosses(of query: MessageQuery) throws -> PriorLosses? {
+        guard let origin = query.origin else { return nil }
+        let lastCarry = try snapshot().contents.compaction.lastCarry
+        let current = PriorLosses(through: origin.through, lastCarry: lastCarry, limits: limits, time: time.now)
+        return origin.initialState(current: current)
+    }
+
     /// Nil if no limit concerns the query.
     func limits(for query: MessageQuery, in attempt: Attempt? = nil) -> RuleLimits? {
         guard query.excess != .included, let limits = limits(in: attempt) else { return nil }
@@ -49,19 +57,25 @@ extension MessageReader {
     func page(_ query: MessageQuery, within limits: RuleLimits, in attempt: Attempt?) throws -> QueryResult {
         let now = time.now
         let extent = try extent(of: query, limits, at: now)
+        let prior = try priorLosses(of: query)
+        let gapFilter = query.excess == .reportedAsGap ? query.filter : nil
+        let judge: @Sendable (Message) -> Visibility = { message in
+            let visibility = limits.visibility(of: message, at: now, reportingGapsTo: gapFilter)
+            let isPrior = visibility.isGap && prior?.includes(hidden: message) == true
+            return isPrior ? .beyondLimit(isGap: false) : visibility
+        }
         var visible = query
         var lastHidden: UInt64 = 0
         if query.order == .descending {
             visible.after = extent.allThrough
         } else if query.excess == .reportedAsGap, query.after < extent.allThrough {
-            lastHidden = try lastGap(of: query, through: extent.allThrough, limits, at: now)
+            lastHidden = try lastGap(of: query, through: extent.allThrough, since: prior, judge)
         }
         let snapshots = { try self.snapshot(for: attempt) }
         var result = try page(visible, snapshots: snapshots) { page in
             if query.order == .ascending { page.skip(to: extent.allThrough) }
             page.lastHidden = lastHidden
-            let gapFilter = query.excess == .reportedAsGap ? query.filter : nil
-            page.limits = { limits.visibility(of: $0, at: now, reportingGapsTo: gapFilter) }
+            page.limits = judge
         }
         if query.order == .ascending, result.scannedThrough < extent.someThrough { result.precedesGap = true }
         return result
@@ -95,15 +109,22 @@ extension MessageReader {
     }
 
     /// The last of the hidden messages that leaves a gap; 0 if there is none. If unsure, it reports a gap.
-    private func lastGap(of query: MessageQuery, through last: UInt64, _ limits: RuleLimits, at now: Timestamp) throws
-        -> UInt64
-    {
+    private func lastGap(
+        of query: MessageQuery,
+        through last: UInt64,
+        since prior: PriorLosses?,
+        _ judge: (Message) -> Visibility
+    ) throws -> UInt64 {
         var hidden = MessageQuery(query.filter, after: query.after, through: last, order: .descending, limit: 1)
+        if let prior, let limits = prior.limits {
+            let hiddenBefore = try extent(of: hidden, limits, at: prior.time).allThrough
+            hidden.after = max(hidden.after, min(hiddenBefore, prior.through))
+        }
         // The last message settles it, unless it is a handled job.
         for limit in [1, 1000] {
             hidden.limit = limit
             let found = try page(hidden)
-            let lost = found.messages.first { limits.visibility(of: $0, at: now, reportingGapsTo: query.filter).isGap }
+            let lost = found.messages.first { judge($0).isGap }
             if let lost { return lost.id }
             guard found.more else { return 0 }
         }
@@ -128,6 +149,8 @@ extension MessageReader {
         let moment = Timestamp(millisecondsSinceEpoch: second * 1000)
         let place = try snapshot().contents.place(before: moment, through: last, in: log)
         published.withLock {
+            // Earlier limits end the search at an earlier index.
+            guard $0.limits === limits else { return }
             if $0.places.count >= Self.placesMax { $0.places = [:] }
             $0.places[second] = place
         }

@@ -64,6 +64,7 @@ extension MessageQuery {
         filter.segments(after: after, through: through).map { segment in
             var query = self
             (query.filter, query.after, query.through) = segment
+            query.endsAtCutover = segment.through < through
             return query
         }
     }

@@ -31,15 +31,15 @@ extension MessageReader {
 
     /// Reads the latest state, and begins again if compaction overtakes the read.
     ///
-    /// - Parameter limit: a later attempt is final, because a long scan may never fit between two compactions.
-    func readLatestState<Value>(within limit: Duration = .seconds(1), _ read: (Attempt) throws -> Value) rethrows
-        -> Value
+    /// - Parameter limit: a later attempt is final, because a long scan may never fit between two compactions. Its page
+    ///   ends where compaction has overtaken it. Without any progress, it fails with `overloaded`.
+    func readLatestState<Value>(within limit: Duration = .seconds(1), _ read: (Attempt) throws -> Value) throws -> Value
     {
         let deadline = Clocks.monotonic() + limit
         while true {
             let attempt = Attempt(visible.withLock { $0 })
-            let value = try read(attempt)
-            guard attempt.isOutdated, Clocks.monotonic() < deadline else { return value }
+            let result = Result { try read(attempt) }
+            guard attempt.isOutdated, Clocks.monotonic() < deadline else { return try result.get() }
         }
     }
 }

@@ -69,6 +69,7 @@ package final class MessageReader: Sendable {
         guard contents.isComplete else { throw .catchingUp }
         if let attempt, let carry = contents.compaction.lastCarry, carry.index > attempt.state.index {
             attempt.isOutdated = true
+            throw .overloaded
         }
         let start = contents.isCompacted ? 0 : log.summary.base.index.rawValue
         return Snapshot(contents: contents, isDeleted: { ids.contains($0) }, floor: max(contents.floor, start))
@@ -190,7 +191,7 @@ package final class MessageReader: Sendable {
                 if !endsAtTrim { try fill(&page, from: snapshots()) }
             }
         } catch ReadFailure.overloaded where page.remaining != whole {
-            // The time is up, so leave the rest to the next page.
+            // The time is up, or the page's state is gone, so leave the rest to the next page.
         }
         return page.page
     }
@@ -202,7 +203,8 @@ package final class MessageReader: Sendable {
         let lastRemoved = lastRemoved(matching: query.filter, in: snapshot.contents)
         let isGap =
             query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
-        page.lastRemoved = isGap ? lastRemoved : 0
+        let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved, in: snapshot.contents) ?? false
+        page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
         for effort in SearchEffort.attempts(for: query.filter) where !page.isDone && page.remaining != nil {
             try fill(&page, from: snapshot, with: effort)

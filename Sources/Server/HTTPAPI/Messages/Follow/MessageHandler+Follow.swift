@@ -6,7 +6,7 @@ package struct StreamStart: Sendable {
     package var after: EventID
     /// Whether the client's last message was lost, so that the stream must begin with a gap event.
     package var isAfterLoss = false
-    /// Gaps up to this id are not reported, because a client that starts at the oldest message has missed nothing.
+    /// Earlier losses up to this id are no gap, because a client that starts at the oldest message has missed nothing.
     var ignoresGapsThrough: UInt64?
 }
 
@@ -36,7 +36,7 @@ extension MessageHandler {
                 let isLost = view.isUnassigned(id)
                 let place = EventID(isLost ? view.lastCertain : id, epoch: view.epoch)
                 let skipsGaps = (after == 0 || read.selection.skipsGaps) && read.resumed == nil
-                let ignored = skipsGaps ? view.compactedThrough : nil
+                let ignored = skipsGaps ? view.through : nil
                 return begin(StreamStart(after: place, isAfterLoss: isLost, ignoresGapsThrough: ignored))
             }
             guard case .since(let moment) = start else {
@@ -45,9 +45,7 @@ extension MessageHandler {
             source.place(before: moment, through: view.through) { result in
                 switch result {
                 case .success(let place):
-                    begin(
-                        StreamStart(after: EventID(place, epoch: view.epoch), ignoresGapsThrough: view.compactedThrough)
-                    )
+                    begin(StreamStart(after: EventID(place, epoch: view.epoch), ignoresGapsThrough: view.through))
                 case .failure(let failure): fail(failure)
                 }
             }
@@ -67,7 +65,7 @@ extension MessageHandler {
             filter: read.selection.filter,
             watch: read.filterWatch,
             after: start.after.message,
-            skipsHidden: start.ignoresGapsThrough != nil,
+            origin: start.ignoresGapsThrough.map { StreamOrigin(through: $0) },
             pageLimit: configuration.listLimitMax
         ) { follower, event in
             switch event {
@@ -83,7 +81,6 @@ extension MessageHandler {
             case .passed(let index):
                 return stream.write(form.place(EventID(index, epoch: epoch)), holding: nil) ? .proceed : .stop
             case .forgotten(let index):
-                guard index > (start.ignoresGapsThrough ?? 0) else { return .proceed }
                 return stream.write(form.gap(through: EventID(index, epoch: epoch)), holding: nil) ? .proceed : .stop
             case .ended:
                 stream.finish()

@@ -56,8 +56,8 @@ package final class SubscriptionCursor: Sendable {
         /// The cursor reads pages while `position < applied`, and then becomes `live`. `position` can be greater,
         /// because a client may start beyond this node's log, and a live cursor skips what does not match.
         var applied: UInt64 = 0
-        /// Whether the pages have yet to pass the messages that limits hid before the receiver started.
-        var skipsHidden: Bool
+        /// Set until a new stream has passed the ids that precede its request.
+        var origin: StreamOrigin?
         var phase = Phase.reading
         var hasCaughtUp = false
         var subscription: MessageSubscription?
@@ -85,7 +85,7 @@ package final class SubscriptionCursor: Sendable {
     private let memory: MemoryBudget
     private let filter: MessageFilter
     private let watch: FilterWatch?
-    private let origin: UInt64
+    private let firstPosition: UInt64
     private let pageLimit: Int
     private let state: Mutex<State>
     private let receive: @Sendable (SubscriptionCursor, Event) -> Reply
@@ -104,7 +104,7 @@ package final class SubscriptionCursor: Sendable {
         filter: MessageFilter,
         watch: FilterWatch? = nil,
         after position: UInt64,
-        skipsHidden: Bool = false,
+        origin: StreamOrigin? = nil,
         pageLimit: Int,
         receive: @escaping @Sendable (SubscriptionCursor, Event) -> Reply
     ) {
@@ -112,10 +112,10 @@ package final class SubscriptionCursor: Sendable {
         self.memory = memory
         self.filter = filter
         self.watch = watch
-        origin = position
+        firstPosition = position
         self.pageLimit = pageLimit
         self.receive = receive
-        state = Mutex(State(position: position, delivered: position, announced: position, skipsHidden: skipsHidden))
+        state = Mutex(State(position: position, delivered: position, announced: position, origin: origin))
     }
 
     package func start() {
@@ -143,7 +143,7 @@ package final class SubscriptionCursor: Sendable {
         }
         subscription?.cancel()
         // The position may have passed messages that only the new filter matches.
-        return isFilterOutdated ? origin : delivered
+        return isFilterOutdated ? firstPosition : delivered
     }
 
     /// Encodes the first `count` messages within the memory budget, once for all receivers with the same `key`.
@@ -244,10 +244,10 @@ package final class SubscriptionCursor: Sendable {
             guard case .reading = state.phase else { return nil }
             state.delivered = state.position
             state.granted = granted
+            if let origin = state.origin, state.position >= origin.through { state.origin = nil }
             if state.position < state.applied { return state.position + 1...state.applied }
             state.phase = .live
             state.hasCaughtUp = true
-            state.skipsHidden = false
             return nil
         }
         guard let next else { return }
@@ -260,7 +260,8 @@ package final class SubscriptionCursor: Sendable {
         )
         query.isForFollower = true
         query.endsBeforeGap = true
-        query.excess = state.withLock(\.skipsHidden) ? .hidden : .reportedAsGap
+        query.excess = .reportedAsGap
+        query.origin = state.withLock { $0.origin }
         source.page(query) { [self] in deliver($0) }
     }
 
@@ -268,10 +269,7 @@ package final class SubscriptionCursor: Sendable {
         guard !isFilterOutdated else { return offer(.ended) }
         switch result {
         case .success(let page):
-            state.withLock {
-                $0.position = max($0.position, page.scannedThrough)
-                $0.skipsHidden = $0.skipsHidden && page.precedesGap
-            }
+            state.withLock { $0.position = max($0.position, page.scannedThrough) }
             if let index = page.forgottenThrough, case .stop = receive(self, .forgotten(through: index)) {
                 stop()
             } else if page.messages.isEmpty {
