@@ -1,7 +1,7 @@
 extension String {
     /// Percent-encodes the text's UTF-8, except for the unreserved characters of RFC 3986 and those in `kept`.
     package func percentEncoded(keeping kept: String = "") -> String {
-        let isPlain: (UInt8) -> Bool = { byte in
+        func isPlain(_ byte: UInt8) -> Bool {
             switch byte {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
                 UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"),

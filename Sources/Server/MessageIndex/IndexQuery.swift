@@ -54,12 +54,15 @@ package struct IndexQuery {
 
     /// The conditions on names, other than the lane. A message meets a condition if it is in any of its lists.
     var nameConditions: [[NameList]] {
-        let received = recipients?.map { NameList(name: $0, table: .received) }
-        let sent = sender.map { [NameList(name: $0, table: .sent)] }
-        let both = participants.map { [NameList(name: $0, table: .received), NameList(name: $0, table: .sent)] }
-        guard let received else { return [sent].compactMap { $0 } + both }
-        assert(both.count <= 1, "a union has one participant")
-        return [received + both.joined(), sent].compactMap { $0 }
+        var conditions = participants.map { [NameList(name: $0, table: .received), NameList(name: $0, table: .sent)] }
+        if let recipients {
+            assert(conditions.count <= 1, "a union has one participant")
+            var union = recipients.map { NameList(name: $0, table: .received) }
+            if let ofParticipant = conditions.popLast() { union += ofParticipant }
+            conditions.append(union)
+        }
+        if let sender { conditions.append([NameList(name: sender, table: .sent)]) }
+        return conditions
     }
 
     /// Appends the matches in one file. This is a leapfrog join: each condition skips to the next id of the others.
@@ -81,6 +84,7 @@ package struct IndexQuery {
             guard try require(lists) else { return }
         }
         guard !cursors.isEmpty else { return try scan(reader, into: &result) }
+        result.ids.reserveCapacity(min(limit, 32))
         let share = (limit - result.ids.count) / cursors.count
         let last = keys.upperBound
         var candidate = keys.lowerBound

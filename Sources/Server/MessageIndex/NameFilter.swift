@@ -27,7 +27,7 @@ struct NameFilter: Sendable {
 
     /// False if the shard has no match for the query.
     func mayMatch(_ query: IndexQuery) -> Bool {
-        query.nameConditions.allSatisfy { lists in lists.contains { mayContain($0.name) } }
+        bytes.isEmpty || query.nameConditions.allSatisfy { lists in lists.contains { mayContain($0.name) } }
     }
 
     func mayContain(_ name: ExactText) -> Bool {

@@ -31,6 +31,8 @@ package struct PageBuilder: Sendable {
         remaining = query.after < query.through ? query.after + 1...query.through : nil
     }
 
+    private var initialCapacity: Int { min(query.limit, 32) }
+
     /// Whether the message matches the query, and its reader may see it.
     package func wants(_ message: Message) -> Bool { matches(message) && visibility(of: message).isVisible }
 
@@ -77,6 +79,7 @@ package struct PageBuilder: Sendable {
         if let message, !needsOnlyNames {
             messages.append(message)
         } else {
+            if encoded.isEmpty { encoded.reserveCapacity(initialCapacity) }
             encoded.append(EncodedMessage(id: id, payload: payload))
         }
         return true
@@ -99,6 +102,7 @@ package struct PageBuilder: Sendable {
             isDone = true
             return false
         }
+        if ids.isEmpty { ids.reserveCapacity(initialCapacity) }
         ids.append(id)
         bytes += contentBytes
         skip(to: id)

@@ -11,6 +11,7 @@ package import TandemRetention
 /// What the HTTP API needs from a node's replica. `NodeRuntime` documents each of these.
 package protocol ReplicaService: MessageSource, ConversationSource, ConsumerService, TokenAuthority {
     var status: ReplicaStatus { get }
+    var readStatus: ReadStatus { get }
     func measuredStatus() -> ReplicaStatus
     func propose(
         _ payloads: [[UInt8]],

@@ -147,6 +147,7 @@ package final class FakeReplica: ReplicaService {
     // MARK: ReplicaService
 
     package var status: ReplicaStatus { read(\.status) }
+    package var readStatus: ReadStatus { ReadStatus(status) }
 
     package func measuredStatus() -> ReplicaStatus { status }
 

@@ -75,6 +75,28 @@ final class RecordRunTests: CorruptionTestCase {
         }
     }
 
+    func testEachEntryButTheFirstOfASegmentIsReadWithItsPredecessor() throws {
+        let (directory, model) = try makeLog(batches: 55, on: FaultyDisk(seed: 1))
+        let positions = directory.log.positions.withLock { $0 }
+        for entry in model.entries {
+            let isFirst = positions.segments.contains { $0.first == entry.index }
+            XCTAssertEqual(try positions.pair(endingAt: entry.index)?.read(), isFirst ? nil : entry)
+        }
+    }
+
+    func testScatteredReadVerifiesEveryByteOfItsRecord() throws {
+        let disk = FaultyDisk(seed: 1)
+        let (_, model) = try makeLog(batches: 13, on: disk)
+        for entry in [model.entries[9], model.entries[76]] {
+            let record = try XCTUnwrap(open(disk.copy()).log.positions.withLock { $0.record(of: entry.index) })
+            let offset = try record.offset()
+            for byte in 0..<RecordHeader.byteCount + entry.payload.count {
+                let directory = try open(flipped(disk, bit: 4, ofByte: offset + byte, in: first))
+                assertThrows("damaged", try directory.log.scatteredEntry(at: entry.index))
+            }
+        }
+    }
+
     func testScanSkipsTruncatedRecordsAndEndsBeforeCorruption() throws {
         let disk = FaultyDisk(seed: 1)
         let (intact, model) = try makeLog(batches: 13, on: disk)

@@ -50,7 +50,9 @@ package final class ConsumerCoordinator: ReplicaComponent {
     package var brokenInvariant: String? { session?.brokenInvariant }
 
     private var isUnused: Bool {
-        held.isEmpty && session == nil && outbox.isEmpty && published.isEmpty && applier.consumers.isEmpty
+        guard held.isEmpty, session == nil, outbox.isEmpty, published.isEmpty else { return false }
+        // Asking the consumer state copies it.
+        return !applier.hasRecords || applier.consumers.isEmpty
     }
 
     func handle(_ input: ConsumerInput) {

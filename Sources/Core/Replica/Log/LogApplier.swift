@@ -55,9 +55,9 @@ package final class LogApplier: ReplicaComponent {
 
     /// Whether the log ends before the last carry of its snapshot, so that messages of any age may be missing.
     package var lacksCarries: Bool {
-        guard !context.isWitness, let awaited = (installation.staged?.state ?? state).broker.awaitedCarry else {
-            return false
-        }
+        let awaited =
+            if let staged = installation.staged { staged.state.broker.awaitedCarry } else { broker.awaitedCarry }
+        guard let awaited, !context.isWitness else { return false }
         return node.lastRecoverable.rawValue < awaited.index
     }
 

@@ -30,12 +30,27 @@ extension LogPositions {
         return span
     }
 
-    /// Locates the entry before `index` and, if the same segment has it, that at `index`. Nil unless both are readable.
-    func spanWithPredecessor(of index: LogIndex) -> RecordSpan? {
+    /// Locates the entry at `index` and the one before it. Nil unless both are readable, and in one segment.
+    func pair(endingAt index: LogIndex) -> RecordPair? {
         guard index.previous > summary.base.index, index <= summary.last.index,
             unreadable.first(in: index.previous...index) == nil
         else { return nil }
-        return span(from: index.previous, through: index, bytesMax: .max)
+        let segment = place(of: index)
+        let first = segments[segment].first
+        guard first < index else { return nil }
+        func locate(_ run: Int) -> RecordPair.Run {
+            let position = segments[segment].records.positions(of: run).lowerBound
+            return (first.advanced(by: position), Int(segments[segment].records.offsets[run]))
+        }
+        let number = segments[segment].records.run(of: first.distance(to: index))
+        let run = locate(number)
+        return RecordPair(
+            file: segments[segment].file,
+            index: index,
+            previousRun: run.first == index ? locate(number - 1) : run,
+            run: run,
+            end: end(ofRun: number, in: segment)
+        )
     }
 
     /// The total record size of the entries in `range` that the log contains. An estimate if some are unreadable, or if
@@ -116,7 +131,7 @@ extension LogPositions {
 
     /// The position in `segments` of the segment that contains the entry at `index`.
     func place(of index: LogIndex) -> Int {
-        var place = partitionPoint(segments.count) { segments[$0].first > index } - 1
+        var place = partitionPoint(segments.count) { index < segments[$0].first } - 1
         while segments[place].records.isEmpty { place -= 1 }
         precondition(index < segments[place].next, "no segment holds entry \(index) of \(summary)")
         return place

@@ -33,7 +33,7 @@ struct LogPositions: Sendable {
 
         /// The part of `heldBytes` that precedes the entry at this position in the segment.
         func bytes(before position: Int) -> Int {
-            records.estimatedOffset(from: position, end: end) - records.estimatedOffset(from: 0, end: end)
+            records.estimatedOffset(from: position, end: end) - (records.offset(from: 0) ?? end)
         }
     }
 

@@ -13,13 +13,19 @@ struct RecordWalk {
     /// - Returns: the end of the last of these records.
     func find(_ count: Int, from first: LogIndex, in range: Range<Int>, offsets: inout [UInt32]) -> Int {
         let known = offsets.count
-        if let end = follow(count, from: first, in: range, offsets: &offsets) { return end }
+        let last = follow(count, from: first, in: range) { offsets.append(UInt32($0)) }
+        if let last, entryHeader(at: last.lowerBound) != nil { return last.upperBound }
         offsets.removeLast(offsets.count - known)
         return search(count, from: first, in: range, offsets: &offsets)
     }
 
-    /// The fast path, which verifies only the last header. Returns nil if a record is not where it should be.
-    private func follow(_ count: Int, from first: LogIndex, in range: Range<Int>, offsets: inout [UInt32]) -> Int? {
+    /// The offset of a record with this index, which the caller must verify. Nil if the run does not lead to one.
+    func offset(of index: LogIndex, from run: RecordPair.Run) -> Int? {
+        follow(run.first.distance(to: index) + 1, from: run.first, in: run.offset..<Int.max) { _ in }?.lowerBound
+    }
+
+    /// The fast path, which verifies nothing. Returns the last record, or nil if a record is not where it should be.
+    private func follow(_ count: Int, from first: LogIndex, in range: Range<Int>, visit: (Int) -> Void) -> Range<Int>? {
         let limit = min(range.upperBound, origin + bytes.count) - RecordHeader.byteCount
         var next = range.lowerBound
         var last = next
@@ -28,11 +34,11 @@ struct RecordWalk {
             guard next <= limit else { return nil }
             let header = RecordHeader.peek(bytes, at: next - origin)
             guard header.index.rawValue == index else { return nil }
-            offsets.append(UInt32(next))
+            visit(next)
             last = next
             next += header.size
         }
-        return entryHeader(at: last) == nil ? nil : next
+        return last..<next
     }
 
     /// The slow path, which verifies every header and continues after corruption.

@@ -31,12 +31,8 @@ extension SegmentedLog {
     /// Like `entry(at:)`, but with one system call instead of two if the preceding entry is small. That entry's header
     /// has the chain value that verifies this one.
     package func scatteredEntry(at index: LogIndex) throws(StorageError) -> Entry {
-        let (span, generation) = positions.withLock { ($0.spanWithPredecessor(of: index), $0.generation) }
-        guard var span, span.count == 2, Int(span.offsets[span.offsets.count - 1]) - span.start <= 4096,
-            let bytes = try read(&span)
-        else { return try entry(at: index) }
-        guard let previous = bytes.header(at: span.start), previous.id.index == index.previous,
-            let entry = bytes.entry(index, at: Int(span.offsets[1]), after: previous.chain),
+        let (pair, generation) = positions.withLock { ($0.pair(endingAt: index), $0.generation) }
+        guard let pair, pair.run.offset - pair.start <= RecordOffsets.runBytesMax, let entry = try pair.read(),
             positions.withLock({ $0.generation }) == generation
             // The usual path finds and records the corruption.
         else { return try entry(at: index) }
@@ -47,8 +43,8 @@ extension SegmentedLog {
     package func willRead(_ indexes: [LogIndex]) {
         for index in indexes {
             // Prefetch the preceding entry too, because its chain value verifies this one.
-            let span = positions.withLock { $0.spanWithPredecessor(of: index) }
-            if let span { span.file.file.willRead(at: span.start, count: span.length) }
+            let pair = positions.withLock { $0.pair(endingAt: index) }
+            if let pair { pair.file.file.willRead(at: pair.start, count: pair.end - pair.start) }
         }
     }
 

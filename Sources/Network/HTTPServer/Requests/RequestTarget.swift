@@ -76,7 +76,12 @@ extension RequestTarget {
     ) throws(Malformed) -> [(name: String, value: String)] {
         guard !bytes.isEmpty else { return [] }
         var query: [(name: String, value: String)] = []
-        for piece in bytes.split(separator: UInt8(ascii: "&")) {
+        query.reserveCapacity(4)
+        var start = bytes.startIndex
+        while start < bytes.endIndex {
+            let piece = bytes[start...].prefix { $0 != UInt8(ascii: "&") }
+            start = piece.endIndex + 1
+            if piece.isEmpty { continue }
             guard let field = PercentDecoding.field(piece) else {
                 throw Malformed(reason: "The query has a bad percent escape, %00, or does not decode to UTF-8.")
             }

@@ -29,7 +29,7 @@ package struct Query: Sendable {
     var isEmpty: Bool { parameters.isEmpty }
 
     /// Every value of a parameter that may be repeated.
-    package func all(_ name: String) -> [String] { parameters.filter { $0.name == name }.map(\.value) }
+    package func all(_ name: String) -> [String] { parameters.compactMap { $0.name == name ? $0.value : nil } }
 
     /// The value of a parameter that may be given once.
     package func one(_ name: String) throws(Problem) -> String? {

@@ -50,9 +50,10 @@ extension MessageReader {
     func plan(_ query: MessageQuery, above floor: UInt64, namesMax: Int = IndexPlan.namesMax) -> IndexPlan? {
         guard let indexer else { return nil }
         let filter = query.filter
+        let named = filter.recipientNames
         var plan = IndexPlan(
             indexed: indexer.position.rawValue,
-            recipients: filter.recipientNames.isEmpty ? nil : filter.recipientNames,
+            recipients: named.isEmpty ? nil : named,
             sender: filter.sender,
             participants: filter.participants,
             lane: query.lane,

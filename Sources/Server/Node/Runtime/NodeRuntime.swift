@@ -194,6 +194,7 @@ package final class NodeRuntime: Sendable {
 
     /// The status of this node and its cluster. Thread-safe and non-blocking.
     package var status: ReplicaStatus { published.status() }
+    package var readStatus: ReadStatus { published.readStatus }
 
     /// The status plus the kernel clock state and disk latency, which take tens of microseconds to collect.
     package func measuredStatus() -> ReplicaStatus {

@@ -109,6 +109,7 @@ final class ReplicaLoop {
         published.beginTurn(at: now)
         defer { published.endTurn() }
         core.beginTurn(now: now, wall: wall)
+        let hasOnlyReads = !inputs.isEmpty && inputs.allSatisfy(\.isRead)
         for input in inputs {
             switch input {
             case .replica(.write(let write)): gatherer.add(write, now: now)
@@ -131,7 +132,7 @@ final class ReplicaLoop {
         turns.add(Clocks.monotonic().since(now))
         recordLeaderContact()
         if core.context.failure != nil { isOver = true }
-        isStatusOld = !isOver && publishProgress()
+        isStatusOld = !isOver && publishProgress(hasOnlyReads: hasOnlyReads)
         if !isStatusOld { publish() }
         wakes.collect { answers.endTurn() }
         if let slow = monitor.endTurn(at: Clocks.monotonic()) { report(slow) }
@@ -174,9 +175,11 @@ final class ReplicaLoop {
     /// Publishes progress, so that a status request right after a response reflects that response.
     ///
     /// - Returns: false if the whole status must be published instead.
-    private func publishProgress() -> Bool {
+    private func publishProgress(hasOnlyReads: Bool) -> Bool {
+        // Reads add nothing to the status, so it may get almost as old as `nextDeadline` allows.
+        let interval = hasOnlyReads ? core.context.settings.raft.heartbeatInterval : publicationInterval
         guard let publication, publication.outline.leader == core.context.node.leader,
-            core.context.now < publication.at + publicationInterval
+            core.context.now < publication.at + interval
         else { return false }
         switch answers.need {
         case .nothing: return true
@@ -227,6 +230,10 @@ final class ReplicaLoop {
         if status.epoch != epoch { shell.restartStreams() }
         epoch = status.epoch
     }
+}
+
+extension ThreadInput {
+    fileprivate var isRead: Bool { if case .replica(.read) = self { true } else { false } }
 }
 
 extension ReplicaInput {

@@ -57,6 +57,7 @@ final class PublishedStatus: Sendable {
 
     var leader: Primary? { state.withLock { $0.status.leader } }
 
+    var readStatus: ReadStatus { state.withLock { ReadStatus($0.status) } }
     /// The header with `ReplicaStatus.verdictForPeers`.
     var healthHeader: String? { state.withLock { $0.healthHeader } }
 
@@ -69,10 +70,10 @@ final class PublishedStatus: Sendable {
     }
 
     func publish(_ status: ReplicaStatus, leaderContact: Instant?) {
+        var status = status
+        status.copiesMin = copiesMin
+        status.warnAgainstPromotionIfIncomplete()
         alter { state in
-            var status = status
-            status.copiesMin = copiesMin
-            status.warnAgainstPromotionIfIncomplete()
             state.healthHeader = status.verdictForPeers?.fieldValue
             state.primarySince = status.role == .leader ? state.primarySince ?? Clocks.monotonic() : nil
             state.status = status
@@ -80,9 +81,8 @@ final class PublishedStatus: Sendable {
         }
         if let goal = status.catchUpGoal { indexer?.catchUp(through: LogIndex(goal)) }
         // Measure the rate here too, so that the first request for the status already gets an estimate.
-        var measured = status
-        if case .building = indexer?.condition { measured.isIndexing = true }
-        _ = measureCatchUp(of: measured)
+        if case .building = indexer?.condition { status.isIndexing = true }
+        _ = measureCatchUp(of: status)
     }
 
     private func measureCatchUp(of status: ReplicaStatus) -> ClusterStatus.CatchUp? {

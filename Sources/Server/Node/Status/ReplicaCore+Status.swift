@@ -44,7 +44,8 @@ extension ReplicaCore {
         published.areMembersSettled = status.membershipIndex <= status.commit
         published.formerMembership = formerMembership(status)
         published.storageBytes = UInt64(context.directory.log.storedBytes)
-        published.uncutBytes = UInt64(clamping: context.directory.log.uncutBytes(of: applier.broker))
+        let broker = applier.broker
+        published.uncutBytes = UInt64(clamping: context.directory.log.uncutBytes(of: broker))
         published.freeBytes = disk.diskSpace.freeBytes.map(UInt64.init)
         published.diskFull = !disk.hasSpaceForClients
         published.degraded = status.isDegraded || lacksBackup(status)
@@ -52,8 +53,8 @@ extension ReplicaCore {
             published.availableCopies = available
         }
         published.health = health
-        let compaction = applier.broker.compaction
-        published.keepHoldsLog = applier.broker.keepHoldsLog && applier.consumers.hasKeepingConsumer
+        let compaction = broker.compaction
+        published.keepHoldsLog = broker.keepHoldsLog && applier.consumers.hasKeepingConsumer
         published.cleaning = cleaning
         published.oldestIndex = context.directory.log.summary.base.index.next.rawValue
         published.isErasureOverdue =
@@ -91,7 +92,7 @@ extension ReplicaCore {
         // A witness tracks the message count, but stores no messages.
         published.messageCount = context.isWitness ? 0 : broker.messageCount
         published.keyCount = keys.writes.count
-        published.isReady = isReady(status)
+        published.isReady = isReady(status, awaitsCarry: broker.awaitedCarry != nil)
         published.hlc = clock.state.latest
         published.metrics = metrics
         for place in published.members.indices {
@@ -125,9 +126,9 @@ extension ReplicaCore {
         )
     }
 
-    private func isReady(_ status: RaftStatus) -> Bool {
+    private func isReady(_ status: RaftStatus, awaitsCarry: Bool) -> Bool {
         guard health.isIntact, status.historyDifference == nil, requests.claim == nil else { return false }
-        guard applier.broker.awaitedCarry == nil || context.isWitness else { return false }
+        guard !awaitsCarry || context.isWitness else { return false }
         // A backup needs the idempotency keys too, because a rolling restart may make it the primary next.
         guard keys.writes.hasEarlier else { return false }
         return switch status.role {

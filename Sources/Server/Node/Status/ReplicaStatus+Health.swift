@@ -71,6 +71,7 @@ extension ReplicaStatus {
         if diskFull || has(.diskFull) {
             return HealthVerdict(.unavailable, "\(isPrimary), but refuses messages because a member's disk is full")
         }
+        let voters = voters
         guard voters.count(where: \.isWorking) >= quorum else {
             return HealthVerdict(.unavailable, "\(isPrimary), but has no quorum; a write needs \(quorumText)")
         }
@@ -106,7 +107,7 @@ extension ReplicaStatus {
 
     private var dataMembers: [Member] { members.filter { $0.kind != .witness } }
     private var voters: [Member] { members.filter { $0.kind != .learner } }
-    private var quorum: Int { voters.count / 2 + 1 }
+    private var quorum: Int { members.count { $0.kind != .learner } / 2 + 1 }
     private var quorumText: String { "\(quorum) of \(voters.count) voters" }
 }
 

@@ -11,10 +11,10 @@ extension ReplicaLog {
     var source: any MessageSource { replica }
 
     func beginRead(_ read: LogRead, completion: @escaping ViewCompletion) {
-        let status = replica.status
+        let status = replica.readStatus
         guard !status.historyDiffers else { return read.exchange.refuse(.historyDiffers) }
         // A witness has no messages, so it can't serve even a stale read.
-        let holdsMessages = status.kind != .witness
+        let holdsMessages = !status.isWitness
         switch read.target {
         case .list(let selection):
             let isStale = selection.consistency == .stale && holdsMessages
@@ -28,13 +28,13 @@ extension ReplicaLog {
         case .stream: beginStream(holdUntil: .now + configuration.hold, completion)
         // Deletion by retention is final, so any node can report it.
         case .message(let id, _, _) where id > 0 && id <= status.forgottenThrough:
-            completion(.success(status.staleView()))
+            completion(.success(replica.status.staleView()))
         case .message(let id, .linearizable, acceptsStale: true) where id <= status.appliedIndex && holdsMessages:
             // Use a read barrier, because this node may lack the message's deletion. Without a primary, serve it as
             // stale.
             replica.read(hold: .zero) { [self] outcome in
                 switch outcome {
-                case .readable(let index): completion(.success(replica.status.view(through: max(index, id))))
+                case .readable(let index): completion(.success(replica.readStatus.view(through: max(index, id))))
                 case .notAccepted(.notPrimary(let primary)):
                     relay.settle(pending(read, minimumID: 0, completion), after: .notPrimary(primary))
                 case .notAccepted: completion(.success(replica.status.staleView()))
@@ -49,7 +49,7 @@ extension ReplicaLog {
         replica.read(hold: max(.zero, holdUntil - .now)) { [self] outcome in
             let status = replica.status
             switch outcome {
-            case .readable(let index): completion(.success(status.view(through: index)))
+            case .readable(let index): completion(.success(ReadStatus(status).view(through: index)))
             case .notAccepted(.overloaded): completion(.failure(.overloaded))
             // There is a primary, but this node is far behind it.
             case .notAccepted(.notPrimary):
@@ -93,7 +93,7 @@ extension ReplicaLog {
                 case .notAccepted(let reason): relay.settle(pending, after: reason)
                 case .readable(let index):
                     whenApplied(minimumID > index ? minimumID : 0, pending) { [self] in
-                        var view = replica.status.view(through: max(index, minimumID))
+                        var view = replica.readStatus.view(through: max(index, minimumID))
                         view.latestAtArrival = pending.latestAtArrival
                         completion(.success(view))
                     }
@@ -110,10 +110,9 @@ extension ReplicaLog {
             pending.exchange.refuse(Problem(.notCaughtUp, detail, .init(parameter: "min_id")))
         }
     }
-
 }
 
-extension ReplicaStatus {
+extension ReadStatus {
     fileprivate func view(through index: UInt64, _ consistency: ConsistencyReport = .linearizable) -> LogView {
         var view = LogView(
             through: index,
@@ -125,9 +124,12 @@ extension ReplicaStatus {
         view.compactedThrough = compactedThrough
         return view
     }
+}
 
+extension ReplicaStatus {
     fileprivate func staleView(through index: UInt64? = nil) -> LogView {
-        view(through: index ?? appliedIndex, .stale(applied: appliedIndex, age: sinceLeaderContactMilliseconds))
+        let consistency = ConsistencyReport.stale(applied: appliedIndex, age: sinceLeaderContactMilliseconds)
+        return ReadStatus(self).view(through: index ?? appliedIndex, consistency)
     }
 }
 

@@ -92,8 +92,10 @@ struct RecordHeader: Hashable, Sendable {
             continues: last & 0x100 != 0,
             payloadElsewhere: last & 0x200 != 0
         )
-        var payload: ArraySlice<UInt8> = []
-        if header.kind == .base || header.kind == .skip {
+        var payload: ArraySlice<UInt8>?
+        switch kind {
+        case .entry, .truncate, .reset: break
+        case .base, .skip:
             guard header.payloadLength == 8, position + byteCount + 8 <= bytes.count else { return nil }
             payload = bytes[(position + byteCount)..<(position + byteCount + 8)]
         }
@@ -128,7 +130,7 @@ struct RecordHeader: Hashable, Sendable {
 
     private func checksum(
         _ words: (UInt64, UInt64, UInt64, UInt64),
-        _ payload: ArraySlice<UInt8>,
+        _ payload: ArraySlice<UInt8>?,
         key: UInt64,
         offset: Int
     ) -> UInt32 {
@@ -138,7 +140,7 @@ struct RecordHeader: Hashable, Sendable {
         checksum.update(littleEndian: words.1)
         checksum.update(littleEndian: words.2)
         checksum.update(littleEndian: words.3)
-        if !payload.isEmpty { checksum.update(payload) }
+        if let payload, !payload.isEmpty { checksum.update(payload) }
         return checksum.value
     }
 }

@@ -119,12 +119,12 @@ extension [UInt8] {
     mutating func appendParameter(_ start: String, _ value: String) {
         append(start)
         value.percentEncoded().withBytes { append(bytes: $0) }
-        append("&")
+        append(UInt8(ascii: "&"))
     }
 
     mutating func appendParameter(_ start: String, _ value: UInt64) {
         append(start)
         append(decimal: value)
-        append("&")
+        append(UInt8(ascii: "&"))
     }
 }

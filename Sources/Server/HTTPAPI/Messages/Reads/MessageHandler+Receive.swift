@@ -25,14 +25,14 @@ extension MessageHandler {
     /// How much of a page is read for a subject whose earlier response still waits for memory. A larger page would be
     /// dropped anyway, so a client that never reads its responses can't keep the disk threads busy.
     private static let probeBytes = 256 << 10
+    private static let pageTypes = [MediaType.json, MediaType.lines]
+    private static let streamTypes = [MediaType.lines, MediaType.events]
+    private static let allTypes = pageTypes + [MediaType.events]
 
     /// - Parameter mayStream: whether `Accept` alone may select a stream.
     package func parse(_ call: RoutedRequest, mayStream: Bool = true) throws(Problem) -> MessageRead {
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
-        let types =
-            selection.isFollowed
-            ? [MediaType.lines, MediaType.events]
-            : [MediaType.json, MediaType.lines] + (mayStream ? [MediaType.events] : [])
+        let types = selection.isFollowed ? Self.streamTypes : mayStream ? Self.allTypes : Self.pageTypes
         let type = MediaType.choose(among: types, for: call.exchange.request)
         let lines: StreamFormat = selection.reportsPositions ? .linesWithPositions : .lines
         let format = type == MediaType.events ? .events : selection.isFollowed ? lines : nil
@@ -96,6 +96,7 @@ extension MessageHandler {
         in view: LogView,
         granted: MemoryReservation? = nil
     ) {
+        guard authorizer != nil else { return page(read, in: view, granted: granted, turn: nil) }
         inTurn(of: read.caller, for: read.exchange) { [self] in page(read, in: view, granted: granted, turn: $0) }
     }
 

@@ -20,6 +20,10 @@ struct MessageList: Sendable {
     private static let otherHeaderBytes: Int = 1024
     /// How much larger a client's request may be than its forwarded copy, to which only some headers are passed on.
     private static let unforwardedBytes: Int = 2048
+    private static let jsonType = HTTPField(name: .contentType, value: MediaType.json)
+    private static let linesType = HTTPField(name: .contentType, value: MediaType.lines)
+    private static let noStore = HTTPField(name: .cacheControl, value: "no-store")
+    private static let varyByAccept = HTTPField(name: .vary, value: "Accept")
 
     init(_ page: QueryResult, of selection: MessageSelection) {
         self.page = page
@@ -37,16 +41,16 @@ struct MessageList: Sendable {
         body: [UInt8]? = nil,
         holding reservation: MemoryReservation? = nil
     ) -> Response {
-        var headers: HTTPFields = [
-            .contentType: comesAsLines ? MediaType.lines : MediaType.json,
-            .cacheControl: "no-store",
-            .vary: "Accept",
-            .consistency: consistency.fieldValue,
-        ]
+        var headers = HTTPFields()
+        headers.reserveCapacity(5)
+        headers.append(comesAsLines ? Self.linesType : Self.jsonType)
+        headers.append(Self.noStore)
+        headers.append(Self.varyByAccept)
+        headers.append(HTTPField(name: .consistency, value: consistency.fieldValue))
         let link = self.link
         let reservedBytes = Self.otherHeaderBytes + (request.isForwarded ? Self.unforwardedBytes : 0)
         if link.count + reservedBytes <= request.responseHeaderBytesMax {
-            headers[.link] = String(decoding: link, as: UTF8.self)
+            headers.append(HTTPField(name: .link, value: String(decoding: link, as: UTF8.self)))
         } else if comesAsLines {
             // Unlike JSON, lines have no other place for `next`.
             let detail =
@@ -84,7 +88,7 @@ struct MessageList: Sendable {
         }
         body.append("{\"messages\":[")
         for position in 0..<count {
-            if position > 0 { body.append(",") }
+            if position > 0 { body.append(UInt8(ascii: ",")) }
             appendMessage(at: position, to: &body)
         }
         body.append("],\"next\":")
