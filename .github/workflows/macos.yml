@@ -14,7 +14,7 @@ jobs:
   # The server needs Linux, so this job only builds the client libraries, and a package that depends on them.
   macos:
     runs-on: macos-26
-    timeout-minutes: 20
+    timeout-minutes: 180
     defaults:
       run:
         working-directory: tandem
