@@ -163,6 +163,8 @@ class Reader(threading.Thread):
         after = int(self.query["after"])
         through = problem.get("firstId", 0) - 1
         require(through > after, "resume", f"the 410 does not say where to resume: {problem}")
+        if "consumer" in self.query:
+            self.events.put(Jump(after, through))
         self.report_gap(after, through)
         self.query = self.query | {"after": str(through)}
         self.has_begun.set()
