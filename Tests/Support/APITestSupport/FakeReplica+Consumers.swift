@@ -125,6 +125,7 @@ extension FakeReplica {
         let page = PageBuilder(query: query, now: query.time ?? time)
         let messages = read { $0.candidates(for: query) }
         let count = messages.count { query.after < $0.id && $0.id <= last && page.wants($0) }
+        update { if !$0.timesAfterCounts.isEmpty { $0.time = $0.timesAfterCounts.removeFirst() } }
         completion(.success(MessageCount(min(count, query.limit), emptyThrough: query.after, stoppedAt: stop)))
     }
 }

@@ -47,6 +47,8 @@ package final class FakeReplica: ReplicaService {
         package var isSilent = false
         /// Replaces the wall clock.
         package var time: Timestamp?
+        /// What `time` becomes after each of the next counts.
+        package var timesAfterCounts: [Timestamp] = []
         package var readFailure: ReadFailure?
         package var pageReadings: [MessageQuery] = []
         /// If set, replaces the page that would be built from `messages`.

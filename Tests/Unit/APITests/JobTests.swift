@@ -143,6 +143,26 @@ final class JobTests: APITestCase {
         XCTAssertEqual([counted, uncounted], [1_200_000, 0])
     }
 
+    func testNewFilterCountsNoJobThatItKeepsAndThatExpiresMeanwhile() async throws {
+        let later = Timestamp(millisecondsSinceEpoch: Self.start.millisecondsSinceEpoch + 1)
+        var settings = ConsumerSettings(recipient: nil)
+        settings.filter.recipients = ["bob", "carol"]
+        settings.keep = true
+        replica.update { [settings] in $0.consumers.apply(.create("both", settings)) }
+        store(to: "carol") { $1.expires = .at(Self.start) }
+        store(to: "bob") { $1.expires = .at(later) }
+        for countsBeforeExpiry in 0...4 {
+            replica.update { state in
+                state.time = Self.start
+                state.timesAfterCounts = Array(repeating: Self.start, count: countsBeforeExpiry) + [later]
+                state.consumers.outcomes = [.failure(.noSuchConsumer)]
+            }
+            _ = try await ask(.patch, "/consumers/both", Self.json, #"{"recipients":["bob","dave"]}"#)
+            guard case .change(let unread, _)? = lastOperation else { return XCTFail("the filter was not changed") }
+            XCTAssertEqual(unread, Departures(expired: 1), "after \(countsBeforeExpiry) counts")
+        }
+    }
+
     func testIntersectionOfFiltersAcceptsExactlyWhatBothDo() {
         var filters = [MessageFilter(), .init(recipient: "a"), .init(recipient: "ab", sender: "x"), .init(sender: "y")]
         for prefix: ExactText in ["a", "ab", "b"] {

@@ -171,6 +171,9 @@ private struct SkippedCount {
 
     /// Adds nothing and returns false if the query reaches its limit.
     private mutating func add(_ query: MessageQuery, except shared: MessageFilter?) async throws -> Bool {
+        var query = query
+        // Counts that are subtracted must agree on which messages have expired.
+        if shared != nil { query.time = reader.replica.time }
         var stored = try await count(query.includingExpired)
         guard stored < query.limit else { return false }
         guard stored > 0 else { return true }
@@ -183,7 +186,7 @@ private struct SkippedCount {
             stored -= try await count(remaining.includingExpired)
             live -= try await count(remaining)
         }
-        // A message can expire or be deleted between two counts.
+        // A message can be deleted between two counts.
         departures.skipped += UInt64(clamping: min(live, stored))
         departures.expired += UInt64(clamping: stored - live)
         return true
