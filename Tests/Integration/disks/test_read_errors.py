@@ -54,7 +54,8 @@ def test_unreadable_segments_survive_a_start_and_a_salvage_report(sandbox):
     segments = {path: path.read_bytes() for path in data.glob("log/*.log")}
     assert len(segments) > 1
 
-    expect_refusal(sandbox, *unreadable(segments), node.program, "serve", *node.flags)
+    errors = expect_refusal(sandbox, *unreadable(segments), node.program, "serve", *node.flags)
+    assert f"in {len(segments)} segments (the last is log/{max(segments).name})" in errors, errors
     expect_refusal(sandbox, *unreadable(segments), node.program, "salvage", "--data", data)
     expect_refusal(sandbox, *unreadable(segments, "retval=0"), node.program, "serve", *node.flags)
     assert all(path.read_bytes() == content for path, content in segments.items())
@@ -163,6 +164,7 @@ def test_a_restart_heals_temporary_read_errors(sandbox):
     node.send(*MESSAGES)
     tracer = sandbox.start(*unreadable(sandbox.directory.glob("data/log/*.log")), f"--attach={node.process.pid}")
     wait_until("the advice", lambda: "Check the disk and restart this node" in problems(node).get("repairing", ""))
+    assert "check the disk and restart the node" in node.get("/problems/repairing").text
     tracer.send_signal(signal.SIGINT)
     tracer.wait(TIMEOUT)
     node.restart()

@@ -12,11 +12,12 @@ struct Salvage: ParsableCommand {
         abstract: "Recover the last remaining node by discarding corrupt log entries.",
         discussion: """
             Use this when a node's log is corrupt and no other node has a copy: /status keeps reporting the problem \
-            repairing, or the node exits at startup. If you have a recent backup, consider tandem restore instead. \
-            Otherwise, stop the node and run this command on its machine, as its user. The command scans the log and \
-            reports the lost entries; --accept-loss discards them. All other messages keep their ids. If the end of \
-            the log is lost, new ids start far above it. Exit status 1: the command refused, or a disk error \
-            interrupted it. You can safely run it again.
+            repairing, or the node exits at startup. First check the disk and restart the node, because a read error \
+            can be temporary. If you have a recent backup, consider tandem restore instead. Otherwise, stop the node \
+            and run this command on its machine, as its user. The command scans the log and reports the lost \
+            entries; --accept-loss discards them. All other messages keep their ids. If the end of the log is lost, \
+            new ids start far above it. Exit status 1: the command refused, or a disk error interrupted it. You can \
+            safely run it again.
             """
     )
 

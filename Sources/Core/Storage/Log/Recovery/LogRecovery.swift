@@ -77,8 +77,8 @@ struct LogRecovery {
 
     /// Describes the read errors if the end of the log seems lost, because a later read may still find it.
     var readErrorAtEnd: String? {
-        guard hasLostEnd, let first = unreadablePaths.min() else { return nil }
-        let files = unreadablePaths.count == 1 ? first : "\(first) and later segments"
+        guard hasLostEnd, let last = unreadablePaths.max() else { return nil }
+        let files = unreadablePaths.count == 1 ? last : "\(unreadablePaths.count) segments (the last is \(last))"
         return "A read error in \(files) hides the end of the log, from id \(firstLost) on."
     }
 
