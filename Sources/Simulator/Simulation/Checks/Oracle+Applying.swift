@@ -86,6 +86,8 @@ extension Oracle {
             violation(.appliedDifferently, "\(entry.id) can't be applied: \(error)")
         }
         states.append((state.broker.encodedAsBase, state.consumers))
+        let directory = state.broker.directory
+        if directory.newestIndex == entry.index.rawValue { carries.append((entry.id, directory)) }
         if entry.kind.holdsClientData, let stamp = Command.stamp(of: entry.payload), stamp <= before {
             violation(.timestampGoesBack, "entry \(entry.index) has \(stamp), not after \(before)")
         }
@@ -102,13 +104,20 @@ extension Oracle {
         let carry = LogIndex(replica.broker.directory.block(containing: ids.upperBound)?.index ?? 0)
         let holders = voters(since: end, by: replica).map { records[$0] }.count { record in
             let awaitsCarry = record.stored.base >= end && record.stored.last < carry
-            return record.holds(last.id) && !awaitsCarry
+            return record.holds(last.id) && (!awaitsCarry || hasCarry(of: ids.upperBound, in: record.stored))
         }
         if holders < copies || copies < wanted {
             violation(
                 .acknowledgedWithoutCopies,
                 "\(id) tells of \(copies) copies of \(last.id), of \(wanted) wanted; there are \(holders)"
             )
+        }
+    }
+
+    /// Whether the log has the message in a carry, even in one that a later carry has replaced.
+    private func hasCarry(of message: UInt64, in log: ShadowLog) -> Bool {
+        carries.contains { id, directory in
+            log.entry(at: id.index)?.id == id && directory.block(containing: message)?.index == id.index.rawValue
         }
     }
 }

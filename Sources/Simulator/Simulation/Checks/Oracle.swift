@@ -1,3 +1,4 @@
+import TandemBroker
 import TandemConsumers
 import TandemFormat
 import TandemRaft
@@ -44,6 +45,8 @@ final class Oracle {
     /// The state machine after `applied`. `states` has its snapshot after each entry.
     var state = ReplicatedState()
     var states: [(broker: [UInt8], consumers: ConsumerState)] = []
+    /// Each applied carry that has a block, and the directory after it.
+    var carries: [(id: EntryID, directory: BlockDirectory)] = []
     /// For each message id that retention has removed, the index of the entry that removed it.
     var removedAt: [UInt64: UInt64] = [:]
     /// Whether this timeline began on a node that had not received all carried messages.
