@@ -11,7 +11,7 @@ package struct ReadStatus: Sendable {
     package let forgottenThrough: UInt64
     package let compactedThrough: UInt64
 
-    package init(_ status: ReplicaStatus) {
+    package init(_ status: borrowing ReplicaStatus) {
         isWitness = status.kind == .witness
         historyDiffers = status.historyDiffers
         epoch = status.epoch
