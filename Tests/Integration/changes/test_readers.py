@@ -78,6 +78,18 @@ def test_every_kind_of_reader_gets_the_messages_of_an_added_recipient(sandbox):
         assert ids([*page["messages"], *node.pages(page["next"].replace("&wait=40s", ""), "messages")]) == sent
 
 
+def test_a_stream_passes_no_message_of_a_recreated_consumer(node):
+    # A node also publishes its consumers periodically, which can hide the fault in one round.
+    for name in "vwxyz":
+        node.call("PUT", f"/consumers/{name}", {"recipient": name})
+        with node.request("GET", f"/messages?consumer={name}&follow=true", stream=True) as stream:
+            node.call("DELETE", f"/consumers/{name}")
+            node.call("PUT", f"/consumers/{name}", {"recipients": [name, f"{name}.room"]})
+            sent = [send(node, f"{name}.room"), send(node, name)]
+            assert not any(stream.iter_lines())
+        assert ids(node.pages(f"/messages?consumer={name}", "messages")) == sent
+
+
 def test_the_link_of_a_draining_consumer_reports_a_gap(sandbox, node):
     node.call("PUT", "/consumers/old", {"recipient": "room", "keep": True})
     sent = [send(node, "room") for _ in range(4)]

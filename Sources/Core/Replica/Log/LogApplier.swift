@@ -14,8 +14,8 @@ package final class LogApplier: ReplicaComponent {
     private let applied: AppliedState
     /// As last published.
     private(set) var limits: RuleLimits?
-    /// As last published; nil if the state was replaced since.
-    private var filterVersion: Int? = 0
+    /// As last published.
+    private var definitionVersion = 0
     /// The last index that may be applied.
     private(set) var applicable: LogIndex
     private(set) var checkpoints: CheckpointSchedule
@@ -85,9 +85,9 @@ package final class LogApplier: ReplicaComponent {
             }
         }
         if let limits, limits.protectionVersion != consumers.protectionVersion { publishLimits() }
-        if filterVersion != consumers.filterVersion {
-            // A consumer's readers must learn of its new filter before any later message.
-            filterVersion = consumers.filterVersion
+        if definitionVersion != consumers.definitionVersion {
+            // Readers must learn of a new filter before any later message, also if the consumer was recreated.
+            definitionVersion = consumers.definitionVersion
             shell.publish(ConsumerSnapshot(consumers, log: LogExtent(broker)))
         }
         shell.advance(to: appliedIndex, messages)
@@ -282,7 +282,6 @@ package final class LogApplier: ReplicaComponent {
         retention.snapshotRestored()
         clock.merge(broker.latestStamp)
         enforceRetention()
-        filterVersion = nil
         publish(nil)
         context.observer?.restoredSnapshot()
     }
