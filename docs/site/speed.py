@@ -11,9 +11,11 @@ WORKLOADS = {
     "JSON of 100 kB": "Send JSON of 100 kB",
     "work queue, one job": "Work on one job at a time",
     "work queue, 100 jobs": "Work on batches of 100 jobs",
+    "latest 10": "Read a page of the latest 10 messages",
 }
-PEERS = ["RabbitMQ", "NATS with fsync"]
-BAR_STYLES = {"Tandem": "own", "RabbitMQ": "first", "NATS with fsync": "second"}
+BROKERS = ["RabbitMQ", "NATS with fsync"]
+PEERS = dict.fromkeys(WORKLOADS, BROKERS) | {"latest 10": ["PostgreSQL"]}
+BAR_STYLES = {"Tandem": "own", "RabbitMQ": "first", "NATS with fsync": "second", "PostgreSQL": "first"}
 # An image shrinks to the width of a phone, so the chart is narrow enough to keep its text legible there.
 WIDTH = 400
 MARGIN = 14
@@ -50,7 +52,7 @@ def table(output: str) -> str:
 
 def median_rates(output: str, workload: str) -> dict[str, int]:
     rates = {}
-    for peer in PEERS:
+    for peer in PEERS[workload]:
         name = f"{workload}, {peer}"
         row = re.search(rf"(?m)^\| {re.escape(name)} \| ([\d,]+) [^|]*\| ([\d,]+) ", output)
         if not row:
@@ -88,8 +90,8 @@ def chart(output: str) -> str:
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}">',
         STYLE,
         f'<rect width="{WIDTH}" height="{height}" class="page"/>',
-        text(MARGIN, 26, "Messages per second on three nodes", "title"),
-        *note(46, "Medians. Longer is faster, and each workload has its own scale."),
+        text(MARGIN, 26, "Messages or pages per second", "title"),
+        *note(46, "Medians, with three Tandem nodes. Longer is faster, and each workload has its own scale."),
     ]
     for position, (workload, title) in enumerate(WORKLOADS.items()):
         parts += bars(title, median_rates(output, workload), BARS_TOP + position * GROUP_PITCH)
