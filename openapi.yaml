@@ -4432,8 +4432,8 @@ components:
 
         The totals can be too low in these cases:
 
-        - Counting the `skipped` messages takes more than half of `--request-timeout`, or jobs arrive during that count.
-          Conversely, a job that is leased and acknowledged during it still counts as `skipped`.
+        - Counting the `skipped` messages takes more than half of `--request-timeout`, or jobs arrive or are deleted
+          during that count. Conversely, a job that is leased and acknowledged during it still counts as `skipped`.
         - A consumer without `keep` changes while compaction scans its messages.
         - `movedLost` covers about the latest 100,000 unhandled copies in the cluster, and fewer if the queues have long
           names.

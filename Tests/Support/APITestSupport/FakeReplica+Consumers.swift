@@ -126,6 +126,7 @@ extension FakeReplica {
         let messages = read { $0.candidates(for: query) }
         let count = messages.count { query.after < $0.id && $0.id <= last && page.wants($0) }
         update { if !$0.timesAfterCounts.isEmpty { $0.time = $0.timesAfterCounts.removeFirst() } }
+        update { if !$0.messagesAfterCounts.isEmpty { $0.messages = $0.messagesAfterCounts.removeFirst() } }
         completion(.success(MessageCount(min(count, query.limit), emptyThrough: query.after, stoppedAt: stop)))
     }
 }

@@ -49,6 +49,8 @@ package final class FakeReplica: ReplicaService {
         package var time: Timestamp?
         /// What `time` becomes after each of the next counts.
         package var timesAfterCounts: [Timestamp] = []
+        /// What `messages` becomes after each of the next counts.
+        package var messagesAfterCounts: [[Message]] = []
         package var readFailure: ReadFailure?
         package var pageReadings: [MessageQuery] = []
         /// If set, replaces the page that would be built from `messages`.

@@ -163,6 +163,27 @@ final class JobTests: APITestCase {
         }
     }
 
+    func testNewFilterCountsNoJobThatItKeepsAndThatIsDeletedMeanwhile() async throws {
+        var settings = ConsumerSettings(recipient: nil)
+        settings.filter.recipients = ["bob", "carol"]
+        settings.keep = true
+        replica.update { [settings] in $0.consumers.apply(.create("both", settings)) }
+        replica.store(to: "bob", "deleted")
+        replica.store(to: "bob", "kept")
+        let before = replica.read(\.messages)
+        let after = before.filter { $0.id != before[before.count - 2].id }
+        for countsBeforeDeletion in 0...4 {
+            replica.update { state in
+                state.messages = before
+                state.messagesAfterCounts = Array(repeating: before, count: countsBeforeDeletion) + [after]
+                state.consumers.outcomes = [.failure(.noSuchConsumer)]
+            }
+            _ = try await ask(.patch, "/consumers/both", Self.json, #"{"recipients":["bob","dave"]}"#)
+            guard case .change(let unread, _)? = lastOperation else { return XCTFail("the filter was not changed") }
+            XCTAssertEqual(unread, Departures(), "after \(countsBeforeDeletion) counts")
+        }
+    }
+
     func testIntersectionOfFiltersAcceptsExactlyWhatBothDo() {
         var filters = [MessageFilter(), .init(recipient: "a"), .init(recipient: "ab", sender: "x"), .init(sender: "y")]
         for prefix: ExactText in ["a", "ab", "b"] {

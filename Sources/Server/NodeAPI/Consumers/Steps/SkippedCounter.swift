@@ -177,15 +177,19 @@ private struct SkippedCount {
         var stored = try await count(query.includingExpired)
         guard stored < query.limit else { return false }
         guard stored > 0 else { return true }
-        var live = try await count(query)
-        // What compaction has removed between the two counts has not expired.
-        if live < stored { stored = try await count(query.includingExpired) }
+        // Count what is subtracted first, so that a deletion between two counts can't make a total too high.
+        var kept = (stored: 0, live: 0)
         if let shared {
             var remaining = query
             remaining.filter = shared
-            stored -= try await count(remaining.includingExpired)
-            live -= try await count(remaining)
+            kept.stored = try await count(remaining.includingExpired)
+            kept.live = try await count(remaining)
         }
+        var live = try await count(query)
+        // What compaction has removed between the two counts has not expired.
+        if live < stored { stored = try await count(query.includingExpired) }
+        stored -= kept.stored
+        live -= kept.live
         // A message can be deleted between two counts.
         departures.skipped += UInt64(clamping: min(live, stored))
         departures.expired += UInt64(clamping: stored - live)
