@@ -13,7 +13,7 @@ package struct PageBuilder: Sendable {
     package private(set) var remaining: ClosedRange<UInt64>?
     /// Whether nothing more fits.
     package private(set) var isFull = false
-    /// Whether a matching message did not fit or begins a gap, so that the page is complete.
+    /// Whether a matching message did not fit, so that the page is complete.
     package private(set) var isDone = false
     private var bytes = 0
     /// The id of the last matching message that a retention limit may have removed; 0 if there is none.
@@ -52,7 +52,7 @@ package struct PageBuilder: Sendable {
 
     /// Like `take`, if the payload is a matching message.
     ///
-    /// - Returns: whether it matches or ends the page.
+    /// - Returns: whether it matches.
     package mutating func offer(_ payload: [UInt8], id: UInt64) throws -> Bool {
         let needsOnlyNames =
             query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.needsOnlyNames
@@ -72,8 +72,8 @@ package struct PageBuilder: Sendable {
             contentBytes = message.contentBytes
         }
         guard case .visible = visibility else {
-            if visibility.isGap { recordHidden(id) }
-            return isDone
+            if visibility.isGap { lastHidden = max(lastHidden, id) }
+            return false
         }
         guard makeRoom(for: id, contentBytes: contentBytes) else { return true }
         if let message, !needsOnlyNames {
@@ -83,16 +83,6 @@ package struct PageBuilder: Sendable {
             encoded.append(EncodedMessage(id: id, payload: payload))
         }
         return true
-    }
-
-    /// A hidden message can expire or become visible again. Unlike `lastRemoved`, it therefore can't stand for earlier
-    /// gaps in a later page, and a page that has messages ends before it.
-    private mutating func recordHidden(_ id: UInt64) {
-        if query.endsBeforeGap, !ids.isEmpty, id > lastRemoved {
-            isDone = true
-        } else {
-            lastHidden = max(lastHidden, id)
-        }
     }
 
     /// Counts a matching message, and returns whether it fits.

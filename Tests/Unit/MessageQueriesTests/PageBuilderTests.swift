@@ -133,21 +133,6 @@ final class PageBuilderTests: XCTestCase {
         }
     }
 
-    /// Message 3 may be visible or gone at the next request, so the gap of message 1 can't wait for it.
-    func testAPageNeverPassesAHiddenMessageWithoutItsGap() throws {
-        var resumed = query(through: 4, limit: 10)
-        resumed.endsBeforeGap = true
-        var builder = PageBuilder(query: resumed)
-        builder.limits = { $0.id.isMultiple(of: 2) ? .visible : .beyondLimit(isGap: true) }
-        let draft = Draft(sender: "alice", recipient: "bob", content: "x")
-        for id in 1...4 as ClosedRange<UInt64> where !builder.isDone {
-            _ = try builder.offer(Command.message(draft, hlc: HybridTimestamp(rawValue: id)).payload, id: id)
-        }
-        XCTAssertEqual(builder.page.forgottenThrough, 1)
-        XCTAssertEqual(builder.page.messages.map(\.id), [2])
-        XCTAssertEqual(builder.page.scannedThrough, 2)
-    }
-
     private func query(
         through: UInt64,
         order: MessageQuery.Order = .ascending,
