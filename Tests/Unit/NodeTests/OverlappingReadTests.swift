@@ -181,6 +181,26 @@ final class OverlappingReadTests: XCTestCase {
         XCTAssertEqual(try gaps(of: query), [survivor])
     }
 
+    func testANewStreamGetsNoGapForTheCompactionOfOtherRecipients() throws {
+        let first = try send(to: "former")
+        try send()
+        let survivor = try send()
+        try compact(leaving: survivor)
+        let plain = MessageQuery(room, after: 0, through: survivor, limit: 1)
+        var withPeriod = plain
+        withPeriod.filter.periods = [.init(MessageFilter(recipient: "former"), through: first)]
+        var queries = [plain, withPeriod]
+        for place in queries.indices {
+            XCTAssertNotEqual(try gaps(of: queries[place]), [])
+            queries[place].origin = StreamOrigin(through: survivor)
+            XCTAssertEqual(try gaps(of: queries[place]), [])
+        }
+        let noise = try send(to: "noise")
+        try sendNoise(mebibytes: 2)
+        try cluster.eventually("the log is trimmed again") { replica.status.oldestIndex > noise ? true : nil }
+        for query in queries { XCTAssertEqual(try gaps(of: query), []) }
+    }
+
     func testASurvivorAtACutoverDoesNotConcealAGap() throws {
         let (lost, survivor) = (try send(), try send(to: "quiet"))
         try send()

@@ -43,8 +43,9 @@ extension MessageReader {
     /// Nil unless the query is for a new stream.
     func priorLosses(of query: MessageQuery) throws -> PriorLosses? {
         guard let origin = query.origin else { return nil }
-        let lastCarry = try snapshot().contents.compaction.lastCarry
-        let current = PriorLosses(through: origin.through, lastCarry: lastCarry, limits: limits, time: time.now)
+        let contents = try snapshot().contents
+        let last = query.filter.segments().map { lastRemoved(matching: $0.filter, in: contents) }.max() ?? 0
+        let current = PriorLosses(through: origin.through, lastRemoved: last, limits: limits, time: time.now)
         return origin.initialState(current: current)
     }
 

@@ -4,6 +4,8 @@ import TandemMessageQueries
 // A filter with periods is read one segment at a time, so that the index only ever sees plain filters.
 extension MessageReader {
     func pageAcrossPeriods(_ query: MessageQuery, in attempt: Attempt?) throws -> QueryResult {
+        // A new stream must record the earlier losses of all segments, not only those of its first one.
+        _ = try priorLosses(of: query)
         let isAscending = query.order == .ascending
         var result = QueryResult(
             messages: [],

@@ -203,7 +203,7 @@ package final class MessageReader: Sendable {
         let lastRemoved = lastRemoved(matching: query.filter, in: snapshot.contents)
         let isGap =
             query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
-        let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved, in: snapshot.contents) ?? false
+        let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved) ?? false
         page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
         for effort in SearchEffort.attempts(for: query.filter) where !page.isDone && page.remaining != nil {

@@ -5,7 +5,8 @@ import TandemRetention
 struct PriorLosses: Sendable {
     /// No later message counts.
     let through: UInt64
-    let lastCarry: CompactionState.Position?
+    /// The last message that the stream's filter may have lost to a limit.
+    let lastRemoved: UInt64
     let limits: RuleLimits?
     let time: Timestamp
 
@@ -14,8 +15,6 @@ struct PriorLosses: Sendable {
         return !limits.visibility(of: message, at: time).isVisible
     }
 
-    /// False after any further carry, because it can remove an older message without changing `lastRemoved`.
-    func includesRemovals(through lastRemoved: UInt64, in contents: LogContents) -> Bool {
-        lastRemoved <= through && lastCarry != nil && lastCarry == contents.compaction.lastCarry
-    }
+    /// Also true if an older message was removed since, which the node can't tell from an earlier loss.
+    func includesRemovals(through last: UInt64) -> Bool { last <= min(lastRemoved, through) }
 }
