@@ -9,7 +9,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 # A function prepare_SUITE provides anything else. It can also set `options` for pytest, and a `launcher`.
 declare -A suites=(
     [archive]='      -        pyjwt'
-    [changes]='      mixed    aiohttp'
+    [changes]='      mixed    aiohttp,pyjwt'
     [clients]='      mixed    aiohttp,mypy,nats-py,opentelemetry-sdk,pyjwt,pyyaml  node=nodejs esbuild=esbuild'
     [compaction]='   release  all   e2fsprogs mount'
     [console]='      mixed    all   chromium libnss3-tools'

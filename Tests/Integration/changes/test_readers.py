@@ -1,11 +1,13 @@
 """Reads and leases that are open during a change of the set-up, a deletion or a failover."""
 
+import itertools
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from harness import TANDEM, find_primary, kill, wait_until
+from secured import Secret
 
 
 def send(node, recipient):
@@ -88,6 +90,57 @@ def test_a_stream_passes_no_message_of_a_recreated_consumer(node):
             sent = [send(node, f"{name}.room"), send(node, name)]
             assert not any(stream.iter_lines())
         assert ids(node.pages(f"/messages?consumer={name}", "messages")) == sent
+
+
+def test_an_idle_poll_ends_when_its_consumer_is_recreated(node):
+    node.call("PUT", "/consumers/bob", {"recipient": "bob"})
+    with ThreadPoolExecutor() as pool:
+        poll = start_poll(pool, node, "/messages?consumer=bob&wait=40s", node)
+        node.call("DELETE", "/consumers/bob")
+        node.call("PUT", "/consumers/bob", {"recipient": "room"})
+        # Without a message, nothing else wakes the reader for 15 s.
+        assert poll.result(timeout=10).json()["messages"] == []
+
+
+def test_every_node_refuses_the_stream_of_a_consumer_that_has_outgrown_the_token(sandbox):
+    secret = Secret(sandbox)
+    nodes = sandbox.cluster(2, "--secret", secret.path, witness=True)
+    for node in nodes:
+        node.use_tls(secret.ca, secret.admin)
+    primary = find_primary(nodes)
+    narrow = secret.token("new", "bob", "--scope", "read:bob")
+    wide = secret.token("new", "bob", "--scope", "read:bob", "read:room")
+    wait_until("the consumer", lambda: primary.request("PUT", "/consumers/bob", json={"recipient": "bob"}).ok)
+    link = primary.get("/messages?consumer=bob").json()["next"]
+    primary.call("PATCH", "/consumers/bob", {"recipient": None, "recipients": ["bob", "room"]})
+    sent = send(primary, "room")
+    for node in nodes:
+        node.read(f"/messages?min_id={sent}")
+        for target, resumed in itertools.product([link, "/messages?consumer=bob"], [{}, {"Last-Event-ID": "1"}]):
+            options = {"headers": resumed, "stream": True}
+            with node.request("GET", f"{target}&follow=true", auth=("", narrow), **options) as stream:
+                assert stream.status_code == 403, (node.url, target)
+                assert stream.json()["type"].endswith("scope-missing")
+            with node.request("GET", f"{target}&follow=true", auth=("", wide), **options) as stream:
+                assert json.loads(next(filter(None, stream.iter_lines())))["id"] == sent
+
+
+def test_a_reader_gets_one_gap_for_hidden_messages_that_alternate_with_visible_ones(node):
+    position = send(node, "quiet")
+    # With this much live data, the hidden messages are not worth a compaction.
+    node.send(*["x" * 100_000] * 5)
+    batch = [{"sender": "a", "recipient": room, "content": "x"} for room in ["busy", "quiet"] * 100]
+    sent = ids(node.call("POST", "/messages", batch).json())
+    node.call("PUT", "/retention/rules/busy", {"recipient": "busy", "maxMessages": 1, "whenFull": "drop"})
+    wait_until("the limit", lambda: ids(node.messages("busy")) == [sent[-2]])
+    events = []
+    target = f"/messages?recipient=busy&recipient=quiet&after={position}&follow=true"
+    with node.request("GET", target, stream=True) as stream:
+        lines = filter(None, stream.iter_lines())
+        while not events or events[-1].get("id") != sent[-1]:
+            events.append(json.loads(next(lines)))
+    assert [event["gap"] for event in events if "gap" in event] == [{"through": sent[-4]}]
+    assert [event["id"] for event in events if "id" in event] == sorted([*sent[1::2], sent[-2]])
 
 
 def test_the_link_of_a_draining_consumer_reports_a_gap(sandbox, node):

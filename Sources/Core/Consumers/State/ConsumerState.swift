@@ -31,7 +31,7 @@ package struct ConsumerState: Sendable {
     package private(set) var deleted = IDSet()
     /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
     package private(set) var protectionVersion = 0
-    /// Changes whenever the filter or the periods of a consumer do. It is not stored.
+    /// Changes whenever a consumer is created, or gets another filter or other periods. It is not stored.
     package internal(set) var filterVersion = 0
     /// Changes whenever a consumer is created, changed or removed. It is not stored.
     package var definitionVersion = 0
@@ -189,6 +189,8 @@ package struct ConsumerState: Sendable {
     }
 
     private mutating func define(_ defined: Consumer) {
+        // A removed consumer of this name may still have readers.
+        if !table.contains(defined.name) { filterVersion += 1 }
         var consumer = table[defined.name] ?? defined
         if consumer.settings.filter != defined.settings.filter { recordFilterChange(of: consumer) }
         consumer.settings = defined.settings

@@ -13,12 +13,20 @@ extension Caller {
         throw Problem(.scopeMissing, "The token must also cover the recipients that the consumer had before.")
     }
 
-    /// Refuses the link of a consumer that has outgrown the token, because the link would skip the new recipients'
-    /// messages. A consumer that has nothing in common with the link is another user's, and stays secret.
-    package func requireUnrelated(_ hidden: Consumer, toLink link: MessageFilter) throws(Problem) {
-        let recipients = link.recipientPrefix.map { [$0] } ?? link.recipientNames
-        let isRelated = recipients.contains { $0 == hidden.name || hidden.settings.filter.addresses($0.text) }
-        guard isRelated, mayView(link), mayUse(name: hidden.name) else { return }
+    /// Refuses a read of a consumer that has outgrown the token, so that the client renews the token. A consumer that
+    /// has nothing in common with the read is another user's, and stays secret.
+    ///
+    /// - Parameter link: the link's own filter; nil for a read with `consumer`.
+    package func requireUnrelated(_ hidden: Consumer, toLink link: MessageFilter?) throws(Problem) {
+        let filter = hidden.settings.filter
+        let readable: [ExactText]
+        if let link {
+            readable = mayView(link) ? link.recipientsOrPrefix : []
+        } else {
+            readable = ([hidden.name] + filter.recipientsOrPrefix).filter { has(.read($0)) }
+        }
+        let isRelated = readable.contains { $0 == hidden.name || filter.addresses($0.text) }
+        guard isRelated, mayUse(name: hidden.name) else { return }
         throw Problem(.scopeMissing, "The consumer's filter has changed. The token must cover all of its recipients.")
     }
 
@@ -130,4 +138,8 @@ extension Caller {
             throw .scopeMissing(.send(nil), hint: " It must cover the recipient of dead letters.")
         }
     }
+}
+
+extension MessageFilter {
+    fileprivate var recipientsOrPrefix: [ExactText] { recipientPrefix.map { [$0] } ?? recipientNames }
 }

@@ -69,8 +69,7 @@ extension ClientHandler {
             replica.read(hold: pending.hold) { outcome in
                 switch outcome {
                 case .readable: step.readStale(start)
-                case .notAccepted(.notPrimary(let primary)):
-                    relayStream(read, of: name, as: stream, from: primary, to: exchange)
+                case .notAccepted(.notPrimary(let primary)): relayStream(read, of: name, as: stream, from: primary)
                 case .notAccepted(let reason): exchange.refuse(stream, because: reason)
                 }
             }
@@ -92,12 +91,13 @@ extension ClientHandler {
     ) throws {
         let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
         let isLink = call.query.all("consumer").isEmpty
+        if case .failure = found, let hidden = snapshot[name] {
+            try call.caller.requireUnrelated(hidden, toLink: isLink ? read.selection.filter : nil)
+        }
         // The link of a removed consumer keeps its own filter.
         if isLink, case .failure = found {
             read.filterWatch = nil
-            try call.caller.requireRead(read.selection.filter)
-            if let hidden = snapshot[name] { try call.caller.requireUnrelated(hidden, toLink: read.selection.filter) }
-            return
+            return try call.caller.requireRead(read.selection.filter)
         }
         let consumer = try found.get()
         // The links of a draining consumer have `after` too.
@@ -117,30 +117,50 @@ extension ClientHandler {
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
     }
 
-    /// Asks the primary for the consumer first, because a stream that has started can't report a 404.
-    private func relayStream(
-        _ read: MessageRead,
-        of name: String,
-        as stream: StreamFormat,
-        from primary: Primary,
-        to exchange: any Responder
+    /// Asks the primary for the consumer first, because a stream that has started can't report a 403 or a 404.
+    private func relayStream(_ read: MessageRead, of name: String, as stream: StreamFormat, from primary: Primary) {
+        guard read.selection.via == nil else { return relayLink(read, as: stream, from: primary) }
+        let exchange = read.exchange
+        probe("/messages?before=1&consumer=\(name.percentEncoded())", after: read.resumed, for: exchange, on: primary) {
+            guard let response = $0, response.status.code <= 404 else {
+                return exchange.refuse(stream, because: .noPrimary)
+            }
+            guard response.status == .ok else { return exchange.respond(response) }
+            forwardChunks(after: read.resumed, as: stream, to: exchange)
+        }
+    }
+
+    /// Relays the stream of a link with `via`, unless the primary finds that its consumer has outgrown the token.
+    func relayLink(_ read: MessageRead, as stream: StreamFormat, from primary: Primary) {
+        // The token must cover only the filters that the consumer has had since the stream's position.
+        var position = read.resumed
+        if position == nil, case .after(let id) = read.selection.start { position = EventID(id) }
+        probe(read.selection.emptyPageTarget, after: position, for: read.exchange, on: primary) { response in
+            if let response, response.status == .forbidden { return read.exchange.respond(response) }
+            forwardChunks(after: read.resumed, as: stream, to: read.exchange)
+        }
+    }
+
+    /// Requests a page with the client's token. The response is nil if the primary did not send one.
+    private func probe(
+        _ target: String,
+        after position: EventID?,
+        for exchange: any Responder,
+        on primary: Primary,
+        completion: @escaping @Sendable (Response?) -> Void
     ) {
         var headers = HTTPFields()
         headers[.authorization] = exchange.request.authorization
-        let probe = Request(
+        let request = Request(
             method: .get,
-            target: "/messages?before=1&consumer=\(name.percentEncoded())",
+            target: target,
             path: "/messages",
             headers: headers,
             transport: exchange.request.transport
         )
-        _ = node.relay.forwarder.send(probe, to: primary, within: configuration.requestTimeout / 2) { result, _ in
-            guard case .success(let response) = result, response.status.code <= 404 else {
-                return exchange.refuse(stream, because: .noPrimary)
-            }
-            let isLinkOfRemoved = read.selection.via != nil && response.status == .notFound
-            guard response.status == .ok || isLinkOfRemoved else { return exchange.respond(response) }
-            forwardChunks(after: read.resumed, as: stream, to: exchange)
+        let timeout = configuration.requestTimeout / 2
+        _ = node.relay.forwarder.send(request, after: position, to: primary, within: timeout) { result, _ in
+            completion(try? result.get())
         }
     }
 }

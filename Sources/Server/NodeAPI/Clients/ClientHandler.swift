@@ -25,7 +25,13 @@ struct ClientHandler: RouteHandler {
         let lacksNewMessages = status.kind == .witness || (status.stall?.isBlocked == false && !request.isForwarded)
         guard lacksNewMessages else { return serve(read) }
         guard !status.historyDiffers else { return read.exchange.refuse(.historyDiffers) }
-        forwardChunks(after: read.resumed, as: format, to: read.exchange)
+        guard read.selection.via != nil else {
+            return forwardChunks(after: read.resumed, as: format, to: read.exchange)
+        }
+        replica.awaitPrimary(otherThan: nil, within: configuration.hold) { [read] primary in
+            guard let primary else { return format.respond(to: read.exchange, at: read.resumed).finish() }
+            relayLink(read, as: format, from: primary)
+        }
     }
 
     func serve(_ read: MessageRead) {

@@ -85,6 +85,23 @@ test("a missing scope renews the token once", bounded, async () => {
   assert.equal(calls, 3);
 });
 
+test("a subscription renews its token when its mailbox gains a room", bounded, async () => {
+  const options = { url: env.SECURE_URL, ca: env.SECURE_CA };
+  const server = new Tandem({ ...options, token: env.SECURE_TOKEN });
+  const [consumer, room] = [`shop/${uniqueName()}`, `shop/${uniqueName()}`];
+  const path = `/consumers/${encodeURIComponent(consumer)}`;
+  await server.request("PUT", path, { recipient: "shop/news" });
+  await server.send("shop/app", "shop/news", "first");
+  let calls = 0;
+  const token = () => (++calls === 1 ? env.READ_TOKEN : env.SECURE_TOKEN);
+  const messages = new Tandem({ ...options, token }).subscribe({ consumer });
+  assert.equal((await messages.next()).value.content, "first");
+  await server.request("PATCH", path, { recipient: null, recipients: ["shop/news", room] });
+  await server.send("shop/app", room, "welcome");
+  assert.deepEqual(await collect(messages, 1), ["welcome"]);
+  assert.equal(calls, 2);
+});
+
 test("a participant without rooms gets only her own messages", bounded, async () => {
   const participant = uniqueName();
   await tandem.send("bob", uniqueName(), "foreign");

@@ -2,6 +2,7 @@ import APITestSupport
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
+import TandemHTTPServer
 import TandemReplica
 import TandemSecurity
 import XCTest
@@ -35,6 +36,19 @@ final class ConsumerScopeTests: SecuredTestCase {
         replica.update { $0.consumers.apply(.create("bob", settings)) }
         XCTAssertEqual(try get("/messages?recipient=bob&via=bob", user("bob")).outcome, "scope-missing")
         XCTAssertEqual(try get("/messages?recipient=eve&via=bob", user("eve")).outcome, "200")
+    }
+
+    func testAReadOfAnOutgrownConsumerIsRefusedOnlyForItsOwnUsers() throws {
+        var settings = ConsumerSettings(recipient: nil)
+        settings.filter.recipients = ["alice", "room"]
+        replica.update { $0.consumers.apply(.create("bob", settings)) }
+        for name in ["bob", "alice"] {
+            XCTAssertEqual(try get("/messages?consumer=bob", user(name)).outcome, "scope-missing", name)
+            XCTAssertEqual(try get("/consumers/bob", user(name)).response?.status, .notFound, name)
+        }
+        let foreign = try get("/messages?consumer=bob", user("eve"))
+        XCTAssertEqual(foreign.response?.status, .notFound)
+        XCTAssertEqual(foreign.outcome, try get("/messages?consumer=nobody", user("eve")).outcome)
     }
 
     func testRecipientCanInspectButNotUseItsPushConsumer() throws {

@@ -198,6 +198,14 @@ package struct MessageSelection: Hashable, Sendable {
         return previous.target
     }
 
+    /// The request target for an empty page that needs the same scopes as this stream.
+    package var emptyPageTarget: String {
+        var page = self
+        page.start = .after(0)
+        page.before = 1
+        return page.target
+    }
+
     private var target: String {
         // Appending to a `String` costs several times as much.
         var target: [UInt8] = []
