@@ -39,6 +39,8 @@ package final class RaftNode {
     var lastLed: Instant
     /// The term of that leadership; nil if this node has not led since it started.
     var lastTermLed: Term?
+    /// The epoch at the start, if this node was then the only voter.
+    let epochAsSoleVoter: Epoch?
     /// When this node last stepped down because its appends did not arrive.
     package internal(set) var lastBlocked: Instant?
     /// After giving way, this node starts no election before this time.
@@ -102,6 +104,8 @@ package final class RaftNode {
             later: restored.laterMemberships
         )
         (self.memberships, membership) = (memberships, memberships.latest.membership)
+        let initial = memberships.latest.membership
+        epochAsSoleVoter = initial.voters.map(\.identity) == [identity] ? initial.epoch : nil
         hardState = restored.hardState
         log = RaftLog(restored)
         commit = max(restored.applied, restored.committed)

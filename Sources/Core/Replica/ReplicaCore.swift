@@ -210,7 +210,7 @@ package final class ReplicaCore: ReplicaComponent {
     package var nextDeadline: Instant {
         guard !applier.hasBacklog, !requests.needsTurn else { return now }
         let deadline = min(nodeDeadline, consumers.nextDeadline)
-        return min(deadline, requests.waiting.nextDeadline ?? deadline, receiver.early.deadline ?? deadline)
+        return min(deadline, requests.nextDeadline, receiver.early.deadline ?? deadline)
     }
 
     /// Shuts down: rejects all waiting requests, and saves a checkpoint for the next boot.

@@ -1,9 +1,11 @@
 """Voters lose their disks in a cluster that has an off-site learner."""
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from harness import RELAXED, TANDEM, Node, kill, wait_for_http, wait_until
+from slow_links import Network
 from test_disasters import kinds, problems, refuses_writes
 
 
@@ -64,3 +66,36 @@ def test_empty_voters_wait_while_the_promoted_learner_calls(sandbox, removed):
 
     kill(voters["c"].process)
     assert join(sandbox, "c", voters["c"].address, learner, "--rejoin").contents("bob") == ["kept"]
+
+
+def test_a_removed_sole_voter_acknowledges_nothing_when_it_returns(sandbox):
+    network = Network(sandbox, "al")
+    (voter,) = network.start("a")
+    learner = network.launch("l", "--join", voter.url, "--learner")
+    voter.send("kept")
+    wait_for_http(f"http://{learner.address}/readyz")
+    wait_until("the copy", lambda: learner.status()["commitIndex"] >= voter.status()["commitIndex"])
+    kill(voter.process)
+    wait_until("no primary", lambda: "no-primary" in problems(learner))
+    for command in [("promote", "--accept-loss"), ("member", "remove", "a")]:
+        sandbox.run(TANDEM, *command, "--url", learner.url, "--secret", network.secret.path)
+
+    network.move_away("l", round_trip=30)
+    # The voter waits for the survivor's reply for one election timeout, which a busy machine could exceed.
+    voter.flags.append("--election-timeout=2s")
+    voter.launch()
+    wait_for_http(f"http://{voter.address}/livez")
+
+    def write():
+        return voter.request("POST", "/messages?sender=alice&recipient=bob", data="lost").status_code
+
+    writes = []
+    with ThreadPoolExecutor(200) as pool:
+
+        def has_left():
+            writes.append(pool.submit(write))
+            return "not-a-member" in problems(voter)
+
+        wait_until("the news of the removal", has_left)
+    assert {each.result() for each in writes} == {503}
+    assert learner.contents("bob") == ["kept"]

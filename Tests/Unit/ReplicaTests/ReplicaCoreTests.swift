@@ -53,6 +53,49 @@ final class ReplicaCoreTests: XCTestCase {
         }
     }
 
+    /// Returns a sole voter that has just been elected, and holds a write.
+    private func soleVoterHoldingAWrite(_ told: Told<WriteOutcome>) throws -> TestReplica {
+        var replica = try TestReplica(["a", "learner"])
+        replica.core.context.step(.campaign)
+        replica.turn(write(replica, hold: .seconds(60), told))
+        try replica.writeAll()
+        XCTAssertEqual(replica.core.node.role, .leader)
+        replica.turn(write(replica, hold: .seconds(60), told))
+        try replica.writeAll()
+        XCTAssertEqual(replica.core.metrics.heldRequests, 2)
+        return replica
+    }
+
+    func testSoleVoterHoldsWritesUntilItsLearnerRepliesOrRefusesOrTimesOut() throws {
+        let learner = MemberIdentity(id: "learner", incarnation: 2)
+        for event in ["reply", "refusal", "timeout"] {
+            let told = Told<WriteOutcome>()
+            var replica = try soleVoterHoldingAWrite(told)
+            let request = try XCTUnwrap(replica.shell.sent.last)
+            let reply = RPCReply.heartbeat(.init(term: replica.core.node.term, round: 0))
+            switch event {
+            case "reply": replica.turn(TestReplica.answered(request, reply, from: learner))
+            case "refusal": replica.turn(.connectionRefused(learner.id))
+            default: replica.turn(after: RaftSettings().electionTimeout)
+            }
+            try replica.writeAll()
+            XCTAssertEqual(replica.core.applier.broker.messageCount, 2, event)
+            XCTAssertEqual(told.all.count, 2, event)
+        }
+    }
+
+    func testSoleVoterThatWasRemovedStoresNoHeldWrite() throws {
+        let learner = MemberIdentity(id: "learner", incarnation: 2)
+        let told = Told<WriteOutcome>()
+        var replica = try soleVoterHoldingAWrite(told)
+        let request = try XCTUnwrap(replica.shell.sent.last)
+        replica.turn(.rpcCompletion(RPCCompletion(of: request, .removed(by: learner))))
+        XCTAssertEqual(told.all.count, 2)
+        for outcome in told.all {
+            guard case .notAccepted(.removed) = outcome else { return XCTFail("\(outcome)") }
+        }
+    }
+
     /// A peer takes a restarted node for a duplicate until the former process has been silent for an election timeout.
     func testNodeExitsAsADuplicateOnlyAfterTwoElectionTimeouts() throws {
         var raft = RaftSettings()

@@ -78,6 +78,14 @@ extension RaftNode {
 
     // MARK: Returning voters
 
+    /// Until when the shell must hold clients' writes; nil if it need not. A sole voter that has just started needs no
+    /// reply to commit, but only a reply can tell it that a learner was promoted in its absence, and has removed it.
+    package var writesHeldUntil: Instant? {
+        guard let epochAsSoleVoter, epochAsSoleVoter == epoch, lastTermLed == nil, let leadership else { return nil }
+        guard leadership.peers.contains(where: \.isUntried) else { return nil }
+        return leadership.electedAt + settings.electionTimeout
+    }
+
     /// Restores the voters of the previous epoch one at a time, as each catches up.
     func takeBackVoters() {
         for id in membership.returning {

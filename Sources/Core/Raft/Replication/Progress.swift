@@ -98,6 +98,9 @@ final class Progress {
 
     func confirmed(_ round: UInt64) { confirmedRound = max(confirmedRound, round) }
 
+    /// Whether the peer has neither replied to this leader nor refused a connection.
+    var isUntried: Bool { lastContact == nil && !isRefused }
+
     /// Whether the peer was silent for less than `timeout`, and has refused no connection since.
     func isAvailable(within timeout: Duration, now: Instant) -> Bool {
         guard let silentSince, !isRefused else { return false }

@@ -66,9 +66,8 @@ extension RaftNode {
     /// Whether a peer is available, or has not had the time to reply to a new leader. In a rolling restart, the only
     /// voter that elected the leader can stop before any other one has replied.
     func mayReply(_ peer: Progress, _ leading: Leadership) -> Bool {
-        let isUntried = peer.lastContact == nil && !peer.isRefused
         let isLeaderNew = now < leading.electedAt + settings.electionTimeout
-        return isAvailable(peer) || (isUntried && isLeaderNew)
+        return isAvailable(peer) || (peer.isUntried && isLeaderNew)
     }
 
     func isAvailable(_ peer: Progress) -> Bool { peer.isAvailable(within: settings.electionTimeout, now: now) }

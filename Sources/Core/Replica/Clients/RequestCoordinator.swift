@@ -55,8 +55,18 @@ package final class RequestCoordinator: ReplicaComponent {
 
     var admission: Admission { Admission(requests: self) }
 
+    /// Whether this node is a sole voter that has just started, and waits for the replies of the other members.
+    var awaitsMembers: Bool { node.writesHeldUntil.map { now < $0 } ?? false }
+
+    /// When the next held request or waiter is due.
+    var nextDeadline: Instant {
+        let next = waiting.nextDeadline ?? .never
+        guard let end = node.writesHeldUntil, now < end else { return next }
+        return min(next, end)
+    }
+
     func propose(_ write: ClientWrite) {
-        guard node.role == .leader, !node.isTransferring else { return wait(for: write) }
+        guard node.role == .leader, !node.isTransferring, !awaitsMembers else { return wait(for: write) }
         if let key = write.key, !admit(write, under: key) { return }
         switch admission.check(write, as: .messages, mayWait: waiting.heldCount < settings.heldMax) {
         case .admit: break
@@ -236,7 +246,7 @@ package final class RequestCoordinator: ReplicaComponent {
         guard node.role == .leader else {
             return peers.otherPrimary != nil || !peers.mayHaveQuorum || context.isRemoved
         }
-        guard !node.isTransferring else { return false }
+        guard !node.isTransferring, !awaitsMembers else { return false }
         // A write with an idempotency key must also wait until this node has loaded all keys.
         let knowsKeys = keys.writes.isReady(leadingSince: node.leadingSince, applied: applier.broker.appliedIndex)
         let hasSpace = disk.hasSpaceForClients

@@ -134,6 +134,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
     /// Starts a session, once the applied state includes every record in the log.
     private func startSession() {
         guard let since = node.leadingSince, node.membership.format.allows(.consumers) else { return }
+        guard !requests.awaitsMembers else { return }
         let earlier = previous?.leadership.since == since ? previous : nil
         guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.lastRemoval) else {
             return
