@@ -121,6 +121,27 @@
     - results: {a: done}
     - counts: {unread: 1, leased: 0, waiting: 0}
 
+- name: a repeated signal counts as one
+  also: [asyncio, processes]
+  queue: {lease: 1s}
+  jobs: {a: {do: [hold], value: done, result: true}}
+  steps:
+    - output: [start a 1]
+    - signal_twice: SIGTERM
+    - outlasts_lease: a
+    - finish: a
+    - exits: 0
+    - results: {a: done}
+
+- name: a signal ends the worker at once if it comes a second after the first
+  also: [asyncio, processes]
+  grace: 600
+  jobs: {a: {do: [hold]}}
+  steps:
+    - output: [start a 1]
+    - outlasts_signals: 1
+    - exits: -15
+
 - name: after the grace period, a job is released and its attempt does not count
   also: [asyncio, processes]
   queue: {attempts: 1}

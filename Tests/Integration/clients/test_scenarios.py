@@ -132,6 +132,24 @@ class Scenario:
     def signal(self, name):
         self.worker.send_signal(signal.Signals[name])
 
+    def signal_twice(self, name):
+        """A launcher such as `uv run` forwards a signal that the worker has also got as a member of its group."""
+        self.signal(name)
+        # The kernel would merge two signals that arrive together.
+        time.sleep(0.05)
+        self.signal(name)
+
+    def outlasts_signals(self, seconds):
+        """SIGTERM is repeated until it ends the worker, which takes at least this long."""
+
+        def has_ended():
+            self.signal("SIGTERM")
+            return self.worker.poll() is not None
+
+        began = time.monotonic()
+        wait_until("the end of the worker", has_ended)
+        assert time.monotonic() - began >= seconds
+
     def exits(self, status):
         assert self.worker.wait(TIMEOUT) == status
         wait_until("the end of its children", lambda: not processes_in(self.directory))
