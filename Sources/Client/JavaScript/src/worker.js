@@ -226,12 +226,11 @@ async function callWithin(around, handler, job) {
 /** @type {Set<() => void>} All workers share their listeners, because Node.js warns of more than ten. */
 const stoppers = new Set();
 const signals = ["SIGTERM", "SIGINT"];
+/** A launcher such as `npm run` forwards a signal that its whole group has got. Only a later signal is deliberate. */
+const repeatInterval = 1;
 
-/** Removes the listeners too, so that a second signal ends the process. */
 function stopAll() {
   for (const stop of stoppers) stop();
-  stoppers.clear();
-  listen("off");
 }
 
 /** @param {"on" | "off"} method */
@@ -240,14 +239,23 @@ function listen(method) {
 }
 
 /**
+ * Signals within `repeatInterval` of the first count as one. A later one finds no listener, and ends the process.
  * @param {() => void} stop
  * @returns {() => void} a function that removes `stop`
  */
 function onTermination(stop) {
-  if (stoppers.size === 0) listen("on");
-  stoppers.add(stop);
-  return () => {
-    stoppers.delete(stop);
+  /** @type {(() => void) | undefined} */
+  let cancelTimer;
+  const stopper = () => {
+    cancelTimer ??= after(repeatInterval, remove);
+    stop();
+  };
+  const remove = () => {
+    cancelTimer?.();
+    stoppers.delete(stopper);
     if (stoppers.size === 0) listen("off");
   };
+  if (stoppers.size === 0) listen("on");
+  stoppers.add(stopper);
+  return remove;
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
 import contextlib
 import contextvars
 import functools
@@ -14,6 +15,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar, cast
 
 T = TypeVar("T")
+_SIGNAL_CHECK_SECONDS = 0.1
 
 
 def run_inline(call: Awaitable[T]) -> T:
@@ -101,6 +103,9 @@ class WorkerLoop:
             raise RuntimeError("A blocking worker can't run in an async handler. Use AsyncTandem there.")
         future = asyncio.run_coroutine_threadsafe(worker, current._loop)
         try:
+            # Python handles a signal that arrives just before a wait only after it. A repeat would then seem late.
+            while not future.done():
+                concurrent.futures.wait([future], _SIGNAL_CHECK_SECONDS)
             future.result()
         finally:
             future.cancel()
