@@ -312,6 +312,20 @@
     - exits: 0
     - counts: {leased: 0, waiting: 1, dead: 0}
 
+- &leftover
+  name: the program of a job that has timed out ends before the retry
+  only: [processes]
+  queue: {attempts: 2, backoff: []}
+  timeout: 1
+  jobs: {a: {do: [lock in a program, lock], result: true}}
+  steps:
+    - results: {a: null}
+    - output: [start a 1, start a 2]
+
+- <<: *leftover
+  name: the thread of a job that has timed out ends before the retry
+  jobs: {a: {do: [lock in a thread, lock], result: true}}
+
 - name: a handler that blocks the event loop keeps its lease
   only: [swift, asyncio]
   queue: {lease: 1s}

@@ -114,6 +114,22 @@ def test_the_timeout_of_a_queue_is_logged_with_the_stack(plain, queue, start, op
     assert "(hangs): attempt 1 failed: timed out after 1 s" in output and " in hangs\n" in output
 
 
+@pytest.mark.parametrize("options", PROCESSES)
+def test_a_cancelled_jobs_child_runs_its_exit_handlers_before_the_report(sandbox, plain, queue, start, options):
+    code = """
+@queue.task(timeout=0.1)
+async def waits():
+    atexit.register(os.mkdir, "exited")
+    await asyncio.to_thread(time.sleep, 600)
+"""
+    start(code, options)
+    job = call(queue, "waits")
+    with pytest.raises(JobFailed, match="timed out"):
+        job.result(TIMEOUT)
+    assert (sandbox.directory / "exited").exists()
+    assert "JobTimeout" in plain.get(f"{queue._queue._path}/messages/{job.id}").json()["detail"]
+
+
 def test_the_event_loop_of_a_child_runs_between_jobs(sandbox, queue, start):
     code = """
 @queue.task

@@ -2,6 +2,7 @@
 
 import asyncio
 import ctypes
+import fcntl
 import os
 import resource
 import subprocess
@@ -54,8 +55,21 @@ def is_held(job, action):
     return action in ("hold", "quit") and not os.path.exists(job.content["name"])
 
 
+async def hold_lock(job, action):
+    """Fails if an earlier attempt still runs. A cancellation ends neither the program nor the thread."""
+    lock = os.open(f"{job.content['name']}.lock", os.O_CREAT)
+    fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    if action == "lock in a program":
+        program = await asyncio.create_subprocess_exec("sleep", "600", pass_fds=[lock])
+        await program.wait()
+    if action == "lock in a thread":
+        await asyncio.to_thread(time.sleep, 600)
+
+
 def handle(job):
     action = begin(job)
+    if action.startswith("lock"):
+        return hold_lock(job, action)
     if action == "hang":
         time.sleep(600)
     while is_held(job, action):

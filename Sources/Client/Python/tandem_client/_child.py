@@ -9,6 +9,7 @@ Only these two processes exchange pickles. A job's content is never read as one.
 from __future__ import annotations
 
 import asyncio
+import atexit
 import contextlib
 import contextvars
 import dataclasses
@@ -82,6 +83,9 @@ def serve(descriptor: int, stacks: int, lifeline: int, handler: Handler | None, 
         while outcome := slot.run_next():
             channel.sendall(frame(dataclasses.replace(outcome, error=None)))
     loop.activate().close()
+    if slot.was_cancelled:
+        # The interpreter would first wait for the threads that the job has left behind, and the kill would come first.
+        atexit._run_exitfuncs()
 
 
 class _SharedLoop:
@@ -132,6 +136,8 @@ class _Slot:
     """A thread listens to the parent, so that it can cancel the job on the main thread."""
 
     def __init__(self, handler: Handler, loop: _SharedLoop) -> None:
+        # Whether the last job was cancelled. The parent then ends this process.
+        self.was_cancelled = False
         self._handler = handler
         self._loop = loop
         self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
@@ -145,6 +151,7 @@ class _Slot:
         bridge = self._loop.activate().run_until_complete
         outcome = contextvars.copy_context().run(self._handler.run_blocking, job, bridge)
         self._job = None
+        self.was_cancelled = job.cancelled.is_set()
         return outcome
 
     def interrupt(self, *_: object) -> None:

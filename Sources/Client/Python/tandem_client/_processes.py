@@ -42,6 +42,8 @@ class _Call:
     job: Job
     on_start: Callable[[], None]
     outcome: asyncio.Future[Outcome]
+    # The outcome of a cancelled job, which is held back until its child has ended.
+    held_outcome: Outcome | None = None
 
 
 class ProcessPool:
@@ -59,6 +61,7 @@ class ProcessPool:
         self._max_jobs = max_jobs
         self._supervisors: list[asyncio.Task[None]] = []
         self._has_started = asyncio.Event()
+        self._replaces_children = True
         self._waiting: collections.deque[_Call] = collections.deque()
         self._idle: list[_Child] = []
         self._busy: dict[_Child, _Call] = {}
@@ -74,14 +77,20 @@ class ProcessPool:
         return call.outcome
 
     def interrupt(self, job: Job) -> bool:
-        if child := self._child_of(job):
+        child = self._child_of(job)
+        if child and not self._busy[child].held_outcome:
             child.interrupt()
         return child is not None
 
     def abandon(self, job: Job, outcome: asyncio.Future[Outcome]) -> str:
         if child := self._child_of(job):
             child.kill()
+            if held := self._busy[child].held_outcome:
+                self._finish(child, held)
         return child.stack if child else ""
+
+    def end_grace(self) -> None:
+        self._replaces_children = False
 
     async def close(self) -> None:
         for supervisor in self._supervisors:
@@ -111,7 +120,7 @@ class ProcessPool:
     async def _supervise(self) -> None:
         """Keeps one child running."""
         failed_starts = 0
-        while not self.error:
+        while self._replaces_children and not self.error:
             try:
                 await self._run_child()
                 failed_starts = 0
@@ -137,7 +146,7 @@ class ProcessPool:
             await child.end()
         if call := self._busy.get(child):
             crash = failure(f"its process {child.fate}", detail=child.stack)
-            self._finish(child, RELEASE if call.job.cancelled.is_set() else crash)
+            self._finish(child, call.held_outcome or (RELEASE if call.job.cancelled.is_set() else crash))
 
     def _start_process(self, channel: Connection, stacks: Connection) -> BaseProcess | ForkedProcess:
         if self._template:
@@ -150,14 +159,19 @@ class ProcessPool:
 
     async def _use(self, child: _Child) -> None:
         jobs = 0
-        # An outcome can arrive just after the kill, and an interrupt can leave a lock held or a connection half read.
-        while jobs != self._max_jobs and not child.is_killed and not child.is_interrupted:
+        # An outcome can arrive just after the kill.
+        while jobs != self._max_jobs and not child.is_killed:
             self._idle.append(child)
             if len(self._idle) == self._size:
                 self._has_started.set()
             self._dispatch()
             outcome = await child.receive()
             if outcome is None:
+                return
+            call = self._busy[child]
+            if call.job.cancelled.is_set():
+                # The handler's threads and programs outlive it, and must not run beside the job's next attempt.
+                call.held_outcome = outcome
                 return
             self._finish(child, outcome)
             jobs += 1
@@ -178,7 +192,6 @@ class _Child:
         start: Callable[[Connection, Connection], BaseProcess | ForkedProcess],
     ) -> None:
         self.is_killed = False
-        self.is_interrupted = False
         # Where the child crashed or was interrupted. It is known after the kill.
         self.stack = ""
         self._reader = reader
@@ -219,7 +232,6 @@ class _Child:
 
     def interrupt(self) -> None:
         assert self._process.pid
-        self.is_interrupted = True
         if self._process.exitcode is None:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._process.pid, interrupt_signal())

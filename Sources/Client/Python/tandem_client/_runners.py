@@ -62,6 +62,9 @@ class Runner(Protocol):
     def abandon(self, job: Job, outcome: asyncio.Future[Outcome]) -> str:
         """Gives up on a handler. Returns its stack, if that is known."""
 
+    def end_grace(self) -> None:
+        """The worker is about to cancel its remaining jobs, and starts no others."""
+
     async def close(self) -> None: ...
 
 
@@ -103,6 +106,9 @@ class LocalRunner:
             return _coroutine_stack(outcome.get_coro())
         frame = sys._current_frames().get(self._thread_ids.get(job, 0))
         return "".join(traceback.format_stack(frame)) if frame else ""
+
+    def end_grace(self) -> None:
+        pass
 
     async def close(self) -> None:
         self._threads.close()

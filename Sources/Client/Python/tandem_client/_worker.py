@@ -124,6 +124,7 @@ class Worker:
 
     def _interrupt(self) -> None:
         self._consumer.outlasts_outages = False
+        self._runner.end_grace()
         for run in self._runs.values():
             run.cancel(may_abandon=True)
 
