@@ -144,6 +144,21 @@ async def schedule(name):
     assert "Traceback" not in output_of(worker)
 
 
+@pytest.mark.parametrize("options", PROCESSES)
+def test_the_pool_of_a_task_starts_as_it_does_outside_a_worker(sandbox, queue, start, options):
+    code = """
+import multiprocessing
+
+@queue.task
+def pooled():
+    with multiprocessing.Pool(1) as pool:
+        return pool.apply(multiprocessing.get_start_method)
+"""
+    job = call(queue, "pooled")
+    output_of(start(code, f"{options} --until-empty"))
+    assert job.result() == sandbox.run(PYTHON, "-c", "import multiprocessing as m; print(m.get_start_method())")
+
+
 def test_until_empty_follows_jobs_from_queue_to_queue(queue, start):
     code = """
 other = Tandem().queue(queue.name + "-other")

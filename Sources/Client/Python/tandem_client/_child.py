@@ -47,7 +47,9 @@ def interrupt_signal() -> int:
     return getattr(signal, "SIGRTMAX", signal.SIGUSR2)
 
 
-def serve_spawned(channel: Connection, stacks: Connection, log_level: int | None) -> None:
+def serve_spawned(channel: Connection, stacks: Connection, log_level: int | None, start_method: str | None) -> None:
+    # A handler's own processes start as the application's do. They would otherwise inherit "spawn" from this one.
+    multiprocessing.set_start_method(start_method, force=True)
     parent = multiprocessing.parent_process()
     assert parent
     with channel:

@@ -151,7 +151,8 @@ class ProcessPool:
     def _start_process(self, channel: Connection, stacks: Connection) -> BaseProcess | ForkedProcess:
         if self._template:
             return self._template.fork(self._handler, channel.fileno(), stacks.fileno())
-        arguments = [channel, stacks, logging.root.level if logging.root.handlers else None]
+        log_level = logging.root.level if logging.root.handlers else None
+        arguments = [channel, stacks, log_level, multiprocessing.get_start_method()]
         # A fork would inherit the application's database connections, and locks that other threads hold.
         process = multiprocessing.get_context("spawn").Process(target=serve_spawned, args=arguments, name="tandem-job")
         process.start()
