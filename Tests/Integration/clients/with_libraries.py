@@ -40,6 +40,23 @@ emails.task(lambda _: flask.current_app.name, name="app")
     assert work(TASKS + code, ["app"] * 2) == ["shop"] * 2
 
 
+def test_an_annotation_can_name_an_import_for_type_checkers(work):
+    code = """
+import typing
+if typing.TYPE_CHECKING:
+    from models import UserId
+
+@emails.task
+def typed(user: UserId) -> UserId:
+    return user
+
+@emails.task
+def relay(user):
+    return typed.using(delay="1h").enqueue(user).id > 0
+"""
+    assert work(TASKS + code, ["relay", "typed"]) == [True, 17]
+
+
 def test_sentry_gets_one_event_for_an_error_a_timeout_and_a_crash(node, work):
     code = """
 import os, time, tandem_client

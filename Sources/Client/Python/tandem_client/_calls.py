@@ -7,6 +7,7 @@ import functools
 import inspect
 import re
 import secrets
+import sys
 import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
@@ -86,8 +87,14 @@ def is_mismatch(
 
 
 def _bind(function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> inspect.BoundArguments:
+    options: dict[str, Any] = {}
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        # An annotation may name something that is imported only for type checkers.
+        options["annotation_format"] = annotationlib.Format.FORWARDREF
     # A decorator may supply some of the arguments of the function that it wraps.
-    signature = inspect.signature(function, follow_wrapped=False)
+    signature = inspect.signature(function, follow_wrapped=False, **options)
     # This names a misspelled keyword, where `bind` would name the parameter that is then missing.
     signature.bind_partial(*args, **kwargs)
     return signature.bind(*args, **kwargs)
