@@ -159,6 +159,21 @@ def pooled():
     assert job.result() == sandbox.run(PYTHON, "-c", "import multiprocessing as m; print(m.get_start_method())")
 
 
+@pytest.mark.parametrize("options", ["--processes=1", "--threads=1"])
+def test_a_hook_needs_no_variable_for_its_queue(queue, start, options):
+    code = """
+@Tandem().queue(queue.name).around
+def hook(job):
+    say("the hook ran")
+    yield
+
+@queue.task
+def nothing(): pass
+"""
+    call(queue, "nothing")
+    assert "the hook ran" in output_of(start(code, f"{options} --until-empty"))
+
+
 def test_until_empty_follows_jobs_from_queue_to_queue(queue, start):
     code = """
 other = Tandem().queue(queue.name + "-other")

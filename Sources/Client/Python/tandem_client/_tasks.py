@@ -37,6 +37,8 @@ AnyHook = TypeVar("AnyHook", bound=Hook)
 
 # The queues that have tasks or hooks, in the order in which they got the first.
 _registered: weakref.WeakKeyDictionary[TaskQueue[Any], None] = weakref.WeakKeyDictionary()
+# A task keeps its queue alive, but a hook does not, and the application may have no variable for the queue.
+_queues_with_hooks: set[TaskQueue[Any]] = set()
 
 
 class Task(Generic[P, R, Handle]):
@@ -117,6 +119,7 @@ class TaskQueue(abc.ABC, Generic[Handle]):
         if not callable(hook) or inspect.iscoroutinefunction(hook) or inspect.isasyncgenfunction(hook):
             raise TypeError(f"around needs a plain def that takes a job, even for an async handler, not {hook!r}.")
         self._hooks.append(hook)
+        _queues_with_hooks.add(self)
         _registered[self] = None
         return hook
 
