@@ -223,6 +223,47 @@ _sessions._exchange, _worker.are_empty = exchange, are_empty
     assert "Traceback" not in output and "Unclosed" not in output
 
 
+EXECUTORS = """
+import concurrent.futures, threading
+atexit.register(say, "the exit handler ran")
+
+def wait():
+    os.mkdir("waiting")
+    time.sleep(600)
+
+@queue.task
+def blocks():
+    concurrent.futures.ThreadPoolExecutor().submit(wait).result()
+
+@queue.task
+async def awaits():
+    await asyncio.to_thread(wait)
+
+@queue.task
+def obeys():
+    def finish():
+        threading.main_thread().join()
+        time.sleep(1.5)
+        say("the thread finished")
+
+    threading.Thread(target=finish, daemon=False).start()
+    os.mkdir("waiting")
+    current_job().cancelled.wait()
+"""
+
+
+@pytest.mark.parametrize("task", ["blocks", "awaits", "obeys"])
+def test_the_command_waits_for_threads_unless_it_has_abandoned_a_job(sandbox, queue, start, task):
+    call(queue, task)
+    worker = start(EXECUTORS, "--threads=1 --grace=0")
+    wait_until("the job", (sandbox.directory / "waiting").exists)
+    worker.terminate()
+    output = output_of(worker)
+    assert output.count("the exit handler ran") == 1
+    assert ("the thread finished" in output) == (task == "obeys")
+    assert {"leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
+
+
 PRELOADED = """
 say("imported")
 atexit.register(lambda: say(f"exit of {os.getpid()}"))

@@ -10,6 +10,7 @@ from ._child import LOG_FORMAT
 from ._command import add_arguments, select_queues, serve
 from ._discovery import warn_of_failures
 from ._errors import TandemError
+from ._exit import CommandExit
 from ._tasks import import_tasks, registered_handlers
 
 
@@ -39,12 +40,14 @@ def main() -> None:
     handlers = registered_handlers(modules)
     if not handlers:
         work.error(f"There are no tasks in {', '.join(modules)}. Decorate a function with @queue.task.")
-    try:
-        serve([(handlers[name].queue, handlers[name]) for name in select_queues(handlers, arguments)], arguments, {})
-    except ValueError as error:
-        work.error(str(error))
-    except (TandemError, RuntimeError) as error:
-        sys.exit(str(error))
+    with CommandExit() as command_exit:
+        try:
+            queues = [(handlers[name].queue, handlers[name]) for name in select_queues(handlers, arguments)]
+            serve(queues, arguments, {}, command_exit)
+        except ValueError as error:
+            work.error(str(error))
+        except (TandemError, RuntimeError) as error:
+            sys.exit(str(error))
 
 
 if __name__ == "__main__":

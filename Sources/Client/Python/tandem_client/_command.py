@@ -14,6 +14,7 @@ from ._child import LOG_FORMAT
 from ._connections import shared_connections
 from ._drift import warn_of_drift
 from ._errors import TandemError
+from ._exit import CommandExit
 from ._handlers import Handler
 from ._queue import AsyncQueue
 from ._runners import WorkOptions
@@ -75,7 +76,10 @@ async def create_if_allowed(queue: AsyncQueue, settings: QueueSettings) -> None:
 
 
 def serve(
-    queues: Sequence[tuple[TaskQueue[Any], Handler]], arguments: Mapping[str, Any], settings: QueueSettings
+    queues: Sequence[tuple[TaskQueue[Any], Handler]],
+    arguments: Mapping[str, Any],
+    settings: QueueSettings,
+    command_exit: CommandExit,
 ) -> None:
     """Runs a worker for each queue until SIGTERM. Each has its own slots, so no queue can starve another."""
     threads = arguments["threads"]
@@ -94,7 +98,7 @@ def serve(
         for queue, _ in queues:
             run_inline(_ensure_exists(queue, settings, stop))
             log.info("Serving %s (%s: %d)", queue.name, "threads" if threads else "processes", threads or processes)
-        WorkerLoop.run(_work(queues, options, stop))
+        WorkerLoop.run(_work(queues, options, stop, command_exit))
 
 
 def _show_info_log() -> None:
@@ -126,7 +130,9 @@ async def _ensure_exists(queue: TaskQueue[Any], settings: QueueSettings, stop: S
                 raise
 
 
-async def _work(queues: Sequence[tuple[TaskQueue[Any], Handler]], options: WorkOptions, stop: Stop) -> None:
+async def _work(
+    queues: Sequence[tuple[TaskQueue[Any], Handler]], options: WorkOptions, stop: Stop, command_exit: CommandExit
+) -> None:
     workers = [Worker(queue._transport.settings, queue.name, handler, options, stop) for queue, handler in queues]
     for worker in workers:
         worker.team = workers
@@ -140,4 +146,6 @@ async def _work(queues: Sequence[tuple[TaskQueue[Any], Handler]], options: WorkO
     await asyncio.wait(tasks)
     for worker in workers:
         await worker.close()
+    if any(worker.has_abandoned_jobs for worker in workers):
+        command_exit.force()
     await asyncio.gather(*tasks)

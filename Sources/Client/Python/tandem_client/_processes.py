@@ -49,6 +49,9 @@ class _Call:
 class ProcessPool:
     """A `Runner`. A job waits for a child only while one is being replaced."""
 
+    # Such a job is killed with its child.
+    has_abandoned_jobs = False
+
     def __init__(self, handler: Handler, size: int, max_jobs: int | None, template: Template | None) -> None:
         try:
             self._pickled_handler = b"" if template else frame(handler)

@@ -52,6 +52,10 @@ class Runner(Protocol):
     # Why the runner can take no more jobs. The worker then stops, and raises this.
     error: Exception | None
 
+    @property
+    def has_abandoned_jobs(self) -> bool:
+        """Whether a job that the worker has given up on may still run in this process."""
+
     async def start(self) -> None: ...
 
     def run(self, job: Job, on_start: Callable[[], None]) -> asyncio.Future[Outcome]: ...
@@ -78,6 +82,11 @@ class LocalRunner:
         self._thread_ids: dict[Job, int] = {}
         self._abandoned: set[asyncio.Future[Outcome]] = set()
         self._abandoned_max = max(ABANDONED_MAX, concurrency)
+        self._has_abandoned_awaits = False
+
+    @property
+    def has_abandoned_jobs(self) -> bool:
+        return bool(self._abandoned) or self._has_abandoned_awaits
 
     async def start(self) -> None:
         """Threads start when jobs need them."""
@@ -108,7 +117,8 @@ class LocalRunner:
         return "".join(traceback.format_stack(frame)) if frame else ""
 
     def end_grace(self) -> None:
-        pass
+        # A coroutine ends at its cancellation, but a call that it awaits in an executor does not.
+        self._has_abandoned_awaits = any(job._interrupt for job in list(self._thread_ids))
 
     async def close(self) -> None:
         self._threads.close()

@@ -12,7 +12,6 @@ import os
 import signal
 import socket
 import struct
-import sys
 import threading
 import traceback
 import weakref
@@ -20,6 +19,7 @@ from collections.abc import Callable, Sequence
 from typing import NoReturn
 
 from ._child import serve
+from ._exit import flush_output
 from ._handlers import Handler
 from ._inherited import close_idle_connections, disconnect, reopen_files, warn_of_connections
 from ._signals import handle_signals
@@ -43,7 +43,7 @@ class Template:
         self._handlers = handlers
         self._socket, other_end = socket.socketpair()
         self._socket.settimeout(_RESPONSE_SECONDS)
-        _flush()
+        flush_output()
         # A collection in a child would write to every object, and thus copy the memory that it shares.
         gc.collect()
         gc.freeze()
@@ -158,11 +158,5 @@ def _exit_after(function: Callable[[], None]) -> NoReturn:
     except BaseException:
         traceback.print_exc()
     finally:
-        _flush()
+        flush_output()
         os._exit(status)
-
-
-def _flush() -> None:
-    for stream in (sys.stdout, sys.stderr):
-        with contextlib.suppress(AttributeError, OSError, ValueError):
-            stream.flush()

@@ -67,6 +67,10 @@ class Worker:
         self._has_stopped = False
 
     @property
+    def has_abandoned_jobs(self) -> bool:
+        return self._runner.has_abandoned_jobs
+
+    @property
     def _is_stopping(self) -> bool:
         return self._has_stopped or self._stop.is_set() or self._runner.error is not None
 
