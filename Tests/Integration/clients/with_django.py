@@ -76,6 +76,8 @@ def test_the_features_of_djangos_guide(project):
 
 def test_the_documented_test_leaves_the_real_cluster_alone(project):
     project.configure(f"TASKS['default']['OPTIONS'] = {{'URL': [{project.nodes[0].url!r}]}}")
+    # PostgreSQL can't drop the test database while a thread of the worker is connected to it.
+    project.configure("DATABASES['default']['CONN_MAX_AGE'] = 600")
     project.sandbox.write("test_shop.py", recipe("Test", {}, index=1, name="django"))
     project.run("-m", "pytest", "--ds=mysite.settings", "test_shop.py", "-W", "error::pytest.PytestWarning")
     assert not list(project.client.messages())

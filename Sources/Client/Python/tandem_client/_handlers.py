@@ -119,6 +119,9 @@ class Handler:
     async def announce_failure(self, job: Job, outcome: Outcome) -> None:
         """Runs in the worker's process after a failure that the worker has decided, such as a crash."""
 
+    def close_thread(self) -> None:
+        """Runs in each of the worker's threads after its last job."""
+
     def run_blocking(self, job: Job, bridge: Bridge) -> Outcome:
         return run_inline(self.run(job, bridge))
 

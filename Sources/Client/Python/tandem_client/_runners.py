@@ -19,6 +19,7 @@ from ._threads import DaemonThreads
 from ._values import Duration
 
 ABANDONED_MAX = 100
+_CLOSE_SECONDS = 3
 
 
 @dataclass
@@ -121,7 +122,8 @@ class LocalRunner:
         self._has_abandoned_awaits = any(job._interrupt for job in list(self._thread_ids))
 
     async def close(self) -> None:
-        self._threads.close()
+        if cleanups := self._threads.close(self._handler.close_thread):
+            await asyncio.wait(cleanups, timeout=_CLOSE_SECONDS)
 
     def _run_in_thread(self, job: Job, loop: asyncio.AbstractEventLoop) -> Outcome:
         self._thread_ids[job] = threading.get_ident()

@@ -12,7 +12,7 @@ import queue
 import selectors
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
 T = TypeVar("T")
 _SIGNAL_CHECK_SECONDS = 0.1
@@ -33,12 +33,18 @@ def notify(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *ar
         loop.call_soon_threadsafe(callback, *arguments)
 
 
+class _Call(NamedTuple):
+    function: Callable[[], Any]
+    future: asyncio.Future[Any]
+    ends_thread: bool = False
+
+
 class DaemonThreads:
     """Runs functions for one event loop. Unlike in an executor, a stuck one can't keep the process alive."""
 
     def __init__(self, name: str) -> None:
         self._name = name
-        self._calls: queue.SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = queue.SimpleQueue()
+        self._calls: queue.SimpleQueue[_Call] = queue.SimpleQueue()
         self._threads = 0
         self._running = 0
 
@@ -49,16 +55,20 @@ class DaemonThreads:
             self._threads += 1
         self._running += 1
         future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        self._calls.put((functools.partial(contextvars.copy_context().run, function), future))
+        self._calls.put(_Call(functools.partial(contextvars.copy_context().run, function), future))
         return future
 
-    def close(self) -> None:
-        for _ in range(self._threads):
-            self._calls.put(None)
+    def close(self, clean_up: Callable[[], None] = lambda: None) -> list[asyncio.Future[None]]:
+        """Each thread calls `clean_up` and ends. Returns the futures of the idle threads, which do so at once."""
+        futures = [asyncio.get_running_loop().create_future() for _ in range(self._threads)]
+        for future in futures:
+            self._calls.put(_Call(clean_up, future, ends_thread=True))
+        return futures[: self._threads - self._running]
 
     def _serve(self) -> None:
-        while call := self._calls.get():
-            function, future = call
+        ends_thread = False
+        while not ends_thread:
+            function, future, ends_thread = self._calls.get()
             try:
                 notify(future.get_loop(), self._finish, future, future.set_result, function())
             except Exception as error:

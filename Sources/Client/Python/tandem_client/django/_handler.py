@@ -53,6 +53,10 @@ class DjangoHandler(Handler):
         _, args, kwargs = parse_call(job.content)
         return not is_mismatch(error, task.func, [None, *args] if task.takes_context else args, kwargs)
 
+    def close_thread(self) -> None:
+        """With CONN_MAX_AGE, the connections would stay open, and a test could not drop its database."""
+        connections.close_all()
+
     async def announce_failure(self, job: Job, outcome: Outcome) -> None:
         # Receivers may use the database, which Django forbids on an event loop.
         with contextlib.closing(DaemonThreads("tandem-signal")) as threads:
