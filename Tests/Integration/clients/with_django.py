@@ -152,6 +152,23 @@ def charge(): pass
     assert finished == ["READY"] * 9 + ["FAILED"]
 
 
+def test_the_options_of_another_backends_task_hold(sandbox, project):
+    code = """
+from django.tasks import task
+from tandem_client.django import task_options
+
+@task(backend="other")
+@task_options(attempts=1)
+def charge(): 1 / 0
+"""
+    sandbox.write("billing.py", code)
+    project.configure("TASKS['other'] = {'BACKEND': 'django.tasks.backends.dummy.DummyBackend'}")
+    project.configure("TASKS['default']['OPTIONS'] |= {'MODULES': ['billing'], 'QUEUE_SETTINGS': {'backoff': []}}")
+    project.shell("import billing; billing.charge.using(backend='default').enqueue()")
+    project.run("manage.py", "tandem_worker", "--queue=default", "--processes=1", "--until-empty")
+    assert re.findall(r"finished (\w+)", (sandbox.directory / "signals").read_text()) == ["FAILED"]
+
+
 def test_a_job_is_stored_once_all_transactions_have_committed(project):
     project.configure("DATABASES['other'] = dict(DATABASES['default'])")
     project.shell("import shop.commits")

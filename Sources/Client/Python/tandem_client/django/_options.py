@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from django.tasks import Task
 
@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 _ATTRIBUTE = "_tandem_options"
+# By each task's `module_path`. This includes the tasks of other backends, which `using` can send to Tandem.
+declared_options: dict[str, TaskOptions] = {}
 
 
 def task_options(**options: Unpack[TaskOptions]) -> Callable[[T], T]:
@@ -21,7 +23,9 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[T], T]:
     check_options(options)
 
     def decorate(task: T) -> T:
-        setattr(getattr(task, "func", task), _ATTRIBUTE, options)
+        function: Any = getattr(task, "func", task)
+        setattr(function, _ATTRIBUTE, options)
+        declared_options[f"{function.__module__}.{function.__qualname__}"] = options
         return task
 
     return decorate
