@@ -107,6 +107,45 @@ def test_a_worker_cleans_up_between_tasks(sandbox, project):
     assert queue.job(sent.json()["id"]).result(TIMEOUT)["value"] is False
 
 
+@pytest.mark.parametrize("slots", ["--processes=1", "--threads=1"])
+def test_jobs_share_the_cache_client_of_their_thread(project, slots):
+    queue = project.client.queue("default")
+    queue.create(attempts=1)
+    jobs = queue.enqueue_many([{"task": "shop.tasks.count_cache_clients"}] * 3, result=True)
+    project.run("manage.py", "tandem_worker", "--queue=default", slots, "--until-empty")
+    assert [job.result()["value"] for job in jobs] == [1, 1, 1]
+
+
+def test_a_task_can_use_a_pool_of_processes(sandbox, project):
+    manage = (sandbox.directory / "manage.py").read_text()
+    # This is the default up to Python 3.13.
+    forking = "import multiprocessing; multiprocessing.set_start_method('fork'); main()"
+    sandbox.write("manage.py", manage.replace("    main()", f"    {forking}"))
+    queue = project.client.queue("default")
+    queue.create(attempts=1)
+    job = queue.enqueue({"task": "shop.tasks.use_pool"}, result=True)
+    project.run("manage.py", "tandem_worker", "--queue=default", "--processes=1", "--timeout=20", "--until-empty")
+    assert job.result()["value"] == "Group"
+
+
+def test_an_abandoned_job_ends_with_the_command_but_not_with_call_command(project):
+    queue = project.client.queue("default")
+    queue.create(attempts=1)
+    queue.enqueue({"task": "shop.tasks.wait_in_executor"})
+    worker = project.start("manage.py", "tandem_worker", "--threads=1", "--timeout=0.1", "--until-empty")
+    assert worker.wait(TIMEOUT) == 0
+    queue.enqueue({"task": "shop.tasks.wait_in_executor"})
+    code = """
+import os, time
+from django.core.management import call_command
+call_command("tandem_worker", threads=1, timeout=0.1, until_empty=True)
+time.sleep(2)
+os._exit(7)
+"""
+    assert project.start("manage.py", "shell", "--command", code).wait(TIMEOUT) == 7
+    assert queue.status()["dead"] == 2
+
+
 def test_preloaded_children_get_their_own_rows_from_sqlalchemy(sandbox, project):
     code = f"""
 import sqlalchemy, tandem_client

@@ -1,5 +1,7 @@
 import asyncio
+import concurrent.futures
 import contextlib
+import multiprocessing
 import os
 import signal
 import threading
@@ -45,7 +47,7 @@ def own_status(context):
 
 @task
 def open_connections():
-    caches["default"].close = lambda: os.mkdir("cache-closed")
+    caches["default"].close = lambda: os.makedirs("cache-closed", exist_ok=True)
     return backend_pid.call()
 
 
@@ -79,6 +81,30 @@ async def count_loops():
     # The worker cleans up only the connections of its own thread.
     assert await sync_to_async(threading.current_thread)() is threading.main_thread()
     return len(LOOPS)
+
+
+CACHE_CLIENTS: set[object] = set()
+
+
+@task
+def count_cache_clients():
+    CACHE_CLIENTS.add(caches["default"])
+    return len(CACHE_CLIENTS)
+
+
+@task
+def use_pool():
+    with multiprocessing.Pool(1) as pool:
+        return pool.apply(name_of_model)
+
+
+def name_of_model():
+    return Group.__name__
+
+
+@task
+def wait_in_executor():
+    concurrent.futures.ThreadPoolExecutor().submit(time.sleep, 600).result()
 
 
 @task

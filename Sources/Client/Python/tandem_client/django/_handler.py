@@ -28,11 +28,12 @@ from ._results import message_record, task_result
 
 # A result repeats the call, because retention can remove the job first. A large call would crowd out the value.
 _REPEATED_CALL_BYTES_MAX = 16384
+_thread = threading.local()
 
 
 class DjangoHandler(Handler):
     def __init__(self, alias: str, queue_name: str) -> None:
-        super().__init__(self._call_task, [continue_trace, _fresh_connections])
+        super().__init__(self._call_task, [continue_trace, _caches_of_thread, _fresh_connections])
         self._backend = task_backends[alias]
         self._queue_name = queue_name
         self.task_options = self._backend.task_options()
@@ -151,6 +152,16 @@ def _fresh_connections(_: Job) -> Iterator[None]:
     finally:
         close_old_connections()
         close_caches()
+
+
+def _caches_of_thread(_: Job) -> Iterator[None]:
+    """Django keeps cache clients in the context. Each job has a new one, and would thus open its own connections."""
+    for alias, cache in getattr(_thread, "caches", {}).items():
+        caches[alias] = cache
+    try:
+        yield
+    finally:
+        _thread.caches = {alias: caches[alias] for alias in caches if hasattr(caches._connections, alias)}
 
 
 def forget_caches() -> None:
