@@ -52,8 +52,11 @@ package struct StorageError: Error, Hashable, Sendable {
         if case .damaged = code { true } else { false }
     }
 
-    /// Whether the disk reported EIO. For a read, this affects only the requested bytes.
-    var isLostData: Bool { code == .ioError && cause == 5 }
+    /// Whether the disk failed to provide data. For a read, this affects only the requested bytes.
+    var isLostData: Bool { code == .ioError && Self.lostDataCauses.contains { $0 == cause } }
+
+    /// EIO, ENODATA and EILSEQ. A direct read reports a medium error and a failed integrity check as the last two.
+    private static let lostDataCauses: [Int32] = [5, 61, 84]
 
     /// The directory is a stale copy or a clone.
     static let outdated = StorageError(

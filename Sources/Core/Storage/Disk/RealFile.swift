@@ -9,6 +9,15 @@ final class RealFile: DiskFile {
     private let bytesPerCallMax: Int
     /// The file descriptor, or -1 once the file is closed.
     private let descriptor: Atomic<Int32>
+    /// Set once a cached read has lost data. One bad sector fails the cached reads of its whole folio, which has up to
+    /// 1 MiB, but only the direct reads of its own block.
+    private let bypassesCache = Atomic(false)
+    /// The numbers of the blocks that a direct read has failed on, until they are written. They are not read again,
+    /// because a drive can take seconds for each attempt.
+    private let badBlocks = Mutex(RangeSet<Int>())
+
+    /// The alignment of the offset, the length and the buffer of a direct read.
+    private static let blockBytes = 4096
 
     /// The maximum size of one write call. Linux sizes a page cache folio by the write that creates it, and a later
     /// sync of one block scans the whole folio.
@@ -30,6 +39,19 @@ final class RealFile: DiskFile {
     }
 
     func read(at offset: Int, count: Int) throws(StorageError) -> [UInt8] {
+        if !bypassesCache.load(ordering: .relaxed) {
+            if let bytes = try ignoring(\.isLostData, readCached(at: offset, count: count)) { return bytes }
+            bypassesCache.store(true, ordering: .relaxed)
+        }
+        return try readUncached(at: offset, count: count)
+    }
+
+    func readUncached(at offset: Int, count: Int) throws(StorageError) -> [UInt8] {
+        if let bytes = try readDirectly(at: offset, count: count) { return bytes }
+        return try readCached(at: offset, count: count)
+    }
+
+    private func readCached(at offset: Int, count: Int) throws(StorageError) -> [UInt8] {
         var failure: StorageError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             initialized = 0
@@ -50,26 +72,41 @@ final class RealFile: DiskFile {
         return bytes
     }
 
-    func readUncached(at offset: Int, count: Int) throws(StorageError) -> [UInt8] {
+    /// Reads with O_DIRECT. Returns nil if that is not possible, for any other reason than lost data.
+    private func readDirectly(at offset: Int, count: Int) throws(StorageError) -> [UInt8]? {
+        let blocks = Self.blocks(at: offset, count: count)
+        guard badBlocks.withLock({ $0.isDisjoint(RangeSet(blocks)) }) else {
+            throw System.error("read", shownPath, EIO)
+        }
         // A repair may have given the path to another file, so reopen the descriptor.
         let direct = Glibc.open("/proc/self/fd/\(open)", O_RDONLY | O_CLOEXEC | __O_DIRECT)
-        guard direct >= 0 else { return try read(at: offset, count: count) }
+        guard direct >= 0 else { return nil }
         defer { _ = Glibc.close(direct) }
-        // O_DIRECT requires an aligned offset, length and buffer.
-        let blockBytes = 4096
-        let skipped = offset % blockBytes
-        let length = (skipped + count + blockBytes - 1) / blockBytes * blockBytes
-        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: length, alignment: blockBytes)
+        let start = blocks.lowerBound * Self.blockBytes
+        let length = blocks.count * Self.blockBytes
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: length, alignment: Self.blockBytes)
         defer { buffer.deallocate() }
-        let received = try ignoring(
-            { !$0.isLostData },
-            System.call("read", shownPath) { pread(direct, buffer.baseAddress, length, offset - skipped) }
-        )
-        guard let received, received >= skipped + count else { return try read(at: offset, count: count) }
-        return Array(buffer[skipped..<skipped + count])
+        let received: Int
+        do throws(StorageError) {
+            received = try System.call("read", shownPath) { pread(direct, buffer.baseAddress, length, start) }
+        } catch {
+            guard error.isLostData else { return nil }
+            if blocks.count == 1 { badBlocks.withLock { $0.insert(contentsOf: blocks) } }
+            throw error
+        }
+        let wanted = offset - start..<offset - start + count
+        // Only the end of the file may shorten the result.
+        if received < wanted.upperBound, try start + received < size() { return nil }
+        return Array(buffer[wanted.clamped(to: 0..<received)])
+    }
+
+    /// The numbers of the blocks that hold these bytes.
+    private static func blocks(at offset: Int, count: Int) -> Range<Int> {
+        offset / blockBytes..<(offset + count + blockBytes - 1) / blockBytes
     }
 
     func willRead(at offset: Int, count: Int) {
+        guard !bypassesCache.load(ordering: .relaxed) else { return }
         // This is only a hint, so errors are ignored.
         _ = posix_fadvise(open, offset, count, POSIX_FADV_WILLNEED)
     }
@@ -88,6 +125,10 @@ final class RealFile: DiskFile {
             // Some file systems return zero instead of an error when they are full.
             guard count > 0 else { throw System.error("write", shownPath, ENOSPC) }
             written += count
+        }
+        // A drive remaps a bad sector when it is written.
+        badBlocks.withLock { blocks in
+            if !blocks.isEmpty { blocks.remove(contentsOf: Self.blocks(at: offset, count: bytes.count)) }
         }
     }
 

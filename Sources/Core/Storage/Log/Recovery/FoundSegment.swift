@@ -92,24 +92,3 @@ struct FoundSegment {
 
     private static let capacityMin = 512
 }
-
-/// The smallest unit that a disk can lose.
-private let sectorBytes = 512
-
-extension DiskFile {
-    /// Reads `count` bytes, substituting zeros for unreadable sectors. Also returns the offsets of these sectors.
-    func readChunks(at start: Int = 0, count: Int) throws(StorageError) -> (bytes: [UInt8], unreadable: RangeSet<Int>) {
-        if let bytes = try ignoring(\.isLostData, read(at: start, count: count)) { return (bytes, RangeSet()) }
-        var bytes: [UInt8] = []
-        var unreadable = RangeSet<Int>()
-        while bytes.count < count {
-            let offset = start + bytes.count
-            let piece = min(sectorBytes - offset % sectorBytes, count - bytes.count)
-            let sector = try ignoring(\.isLostData, read(at: offset, count: piece))
-            if sector == nil { unreadable.insert(contentsOf: offset..<offset + piece) }
-            bytes += sector ?? []
-            bytes.appendZeros(piece - (sector?.count ?? 0))
-        }
-        return (bytes, unreadable)
-    }
-}

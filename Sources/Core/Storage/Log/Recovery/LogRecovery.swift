@@ -271,7 +271,9 @@ struct LogRecovery {
             guard let found = try find(sequence) else { continue }
             let mayHideWrites = isHidden && !found.unreadable.isEmpty
             let isNext = sequence == last.sequence + 1 && !mayHideWrites
-            if isNext && found.isPristine { unused.append(found) } else { leftovers.append(found.segment.path) }
+            // A write to a bad block can fail, so keep such a segment only if the log has already continued in it.
+            let isKept = isNext && found.isPristine && (found.unreadable.isEmpty || lastMark == .continued)
+            if isKept { unused.append(found) } else { leftovers.append(found.segment.path) }
         }
         if let next = unused.first, let torn = next.unreadBytes { torns.append((next.segment, torn)) }
         prepared = unused.first?.segment
@@ -279,8 +281,11 @@ struct LogRecovery {
         // A `continued` mark is written only after the next segment exists, so a missing next segment means data loss.
         hasLostEnd = lastMark == .continued ? prepared == nil : last.isCut || lastMark == nil && !last.hasHeader
         if isHidden { hasLostEnd = true }
-        if let next = prepared, hasLostEnd || lastMark == .continued {
-            proceed(in: next)
+        if let next = unused.first, hasLostEnd || lastMark == .continued {
+            proceed(in: next.segment)
+            if let offset = next.unreadable.ranges.first?.lowerBound {
+                positions.note(corruptionAt: offset, ofSegment: next.sequence, entries: nil)
+            }
         } else if hasLostEnd {
             missingEnd = last.sequence + 1
             leftovers.removeAll { $0 == SegmentHeader.path(of: last.sequence + 1) }
