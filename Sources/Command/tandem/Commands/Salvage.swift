@@ -27,7 +27,7 @@ struct Salvage: ParsableCommand {
     @Flag(help: "Discard the unreadable entries.")
     var acceptLoss = false
 
-    @Flag(help: "Confirm that all other members of the cluster are permanently lost.")
+    @Flag(help: "Confirm that all other members of the cluster are lost, or stopped and will return empty.")
     var alone = false
 
     private var consent: LossConsent {
@@ -64,13 +64,13 @@ struct Salvage: ParsableCommand {
         guard alone || loss.others.isEmpty else {
             let others = loss.others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
             let remedy =
-                loss.end == nil
-                ? "Start this node while they are running, and it repairs its log from them."
-                : "Move this directory aside, and start the node with an empty one and --join URL --rejoin."
+                loss.end.map(RecoveryAdvice.forMember(missing:))
+                ?? "Start this node while they are running, and it repairs its log from them. If they are permanently "
+                + "lost, add --alone."
             throw CommandFailure(
                 status: .refused,
                 message: "\(description)\nNothing was changed, because the log lists other members: \(others). "
-                    + "\(remedy) If they are permanently lost, add --alone."
+                    + remedy
             )
         }
         guard acceptLoss else {

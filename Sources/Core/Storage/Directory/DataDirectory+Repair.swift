@@ -54,9 +54,8 @@ extension DataDirectory {
             StorageError(
                 .damaged(Corruption(file: "log", offset: 0)),
                 "The end of the log is lost: entries from \(index) onward are missing, and this node may have "
-                    + "acknowledged them. Move this directory aside, and start the node with an empty one and --join "
-                    + "URL --rejoin. If this is the only node, you can recover the remaining entries: see tandem help "
-                    + "salvage."
+                    + "acknowledged them. If this is the only node, you can recover the remaining entries: see tandem "
+                    + "help salvage. " + RecoveryAdvice.forMember(missing: index)
             )
         }
     }

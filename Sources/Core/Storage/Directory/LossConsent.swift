@@ -12,17 +12,16 @@ package enum LossConsent: Sendable {
     ///
     /// - Parameters:
     ///   - readError: a sentence that says what can't be read.
+    ///   - firstLost: the first entry after the readable log.
     ///   - others: the other known members.
-    func require(despite readError: String, others: [Membership.Member]) throws(StorageError) {
+    func require(despite readError: String, firstLost: LogIndex, others: [Membership.Member]) throws(StorageError) {
         let isGiven = self == .accepted || (self == .acceptedIfAlone && others.isEmpty)
         guard !isGiven else { return }
         let names = others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
         let remedy =
             others.isEmpty
             ? "replace the node with tandem restore, or give up the unreadable data with tandem salvage --accept-loss."
-            : "replace the node: move this directory aside, and start with an empty one and --join URL --rejoin. A "
-                + "witness also needs its --witness option. If the other members (\(names)) are permanently lost, "
-                + "give up the unreadable data with tandem salvage --accept-loss --alone."
+            : "check the other members (\(names)). " + RecoveryAdvice.forMember(missing: firstLost)
         throw StorageError(
             .ioError,
             "\(readError) Nothing was changed. Check the disk, and start the node again. If the error persists, "

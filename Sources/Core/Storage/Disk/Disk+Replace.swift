@@ -26,7 +26,11 @@ extension Disk {
         guard let size = try size(path) else { return nil }
         let file = try open(path, creating: false)
         defer { file.close() }
-        return try file.read(at: 0, count: size)
+        do throws(StorageError) {
+            return try file.read(at: 0, count: size)
+        } catch {
+            throw error.advisingReplacement
+        }
     }
 
     private func directory(of path: String) -> String {
