@@ -2,29 +2,38 @@ import TandemRaft
 import XCTest
 
 @testable import TandemReplica
+@testable import TandemStorage
 
 final class RepairBackoffTests: XCTestCase {
-    func testMissingEntriesAreRequestedWithGrowingBackoff() {
-        var pace = RepairBackoff()
-        var now = Instant(nanoseconds: 1)
-        XCTAssertTrue(pace.isDue([4...5], now: now))
-        for seconds in [0.5, 1, 2, 4, 8, 10, 10] {
-            pace.asked(left: [4...5], now: now)
-            now.nanoseconds += UInt64(seconds * 1e9) - 1
-            XCTAssertFalse(pace.isDue([4...5], now: now), "\(seconds)")
-            now.nanoseconds += 1
-            XCTAssertTrue(pace.isDue([4...5], now: now), "\(seconds)")
+    private let lost = Corruption(file: "log/1", offset: 100, entries: 4...5)
+    private let lostLater = Corruption(file: "log/1", offset: 900, entries: 9...9)
+    private let withoutLoss = Corruption(file: "log/2", offset: 64, entries: nil)
+
+    func testFailedRepairsAreRetriedWithGrowingBackoff() {
+        for corruption in [lost, withoutLoss] {
+            var pace = RepairBackoff()
+            var now = Instant(nanoseconds: 1)
+            XCTAssertTrue(pace.isDue([corruption], now: now))
+            for seconds in [0.5, 1, 2, 4, 8, 10, 10] {
+                pace.attempted(left: [corruption], now: now)
+                now.nanoseconds += UInt64(seconds * 1e9) - 1
+                XCTAssertFalse(pace.isDue([corruption], now: now), "\(seconds)")
+                now.nanoseconds += 1
+                XCTAssertTrue(pace.isDue([corruption], now: now), "\(seconds)")
+            }
         }
     }
 
-    func testNewlyLostEntriesAreRequestedImmediately() {
+    func testNewCorruptionIsRepairedImmediately() {
         var pace = RepairBackoff()
         let now = Instant(nanoseconds: 1)
-        pace.asked(left: [4...5], now: now)
-        XCTAssertTrue(pace.isDue([4...5, 9...9], now: now))
-        pace.asked(left: [9...9], now: now)
+        pace.attempted(left: [lost], now: now)
+        XCTAssertTrue(pace.isDue([lost, lostLater], now: now))
+        XCTAssertTrue(pace.isDue([lost, withoutLoss], now: now))
+        pace.attempted(left: [lostLater], now: now)
         XCTAssertEqual(pace.due, now + .milliseconds(500))
-        pace.asked(left: [], now: now)
-        XCTAssertTrue(pace.isDue([4...5], now: now))
+        pace.attempted(left: [], now: now)
+        XCTAssertNil(pace.due)
+        XCTAssertTrue(pace.isDue([lost], now: now))
     }
 }

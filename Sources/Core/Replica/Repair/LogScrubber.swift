@@ -20,6 +20,10 @@ package struct LogScrubber {
     /// The last entry of the log at the previous step.
     private var lastIndex: LogIndex
     private var backoff = RepairBackoff()
+    /// The corruption that `health` describes. It includes corrupt segments that have lost no entry.
+    private var corruption: [Corruption] = []
+    /// The details of the last attempt if it failed, so that retries don't repeat them in the log.
+    private var loggedFailure: [String: String]?
 
     /// - Parameter stepBytes: how much of the log one step scans.
     package init(directory: DataDirectory, isWitness: Bool, stepBytes: Int = 256 << 10) {
@@ -41,11 +45,17 @@ package struct LogScrubber {
     ///
     /// - Returns: when to step again if no reader finds corruption first.
     package mutating func step(_ shell: some ScrubberShell) throws(StorageError) -> Instant? {
-        if backoff.isDue(directory.log.corruption.lostRanges, now: shell.now) {
+        if backoff.isDue(directory.log.corruption, now: shell.now) {
             try repair(shell)
-            backoff.asked(left: health.lost, now: shell.now)
+            backoff.attempted(left: corruption, now: shell.now)
         }
         guard health.isIntact else { return backoff.due }
+        let nextScan = try scanIfDue(shell)
+        return [nextScan, backoff.due].compactMap { $0 }.min()
+    }
+
+    /// - Returns: when to step again.
+    private mutating func scanIfDue(_ shell: some ScrubberShell) throws(StorageError) -> Instant? {
         let now = shell.now
         guard let due = schedule.due, due <= now else { return schedule.due }
         let step = try cursor.step(bytesMax: stepBytes)
@@ -60,9 +70,8 @@ package struct LogScrubber {
     }
 
     private mutating func repair(_ shell: some ScrubberShell) throws(StorageError) {
-        guard !directory.log.corruption.isEmpty || !health.isIntact, let cluster = directory.identity.cluster else {
-            return
-        }
+        let isNeeded = !directory.log.corruption.isEmpty || !corruption.isEmpty
+        guard isNeeded, let cluster = directory.identity.cluster else { return }
         // A read finds one corrupt entry. Check the rest of its segment, so that all are reported and counted together.
         if health.isIntact { try directory.log.readCorruptSegments() }
         updateHealth(reasons: health.reasons, shell)
@@ -73,9 +82,13 @@ package struct LogScrubber {
         let corruptBefore = corruptFiles
         do throws(StorageError) {
             updateHealth(reasons: try repair.run(), shell)
+            loggedFailure = nil
         } catch {
             guard !error.isFinal else { throw error }
             updateHealth(reasons: [error.description], shell)
+            let failure = ["files": corruptFiles.sorted().joined(separator: ", "), "reason": error.description]
+            if failure != loggedFailure { shell.log(.error, "can't repair a corrupt log segment yet", failure) }
+            loggedFailure = failure
         }
         for file in corruptBefore.subtracting(corruptFiles).sorted() {
             shell.log(.warning, "repaired a corrupt log segment; check the disk", ["file": file])
@@ -85,7 +98,8 @@ package struct LogScrubber {
     private var corruptFiles: Set<String> { Set(directory.log.corruption.map(\.file)) }
 
     private mutating func updateHealth(reasons: [String], _ shell: some ScrubberShell) {
-        let lost = directory.log.corruption.lostRanges
+        corruption = directory.log.corruption
+        let lost = corruption.lostRanges
         let before = health.lost.reduce(0) { $0 + UInt64($1.count) }
         let after = lost.reduce(0) { $0 + UInt64($1.count) }
         if after > before {

@@ -1,22 +1,28 @@
 import TandemRaft
+import TandemStorage
 
-/// Schedules requests for lost entries: immediately at first, then with growing delays while no peer has them.
+/// Schedules repairs: immediately at first, then with growing delays while they fail, because no peer has the lost
+/// entries or the disk is full.
 struct RepairBackoff: Sendable {
     private static let pauseMin = Duration.milliseconds(500)
     private static let pauseMax = Duration.seconds(10)
 
-    /// The entries that no peer could supply at the last attempt.
-    private var missing: [ClosedRange<LogIndex>] = []
+    /// The corruption that the last attempt has left.
+    private var unrepaired: [Corruption] = []
     private var pause = Self.pauseMin
-    private(set) var due = Instant.zero
+    /// When to try again; nil if the last attempt has left nothing.
+    private(set) var due: Instant?
 
-    /// Whether to request the lost entries now.
-    func isDue(_ lost: [ClosedRange<LogIndex>], now: Instant) -> Bool { now >= due || lost != missing }
+    /// Whether to repair this corruption now.
+    func isDue(_ corruption: [Corruption], now: Instant) -> Bool {
+        guard let due, corruption == unrepaired else { return true }
+        return now >= due
+    }
 
-    /// Records a repair attempt, after which the entries in `left` are still lost.
-    mutating func asked(left: [ClosedRange<LogIndex>], now: Instant) {
-        pause = left == missing ? min(pause * 2, Self.pauseMax) : Self.pauseMin
-        missing = left
-        due = left.isEmpty ? .zero : now + pause
+    /// Records a repair attempt, and the corruption that it has left.
+    mutating func attempted(left: [Corruption], now: Instant) {
+        pause = left == unrepaired ? min(pause * 2, Self.pauseMax) : Self.pauseMin
+        unrepaired = left
+        due = left.isEmpty ? nil : now + pause
     }
 }
