@@ -46,6 +46,59 @@ final class ReadErrorTests: ReadErrorTestCase {
         XCTAssertEqual(try contents(of: directory), model)
     }
 
+    /// An append to a bad block can fail, so no segment with one may stay in use.
+    func testUnreadableSectorOfThePreparedSegmentIsReplaced() throws {
+        for hasContinued in [false, true] {
+            let (disk, original) = try makeLog(.sealed)
+            var model = original
+            let directory = try open(disk)
+            var number: UInt64 = 9
+            while directory.diskSpace.preparedBytes == 0 {
+                try append(batch: number, to: directory, &model)
+                number += 1
+            }
+            let path = try XCTUnwrap(segments(of: disk).last)
+            let empty = disk.bytes(of: path)
+            var before = (disk: disk.copy(), model: model)
+            if hasContinued {
+                // The process dies between the mark that ends a segment and the first batch of the next.
+                while disk.bytes(of: path) == empty {
+                    before.model = model
+                    try append(batch: number, to: directory, &model)
+                    number += 1
+                }
+                before.disk = disk.copy()
+                before.disk.plant(empty, at: path)
+            }
+            let restarted = try open(spoiled(before.disk, [Sector(path: path, bytes: 512..<1024)]))
+            XCTAssertNil(restarted.obstacle)
+            model = before.model
+            for batch in number..<number + 8 { try append(batch: batch, to: restarted, &model) }
+            XCTAssertEqual(try contents(of: restarted).entries, model.entries)
+        }
+    }
+
+    func testFindingASectorTakesFewReads() throws {
+        let disk = FaultyDisk(seed: 1)
+        let settings = settings(segmentBytes: 2 << 20, firstSegmentBytes: 2 << 20)
+        let directory = try openFormed(disk, settings: settings)
+        var model = LogModel()
+        try append(batch: 1, to: directory, &model)
+        let sound = disk.copy()
+        _ = try open(sound, settings: settings)
+        let faulty = spoiled(disk, [Sector(path: "log/0000000001.log", bytes: 70_144..<70_656)])
+        XCTAssertEqual(try contents(of: open(faulty, settings: settings)).entries, model.entries)
+        XCTAssertLessThan(faulty.reads, sound.reads + 100)
+    }
+
+    func testUnreadableEssentialFileAdvisesAReplacement() throws {
+        let (disk, _) = try makeLog(.trimmed)
+        for paths in [["identity"], ["vote"], ["base", "base.copy"]] {
+            let faulty = spoiled(disk, paths.map { Sector(path: $0, bytes: 0..<8192) })
+            try assertRefuses(faulty, advising: "--rejoin. If it is the only node, use tandem restore.")
+        }
+    }
+
     func testSalvageKeepsReadableBatchesAndUnreadableSegments() throws {
         for shape in [Shape.unsealed, .trimmed] {
             let (disk, model) = try makeLog(shape)
