@@ -5,7 +5,7 @@ import signal
 
 import pytest
 from harness import TIMEOUT, find_primary, kill, wait_until
-from volumes import flip_bit, mount_image, problems, start_node
+from volumes import drop_cache, flip_bit, mount_image, problems, start_node
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a file system requires root")
 # Each spans more than two blocks, so one block is only in that message's batch.
@@ -22,12 +22,6 @@ def expect_refusal(sandbox, *command):
     status, errors = sandbox.attempt(*command)
     assert status == 1 and "Nothing was changed. Check the disk, and start the node again" in errors, errors
     return errors
-
-
-def drop_cache(path):
-    with path.open("rb") as file:
-        os.fsync(file.fileno())
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def break_last_block(sandbox, data):

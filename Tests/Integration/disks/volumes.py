@@ -1,6 +1,7 @@
 """Nodes on file systems of their own."""
 
 import mmap
+import os
 
 import pytest
 from harness import TANDEM, Node, wait_for_http
@@ -20,6 +21,12 @@ def mount_image(sandbox, file_system, megabytes=128):
     sandbox.run("truncate", f"--size={megabytes}M", "image")
     sandbox.run(f"mkfs.{file_system}", "-q", "image")
     return mount(sandbox, "-o", "loop", "image")
+
+
+def drop_cache(path):
+    with path.open("rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def flip_bit(sandbox, content):
