@@ -13,6 +13,7 @@ from volumes import problems, start_node
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a file system requires root")
 
 POSITIONS = 60 if "TANDEM_LONG_TESTS" in os.environ else 3
+SWEEP_SECONDS_MAX = 300 + 10 * POSITIONS
 MESSAGES = [f"message {number} ".ljust(1000, "x") for number in range(2500)]
 BATCH = 25
 BLOCK_BYTES = 4096
@@ -147,6 +148,7 @@ def test_a_bad_sector_at_the_end_of_the_log_needs_consent(sandbox, drive):
     assert node.contents("bob") in (MESSAGES[: 600 - BATCH], MESSAGES[:600])
 
 
+@pytest.mark.timeout(SWEEP_SECONDS_MAX)
 def test_a_single_node_loses_only_the_messages_of_the_block(sandbox, drive, report):
     data = drive.path / "data"
     node = start_node(sandbox, drive.path, SCRUB)
@@ -176,6 +178,7 @@ def test_a_single_node_loses_only_the_messages_of_the_block(sandbox, drive, repo
     report(f"{len(losses)} positions on one node: at most {max(losses)} lost messages and {max(reads)} failed reads")
 
 
+@pytest.mark.timeout(SWEEP_SECONDS_MAX)
 def test_one_of_three_nodes_loses_nothing(sandbox, drive, report):
     data = drive.path / "data"
     damaged, *others = nodes = cluster_with_drive(sandbox, drive, 3)
