@@ -250,3 +250,10 @@ class Node:
     def wait_for(self, count, recipient):
         wait_until(f"{count} messages for {recipient}", lambda: len(self.contents(recipient)) >= count)
         return self.contents(recipient)
+
+
+class LoggedNode(Node):
+    def launch(self) -> None:
+        self.log = self.sandbox.directory / f"{self.endpoint[1]}.log"
+        with self.log.open("a") as file:
+            self.process = self.sandbox.start(self.program, "serve", *self.flags, stderr=file)

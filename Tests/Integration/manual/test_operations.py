@@ -7,18 +7,23 @@ import subprocess
 
 import pytest
 import requests
-from harness import RELAXED, ROOT, TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, wait_for_http, wait_until
+from harness import (
+    RELAXED,
+    ROOT,
+    TANDEM,
+    TIMEOUT,
+    LoggedNode,
+    Node,
+    Sandbox,
+    find_primary,
+    kill,
+    wait_for_http,
+    wait_until,
+)
 from secured import Secret
 
 GATEWAY = f"{TANDEM}-gateway"
 LAST_BACKUP = "tandem_last_backup_timestamp_seconds"
-
-
-class LoggedNode(Node):
-    def launch(self) -> None:
-        self.log = self.sandbox.directory / f"{self.endpoint[1]}.log"
-        with self.log.open("a") as file:
-            self.process = self.sandbox.start(self.program, "serve", *self.flags, stderr=file)
 
 
 def free_address(sandbox: Sandbox) -> str:
