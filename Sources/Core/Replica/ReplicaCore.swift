@@ -34,6 +34,7 @@ package final class ReplicaCore: ReplicaComponent {
     private var hasNewWrites = false
     private var lastLeader: NodeID?
     private var leaderChanges: UInt64 = 0
+    private var primaryChangeLog = PrimaryChangeLog()
     /// The last history mismatch that was logged.
     private var lastDifference: HistoryDifference?
     /// When each kind of disk work last logged an error. The work is retried often, so it logs once a minute.
@@ -367,6 +368,7 @@ package final class ReplicaCore: ReplicaComponent {
         peers.leaderChanged(from: lastLeader)
         lastLeader = leader
         leaderChanges += 1
+        guard primaryChangeLog.record(leader, in: node.term, now: now) else { return }
         shell.log(.notice, "the primary changed", ["primary": leader?.rawValue ?? "none", "term": "\(node.term)"])
     }
 
