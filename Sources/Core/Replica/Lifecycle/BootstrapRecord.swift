@@ -27,8 +27,4 @@ struct BootstrapRecord: Hashable, Sendable {
         let entry = Entry(bootstrapRecord: bytes)
         try directory.begin(HardState(term: entry.term, vote: nil), [entry])
     }
-
-    func matches(_ listed: [ListedMember]) -> Bool {
-        Set(membership.members.map { ListedMember(id: $0.id, kind: $0.kind, url: $0.url) }) == Set(listed)
-    }
 }

@@ -169,7 +169,7 @@ final class ClusterBootstrap {
             if let (cluster, membership) = request.founded?.membership {
                 let record = BootstrapRecord(cluster: cluster, membership: membership)
                 let isReadable = membership.format <= node.settings.raft.reads
-                if isSameList, isReadable, record.matches(listed), membership.recognizes(node.own) {
+                if isSameList, isReadable, membership.matches(listed), membership.recognizes(node.own) {
                     _ = try node.start(with: record)
                 }
             } else if let founder, request.from == founder.rawValue {
@@ -197,11 +197,22 @@ final class ClusterBootstrap {
         return .success(reply)
     }
 
-    /// Warns if the listed members differ from the record, unless only this node is listed.
-    func warnIfListDiffers(from record: BootstrapRecord) {
-        guard record.hasMembers, listed.count > 1, !record.matches(listed) else { return }
-        let members = record.membership.members.map { "\($0.kind.name) \($0.id)=\($0.url)" }.joined(separator: " ")
+    /// Warns if the listed members are neither the first nor the current ones, unless only this node is listed.
+    func warnIfListDiffers(from record: BootstrapRecord) throws {
+        guard record.hasMembers, listed.count > 1, !record.membership.matches(listed) else { return }
+        let latest = try node.directory.latestMembership.map { try MembershipCoding.decode($0).membership }
+        let current = latest ?? record.membership
+        guard !current.matches(listed) else { return }
+        let members = current.members.map { "\($0.kind.name) \($0.id)=\($0.url)" }.joined(separator: " ")
         let text = "the configured members differ from the cluster's membership, which takes precedence"
-        node.shell.log(.warning, text, ["cluster": members])
+        let listsNonMember = listed.contains { current[$0.id] == nil }
+        let remedy = listsNonMember ? "; to add a node, start it with --join instead of the list" : ""
+        node.shell.log(.warning, text + remedy, ["cluster": members])
+    }
+}
+
+extension Membership {
+    fileprivate func matches(_ listed: [ListedMember]) -> Bool {
+        Set(members.map { ListedMember(id: $0.id, kind: $0.kind, url: $0.url) }) == Set(listed)
     }
 }

@@ -61,7 +61,7 @@ package final class NodeLifecycle {
     func start(with record: BootstrapRecord) throws -> Bool {
         guard try attempt({ try record.persist(in: directory) }) else { return false }
         hasStarted = true
-        bootstrap.warnIfListDiffers(from: record)
+        try bootstrap.warnIfListDiffers(from: record)
         let isNew = record.hasMembers && directory.recovered.identity.cluster == nil
         let formed = FormedCluster(cluster: record.cluster, campaignsAtOnce: isNew && bootstrap.isFounder, isNew: isNew)
         let url = isNew ? nil : try directory.everyKnownMember().last { $0.identity == own }?.url
