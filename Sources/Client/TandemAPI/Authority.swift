@@ -36,6 +36,8 @@ package struct Authority: Hashable, Sendable {
         host == "localhost" || host == "::1" || host.hasPrefix("127.") && Self.isAddress(host, AF_INET)
     }
 
+    package var isIPAddress: Bool { Self.isAddress(host, AF_INET) || Self.isAddress(host, AF_INET6) }
+
     /// The form used in a URL.
     package var text: String {
         let host = host.contains(":") ? "[\(host)]" : host

@@ -5,6 +5,7 @@ package struct BaseURL: Hashable, Sendable {
     package let hasScheme: Bool
 
     package var host: String { authority.host }
+    package var port: UInt16 { authority.port ?? (isHTTPS ? 443 : 80) }
     package var isLoopback: Bool { authority.isLoopback }
 
     /// The URL without a trailing slash.

@@ -183,6 +183,25 @@ final class ServeOptionsTests: XCTestCase {
         XCTAssertNil(try warning(["--voter", "a=127.0.0.1:12345", "--voter", "b=localhost:12346"]))
     }
 
+    func testListedPortThatDiffersFromTheListenPortCausesAWarning() throws {
+        func warning(listen: String, listed: String, _ flags: String...) throws -> String? {
+            let arguments = ["serve", "--listen", listen, "--voter", "a=\(listed)"] + flags
+            return try XCTUnwrap(Tandem.parseAsRoot(arguments) as? Serve).node.addressMistake
+        }
+        let hosts = [
+            ("localhost", "localhost"), ("localhost", "127.0.0.1"), ("localhost", "[::1]"),
+            ("127.0.0.1", "localhost"), ("[::1]", "localhost"), ("127.0.0.1", "127.0.0.1"),
+        ]
+        for (own, listed) in hosts {
+            let mistake = try warning(listen: "\(own):1", listed: "\(listed):2")
+            XCTAssertEqual(mistake?.contains("advertises http://\(listed):2"), true, "\(own), \(listed)")
+            XCTAssertNil(try warning(listen: "\(own):1", listed: "\(listed):1"))
+        }
+        XCTAssertNil(try warning(listen: "127.0.0.1:80", listed: "http://localhost"))
+        // A container's mapped port.
+        XCTAssertNil(try warning(listen: "0.0.0.0:1", listed: "localhost:2", "--insecure"))
+    }
+
     func testJoinListMayIncludeThisNode() throws {
         let own = "http://127.0.0.1:12345"
         let parsed = try Tandem.parseAsRoot(["serve", "--join", "h:1", "--join", own, "--join", "h:2"])

@@ -8,7 +8,7 @@ package struct LogOptions: ParsableArguments {
     @Option("Minimum log level. At debug and trace, every request is logged.", valueName: "level")
     package var logLevel = Logger.Level.info
 
-    @Option("Log output format.", valueName: "format")
+    @Option("Log output format. The ready line and the reason for an exit are always plain text.", valueName: "format")
     package var logFormat = LogFormat.text
 
     /// Sends every log line of the process to standard error. Must be called once.

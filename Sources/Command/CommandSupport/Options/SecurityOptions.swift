@@ -81,14 +81,19 @@ package struct SecurityOptions: ParsableArguments {
         if let url = urls.first(where: \.isHTTPS) {
             throw ValidationError("\(url.text) requires TLS. \(remedy), or use \(url.memberURL).")
         }
-        guard listen.isLoopback || insecure else {
+        if listen.isLoopback || insecure { return }
+        // Don't ask for a secret first, because the listener would still refuse the name.
+        guard listen.isIPAddress else {
             throw ValidationError(
-                """
-                --listen \(listen.text) would expose this node to other machines without encryption or \
-                authentication. \(remedy), or add --insecure if the network is trusted.
-                """
+                "--listen \(listen.text) has a host name. Use localhost or an IP address of this machine."
             )
         }
+        throw ValidationError(
+            """
+            --listen \(listen.text) would expose this node to other machines without encryption or authentication. \
+            \(remedy), or add --insecure if the network is trusted.
+            """
+        )
     }
 
     package func applyLimits(to server: inout HTTPServerConfiguration) {

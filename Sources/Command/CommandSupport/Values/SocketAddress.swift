@@ -33,6 +33,9 @@ package struct SocketAddress: Hashable, Sendable {
     /// Whether only programs on this machine can reach it.
     package var isLoopback: Bool { authority.isLoopback }
 
+    /// False for `localhost`, and for other host names, on which a server can't listen.
+    package var isIPAddress: Bool { authority.isIPAddress }
+
     /// Whether it is a wildcard address, which peers can't connect to.
     package var isWildcard: Bool { authority.isWildcard }
 

@@ -11,8 +11,8 @@ struct NodeOptions: ParsableArguments {
 
     @Option(
         """
-        Listen address for clients and peers; localhost means 127.0.0.1 and ::1. A non-loopback address requires \
-        --secret or --insecure.
+        Listen address for clients and peers. The host is an IP address or localhost, which means 127.0.0.1 and ::1. \
+        A non-loopback address requires --secret or --insecure.
         """,
         default: SocketAddress.usual.text
     )
@@ -36,8 +36,8 @@ struct NodeOptions: ParsableArguments {
     @Option(
         """
         An initial voter. Repeat for every voter, including this node, and use the same list on all nodes. The \
-        first becomes the initial primary. After bootstrap, the list is only used to locate members whose address \
-        changed. (default: a single-node cluster)
+        first usually becomes the initial primary. After bootstrap, the list is only used to locate members whose \
+        address changed. (default: a single-node cluster)
         """
     )
     var voter: [MemberArgument] = []
@@ -104,10 +104,10 @@ struct NodeOptions: ParsableArguments {
 
     /// Set if this node advertises its listen address with a different port.
     private var portMistake: String? {
-        func host(of url: String) -> Substring { url[..<(url.lastIndex(of: ":") ?? url.endIndex)] }
-        guard advertise == nil, let own, own.url.memberURL != listen.url,
-            host(of: own.url.memberURL) == host(of: listen.url)
-        else { return nil }
+        func addresses(of host: String) -> Set<String> { host == "localhost" ? ["127.0.0.1", "::1"] : [host] }
+        guard advertise == nil, let own, own.url.port != listen.port else { return nil }
+        let isSameHost = !addresses(of: own.url.host).isDisjoint(with: addresses(of: listen.host))
+        guard isSameHost else { return nil }
         return
             "this node listens at \(listen.url) but advertises \(own.url.memberURL): correct --listen, or its URL in "
             + "--voter or --witness"
