@@ -133,15 +133,18 @@ extension StatusProblemName {
                 title: "A member has stopped storing entries",
                 meaning: "The member answers the primary's heartbeats, but has stored no entry for five seconds. New "
                     + "messages have one copy fewer, and a pair without a witness can't commit them.",
-                remedy: "Run `tandem status` to see whether the member's disk is stalled or full. Otherwise check the "
-                    + "bandwidth of its link. The member catches up automatically."
+                remedy: "If `detail` has an HTTP status, check any proxy between the nodes. Otherwise run "
+                    + "`tandem status` to see whether the member's disk is stalled or full, and check the bandwidth "
+                    + "of its link. The member catches up automatically."
             )
         case .noFaultTolerance:
             ProblemPage(
                 title: "The cluster can't survive a failure",
                 meaning: "The cluster has two voters and no witness, for example after the third was removed. A write "
-                    + "needs both voters, so writes stop if either fails or restarts.",
-                remedy: "Start a third voter with `--join`, or a witness with `--join` and `--witness`."
+                    + "needs both voters, so writes stop if either fails or restarts. Or the cluster has one member, "
+                    + "although `--voter` lists more, for example because the node was first started without the list.",
+                remedy: "Start another voter with `--join`, which keeps the cluster's messages. Two voters can "
+                    + "instead get a witness, with `--join` and `--witness`."
             )
         case .oldSecretInUse:
             ProblemPage(

@@ -42,11 +42,11 @@ extension BootstrapBlocker {
         case .joinFailures(let failures): failures.map(\.detail).joined(separator: " ")
         case .clusterExists(let peer, let cluster):
             "\(peer.id) already belongs to cluster \(cluster), but this node's data directory is new. If "
-                + "this node's data is elsewhere, correct --data. If the data is lost, replace --voter and --witness "
-                + "with --join \(peer.url) --rejoin to rejoin as a new member (only the witness keeps --witness). Do "
-                + "the same if \(peer.id) was restored from a backup. Otherwise, if you are "
-                + "creating a new cluster, \(peer.id) was first started without the member list: stop it, delete "
-                + "its data directory, including any messages, and restart it with the list."
+                + "\(peer.id) was first started without the member list, or was restored from a backup, restart this "
+                + "node with --join \(peer.url) instead of the list. That keeps the messages of \(peer.id). If this "
+                + "node was already a member and its data is elsewhere, correct --data. If that data is lost, replace "
+                + "--voter and --witness with --join \(peer.url) --rejoin to rejoin as a new member. With --join, only "
+                + "the witness keeps --witness."
         }
     }
 }

@@ -219,7 +219,7 @@ final class ReplicaLoop {
 
     private func publish() {
         let contact = leaderContact?.sinceBoot
-        var status = core.report(leaderContact: contact)
+        var status = core.report(leaderContact: contact, refusals: shell.appendRefusals)
         status.turns = turns
         status.longestTurn = monitor.longest
         status.slowTurnCount = monitor.slowCount

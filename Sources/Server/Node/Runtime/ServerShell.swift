@@ -31,6 +31,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     var throttle: WriteThrottle { node.throttle }
     var inbox: Inbox<ThreadInput> { node.inbox }
     var logger: Logger { node.logger }
+    var appendRefusals: [NodeID: AppendRefusal] { transport.appendRefusals }
 
     func start() {
         writer.start(in: node.directory, monitor: node.published.disk)

@@ -73,6 +73,9 @@ final class PublishedStatus: Sendable {
         var status = status
         status.copiesMin = copiesMin
         status.warnAgainstPromotionIfIncomplete()
+        for index in status.memberNotices.indices {
+            status.memberNotices[index].detail = credentials.showingScheme(in: status.memberNotices[index].detail)
+        }
         alter { state in
             state.healthHeader = status.verdictForPeers?.fieldValue
             state.primarySince = status.role == .leader ? state.primarySince ?? Clocks.monotonic() : nil

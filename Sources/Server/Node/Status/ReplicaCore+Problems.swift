@@ -6,7 +6,7 @@ import TandemStorage
 
 // The problems reported in `/status`.
 extension ReplicaCore {
-    func problems(_ status: RaftStatus) -> [ReplicaStatus.Problem] {
+    func problems(_ status: RaftStatus, refusals: [NodeID: AppendRefusal]) -> [ReplicaStatus.Problem] {
         if let teller = status.removedBy {
             let detail = "This node was removed from the cluster while it was unreachable, according to \(teller)."
             return [.init(name: .notAMember, detail: detail + Self.wayBack)]
@@ -31,7 +31,8 @@ extension ReplicaCore {
             found.append(.init(name: .historyDiffers, detail: hasStopped(peer.id), member: peer.id))
         }
         if status.leader == nil { found.append(.init(name: .noPrimary, detail: noPrimary)) }
-        let own = [spaceProblem(as: status.role), slowDiskProblem, health.problem, clockProblem, blockedProblem]
+        let blocked = blockedProblem(refusals: refusals)
+        let own = [spaceProblem(as: status.role), slowDiskProblem, health.problem, clockProblem, blocked]
         found += own.compactMap { $0 }
         for peer in status.peers where peer.isOut {
             found.append(.init(name: .degraded, detail: degraded(without: peer), member: peer.id))
@@ -41,13 +42,18 @@ extension ReplicaCore {
         for peer in status.peers where !peer.isAvailable {
             found.append(.init(name: .memberUnreachable, detail: unreachable(peer.id), member: peer.id))
         }
-        return found + status.peers.compactMap(stallProblem) + status.peers.compactMap(missingSpaceProblem)
+        found += status.peers.compactMap { stallProblem(of: $0, lastRefusal: refusals[$0.id]) }
+        return found + status.peers.compactMap(missingSpaceProblem)
     }
 
-    private func stallProblem(of peer: RaftStatus.Peer) -> ReplicaStatus.Problem? {
+    private func stallProblem(of peer: RaftStatus.Peer, lastRefusal: AppendRefusal?) -> ReplicaStatus.Problem? {
         guard let stall = peer.stall else { return nil }
-        let detail = "Node \(peer.id) responds, but has stored no entry for \(stall.components.seconds) s."
-        return .init(name: .memberStalled, detail: detail + " Check its disk and its link.", member: peer.id)
+        let detail = "Node \(peer.id) responds, but has stored no entry for \(stall.components.seconds) s. "
+        // A refusal from before the stall is not its cause.
+        let refusal = lastRefusal.flatMap { context.now.since($0.time) <= stall ? $0 : nil }
+        let usual = "Check its disk and its link."
+        let advice = refusal?.advice(about: peer.id, otherwise: usual) ?? usual
+        return .init(name: .memberStalled, detail: detail + advice, member: peer.id)
     }
 
     private var slowDiskProblem: ReplicaStatus.Problem? {
@@ -58,13 +64,17 @@ extension ReplicaCore {
     }
 
     /// A backup sends no entries, so it can't tell when its links work again. It reports them long enough for an alert.
-    private var blockedProblem: ReplicaStatus.Problem? {
+    private func blockedProblem(refusals: [NodeID: AppendRefusal]) -> ReplicaStatus.Problem? {
         guard let time = context.node.lastBlocked, context.now.since(time) < .seconds(900), !context.node.isLeaderReady
         else { return nil }
         let detail =
             "Node \(context.identity.id) stepped down as primary, because the other members received its heartbeats "
-            + "but stored none of its entries. Check the MTU and the firewalls of its network."
-        return .init(name: .replicationBlocked, detail: detail)
+            + "but stored none of its entries. "
+        let recent = refusals.filter { time.since($0.value.time) <= context.settings.raft.stallTimeout }
+        let first = recent.min { $0.key < $1.key }
+        let usual = "Check the MTU and the firewalls of its network."
+        let advice = first.map { $0.value.advice(about: $0.key, otherwise: usual) } ?? usual
+        return .init(name: .replicationBlocked, detail: detail + advice)
     }
 
     /// Reports a round trip of half the election timeout or more, at which one late reply can cause an election.
@@ -92,6 +102,20 @@ extension ReplicaCore {
         default: return nil
         }
         return .init(name: .learnerWaiting, detail: "\(peer.id) remains a learner until \(reason)", member: peer.id)
+    }
+
+    /// Set if the operator listed other members, but this node is the only one, as after a first start without a list.
+    var soleMemberNotice: ReplicaStatus.Problem? {
+        let own = context.identity
+        guard context.node.membership.members.map(\.identity) == [own] else { return nil }
+        let others = context.settings.flagged.keys.filter { $0 != own.id }.sorted()
+        guard !others.isEmpty else { return nil }
+        let names = others.map(\.rawValue).joined(separator: " and ")
+        let detail =
+            "Node \(own.id) is the only member of its cluster, so messages have one copy. The member list can't add "
+            + "\(names) to an existing cluster. To add a node and keep the messages, start it with --join "
+            + "\(context.settings.url) instead of the list. To stay a single node, restart \(own.id) without the list."
+        return .init(name: .noFaultTolerance, detail: detail)
     }
 
     var formatReport: FormatReport {
@@ -126,7 +150,8 @@ extension ReplicaCore {
         let voters = context.node.membership.voters
         let silent = voters.compactMap { voter in whyUnreachable(voter.id).map { "\(voter.id) at \($0)" } }
         let reasons = silent.isEmpty ? "" : " No response from " + silent.joined(separator: "; ") + "."
-        let detail = "No primary is known, so writes wait.\(reasons) \(staleBackupAdvice ?? quorumAdvice)"
+        let advice = staleBackupAdvice ?? pairAdvice ?? quorumAdvice
+        let detail = "No primary is known, so writes wait.\(reasons) \(advice)"
         guard context.isWitness else { return detail }
         return detail + " If a node has since been promoted, this witness is no longer a member: stop it, empty its "
             + "data directory, and start it with --join and --witness."
@@ -143,6 +168,20 @@ extension ReplicaCore {
         else { return nil }
         return "Unless it is elected within seconds, \(backup) lacks the latest messages: start \(missing), or make it "
             + "reachable. If \(missing) is permanently lost, run tandem promote on \(backup), which loses them."
+    }
+
+    /// The advice for a voter of a pair without a witness, which has every acknowledged message.
+    private var pairAdvice: String? {
+        let (own, voters) = (context.identity.id, context.node.membership.voters)
+        let isPair = voters.count == 2 && voters.allSatisfy { $0.kind == .voter }
+        // Ask the rule that `tandem promote` applies, so that the advice never promises more than the command.
+        var promotion = Promotion(epoch: context.node.epoch.number, id: 0, acceptsLoss: false)
+        promotion.lacksCarries = applier.lacksCarries
+        let isLossless = context.node.mayLackAfter(promotion) == nil
+        guard isPair, isLossless, let other = voters.first(where: { $0.id != own })?.id else { return nil }
+        return "Start \(other), or make it reachable. An election requires both voters. If their addresses changed, "
+            + "restart this node with --voter ID=URL for each. If \(other) is permanently lost, run tandem promote "
+            + "--url \(context.settings.url). That loses no acknowledged message, unless \(other) was promoted earlier."
     }
 
     private var quorumAdvice: String {

@@ -12,6 +12,8 @@ struct StatusOutline: Equatable {
     var membershipIndex: LogIndex
     var areMembersSettled: Bool
     var availablePeers: Int
+    /// Counted only without a primary, when a refused read names them.
+    var goneMembers: Int
     var isDegraded: Bool
     var hasSpace: Bool
 }
@@ -19,7 +21,7 @@ struct StatusOutline: Equatable {
 // Builds the status that operators and monitoring see.
 extension ReplicaCore {
     /// - Parameter leaderContact: when this node last heard from a leader, by `Clocks.sinceBoot`.
-    func report(leaderContact: Instant?) -> ReplicaStatus {
+    func report(leaderContact: Instant?, refusals: [NodeID: AppendRefusal] = [:]) -> ReplicaStatus {
         let status = context.node.status
         var published = ReplicaStatus(
             nodeID: context.identity.id,
@@ -62,8 +64,9 @@ extension ReplicaCore {
             && !context.isWitness
         published.historyDiffers = status.historyDifference != nil
         updateProgress(in: &published, status)
-        published.problems = problems(status) + published.retentionProblems
+        published.problems = problems(status, refusals: refusals) + published.retentionProblems
         published.memberNotices = published.members.compactMap(distanceNotice) + status.peers.compactMap(learnerNotice)
+        if let soleMemberNotice { published.memberNotices.append(soleMemberNotice) }
         published.formatNotice = formatReport.holdNotice
         return published
     }
@@ -115,12 +118,14 @@ extension ReplicaCore {
     }
 
     func outline(_ status: RaftStatus) -> StatusOutline {
-        StatusOutline(
+        let watched = status.leader == nil ? context.node.membership.members : []
+        return StatusOutline(
             leader: status.leader,
             term: status.term,
             membershipIndex: status.membershipIndex,
             areMembersSettled: status.membershipIndex <= status.commit,
             availablePeers: status.peers.count { $0.isAvailable },
+            goneMembers: watched.count { peers.reachability.isGone($0.id, now: context.now) },
             isDegraded: status.isDegraded,
             hasSpace: disk.hasSpaceForClients
         )

@@ -167,7 +167,7 @@ package struct ReplicaStatus: Sendable {
     /// the node serves nothing.
     package var historyDiffers = false
     package var problems: [Problem] = []
-    /// The notices about members that are too far away, or that wait to become voters.
+    /// The notices about members that are too far away, that wait to become voters, or that are only listed.
     package var memberNotices: [Problem] = []
     package var formatNotice: Problem?
     /// The notices that come from the consumer state and from tokens.

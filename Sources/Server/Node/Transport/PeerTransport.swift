@@ -1,5 +1,6 @@
 import Dispatch
 import HTTPTypes
+import Synchronization
 import TandemAPI
 import TandemFormat
 import TandemHTTPClient
@@ -13,6 +14,7 @@ final class PeerTransport: Sendable {
     private let node: NodeRuntime
     private let cluster: ClusterID
     private let mediaType = CompactMediaType()
+    private let refusals = Mutex<[NodeID: AppendRefusal]>([:])
 
     /// The timeout for an append. It is very long because the stall timeout catches failures, and slow links need time.
     private static let appendTimeout = Duration.seconds(3600)
@@ -31,6 +33,9 @@ final class PeerTransport: Sendable {
         self.node = node
         self.cluster = cluster
     }
+
+    /// The latest refusal of each peer, however old.
+    var appendRefusals: [NodeID: AppendRefusal] { refusals.withLock { $0 } }
 
     private var ownBoots: EncodedBoots { node.replyEncoder.ownBoots }
 
@@ -77,6 +82,10 @@ final class PeerTransport: Sendable {
                 }
             case .success(let response):
                 mediaType.record(nil, from: message.receiver.incarnation)
+                if !isControl {
+                    let refusal = AppendRefusal(status: response.status, time: Clocks.monotonic())
+                    refusals.withLock { $0[message.receiver.id] = refusal }
+                }
                 // Resolve the name again, because its address may belong to another node now.
                 if response.status == .conflict { address.doubt() }
                 let text = String(decoding: response.body.prefix(300), as: UTF8.self)

@@ -29,7 +29,7 @@ struct BackupHandler: RouteHandler {
                 let detail = "This node is serving another backup. Retry later, or use another node."
                 exchange.refuse(Problem(.backupInProgress, detail, headers: [.retryAfter: "1"]))
             case .notAccepted(let reason):
-                exchange.refuse(Problem(reason.shown(to: exchange.request), knowing: replica.status.problems))
+                exchange.refuse(Problem(reason.shown(to: exchange.request), knowing: replica.status))
             case .failed(let failure): node.refuse(exchange, failure)
             }
         }

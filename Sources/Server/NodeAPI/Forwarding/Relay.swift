@@ -50,7 +50,7 @@ struct Relay: Sendable {
         case .noPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll,
             .forming,
             .removed, .repairing, .overwritten, .stopping:
-            pending.refuse(Problem(reason, knowing: replica.status.problems))
+            pending.refuse(Problem(reason, knowing: replica.status))
         }
     }
 

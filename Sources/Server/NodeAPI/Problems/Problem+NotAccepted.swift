@@ -19,14 +19,16 @@ extension NotAccepted {
 
 extension Problem {
     /// The problem for a request that the cluster did not accept. Uses the detail from `/status` if it has the cause.
-    init(_ reason: NotAccepted, knowing problems: [ReplicaStatus.Problem]) {
+    init(_ reason: NotAccepted, knowing status: ReplicaStatus) {
         self.init(reason)
+        let problems = status.problems
         switch reason {
         // Use the first problem. A node that can't take part in the cluster reports only the reasons for that.
         case .forming, .removed, .repairing: if let cause = problems.first { detail = cause.detail }
         case .noPrimary: if let cause = problems.first(where: { $0.name == .noPrimary }) { detail = cause.detail }
-        case .notPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll,
-            .overwritten, .stopping:
+        case .noQuorum: if let cause = status.missingMajority { detail = cause }
+        case .notPrimary, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll, .overwritten,
+            .stopping:
             break
         }
     }
@@ -73,6 +75,16 @@ extension Problem {
         case .stopping:
             self.init(.stopping, "The node is shutting down.")
         }
+    }
+}
+
+extension ReplicaStatus {
+    /// Names the voters that this node can't reach; nil if it knows of none.
+    fileprivate var missingMajority: String? {
+        let missing = members.filter { $0.kind != .learner && $0.reachable == false }
+        guard !missing.isEmpty else { return nil }
+        let names = missing.map { "node \($0.id)" }.joined(separator: " or ")
+        return "Node \(nodeID) can't reach \(names), so it has no majority of the voters. Retry, or check /status."
     }
 }
 

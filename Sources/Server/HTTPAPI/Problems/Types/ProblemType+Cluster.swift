@@ -27,8 +27,9 @@ extension ProblemType {
         "The node is not a member",
         means: "The node was removed, or it has a new data directory while its peers already form a cluster. A node "
             + "that has lost its log and votes can't safely resume its membership.",
-        remedy: "Nothing was stored. Retry on another node. Operators: stop a removed node. If the data directory was "
-            + "lost, remount the original, or start with an empty one and `--join URL --rejoin`."
+        remedy: "Nothing was stored. Retry on another node. Operators: stop a removed node. To add a new node, start "
+            + "it with `--join URL` instead of the member list. If a member's data directory was lost, remount the "
+            + "original, or start with an empty one and `--join URL --rejoin`."
     )
 
     package static let noQuorum = ProblemType(
