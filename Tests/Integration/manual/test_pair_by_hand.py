@@ -224,7 +224,10 @@ def test_proxy_between_nodes_refuses_a_large_message(sandbox: Sandbox, names: st
         proxy.limit = math.inf
     for content in (large, "later"):
         store(primary, content)
-    assert all(node.contents("bob") == ["small", large, "later"] for node in nodes)
+    for node in nodes:
+        # The catch-up of a third node can outlast the short timeout of a read.
+        wait_until("the catch-up", lambda node=node: node.request("GET", "/messages?limit=1").ok)
+        assert node.contents("bob") == ["small", large, "later"]
 
 
 def test_host_name_as_the_listen_address_is_refused_before_a_secret_is_required(sandbox: Sandbox) -> None:
