@@ -213,17 +213,21 @@ def test_proxy_between_nodes_refuses_a_large_message(sandbox: Sandbox, names: st
     nodes = [Node(sandbox, TANDEM, proxy.upstream, f"--id={name}", *flags) for name, proxy in proxies.items()]
     wait_until_ready(*nodes)
     store(nodes[0], "small")
-    primary = find_primary(nodes)
     large = "x" * MIB
-    assert post(primary, large).status_code == 504
-    advice = wait_until("the problem", lambda: finding(primary, problem))
+
+    def advice_after_a_write() -> str:
+        # An election on a busy machine can discard the write before it has stalled for long enough.
+        assert not post(find_primary(nodes), large).ok
+        return " ".join(finding(node, problem) for node in nodes).strip()
+
+    advice = wait_until("the problem", advice_after_a_write)
     assert "HTTP status 413" in advice and "client_max_body_size 0" in advice
     assert "disk" not in advice
 
     for proxy in proxies.values():
         proxy.limit = math.inf
     for content in (large, "later"):
-        store(primary, content)
+        store(nodes[0], content)
     for node in nodes:
         # The catch-up of a third node can outlast the short timeout of a read.
         wait_until("the catch-up", lambda node=node: node.request("GET", "/messages?limit=1").ok)
