@@ -116,6 +116,7 @@ def test_backup_joins_a_node_that_first_ran_alone(sandbox: Sandbox) -> None:
     join = f"--join http://localhost:{ports['a']}"
     for advice in (notice, problem):
         assert advice.partition(join)[2].startswith(" instead of the list"), advice
+        assert "witness keeps --witness" in advice, advice
     assert "delete" not in problem
     assert "start it with --join" in a.log.read_text()
 

@@ -206,8 +206,8 @@ final class ClusterBootstrap {
         let members = current.members.map { "\($0.kind.name) \($0.id)=\($0.url)" }.joined(separator: " ")
         let text = "the configured members differ from the cluster's membership, which takes precedence"
         let listsNonMember = listed.contains { current[$0.id] == nil }
-        let remedy = listsNonMember ? "; to add a node, start it with --join instead of the list" : ""
-        node.shell.log(.warning, text + remedy, ["cluster": members])
+        let remedy = "; to add a node, start it with --join instead of the list; only a witness keeps --witness"
+        node.shell.log(.warning, listsNonMember ? text + remedy : text, ["cluster": members])
     }
 }
 

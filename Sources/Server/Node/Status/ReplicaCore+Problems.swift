@@ -114,7 +114,8 @@ extension ReplicaCore {
         let detail =
             "Node \(own.id) is the only member of its cluster, so messages have one copy. The member list can't add "
             + "\(names) to an existing cluster. To add a node and keep the messages, start it with --join "
-            + "\(context.settings.url) instead of the list. To stay a single node, restart \(own.id) without the list."
+            + "\(context.settings.url) instead of the list. Only a witness keeps --witness. Then, or to stay a single "
+            + "node, restart \(own.id) without the list."
         return .init(name: .noFaultTolerance, detail: detail)
     }
 

@@ -28,8 +28,8 @@ extension ProblemType {
         means: "The node was removed, or it has a new data directory while its peers already form a cluster. A node "
             + "that has lost its log and votes can't safely resume its membership.",
         remedy: "Nothing was stored. Retry on another node. Operators: stop a removed node. To add a new node, start "
-            + "it with `--join URL` instead of the member list. If a member's data directory was lost, remount the "
-            + "original, or start with an empty one and `--join URL --rejoin`."
+            + "it with `--join URL` instead of the member list. Only a witness keeps `--witness`. If a member's data "
+            + "directory was lost, remount the original, or start with an empty one and `--join URL --rejoin`."
     )
 
     package static let noQuorum = ProblemType(
