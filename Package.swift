@@ -224,19 +224,23 @@ let package = Package(
         .systemLibrary(name: "CTandemZlib", path: "Sources/System/CZlib", providers: [.apt(["zlib1g-dev"])]),
 
         tests("Tests/Unit/RaftTests", ["TandemFormat", "TandemRaft"]),
-        tests("Tests/Unit/MessagingTests", ["Messaging", "TandemBroker", "TandemCoding"]),
+        tests("Tests/Unit/MessagingTests", ["Messaging", "TandemCoding"]),
+        tests("Tests/Unit/BrokerTests", ["Messaging", "TandemBroker", "TandemCoding"]),
         tests(
             "Tests/Unit/ConsumersTests",
-            ["TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron", "TandemFormat", "TandemRaft"]
+            [
+                "ConsumerTestSupport", "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron",
+                "TandemFormat", "TandemRaft",
+            ]
         ),
         tests("Tests/Unit/MessageQueriesTests", ["TandemBroker", "TandemMessageQueries"]),
         tests("Tests/Unit/SecurityTests", ["TandemBroker", "TandemSecurity"]),
         tests(
             "Tests/Unit/ReplicaTests",
             [
-                "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron", "TandemFormat", "TandemNode",
-                "TandemRaft", "TandemReplica", "TandemRetention", "TandemSimulatedDisk", "TandemStateMachine",
-                "TandemStorage",
+                "ConsumerTestSupport", "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron",
+                "TandemFormat", "TandemNode", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSimulatedDisk",
+                "TandemStateMachine", "TandemStorage",
             ]
         ),
         tests("Tests/Unit/StorageTests", ["TandemFormat", "TandemRaft", "TandemSimulatedDisk", "TandemStorage"]),
@@ -361,6 +365,7 @@ let package = Package(
                 "TandemReplica", "TandemRetention", httpTypes, logging,
             ]
         ),
+        testSupport("Tests/Support/ConsumerTestSupport", ["TandemBroker", "TandemConsumers"]),
         testSupport("Tests/Support/OpenAPITestSupport", ["TandemYAML", httpTypes]),
         testSupport("Tests/Support/ProcessTestSupport", ["TandemTesting"]),
     ]

@@ -1,7 +1,6 @@
 import XCTest
 
 @testable import Messaging
-@testable import TandemBroker
 
 final class DraftTests: XCTestCase {
     func testValidDraftHasNoViolation() {

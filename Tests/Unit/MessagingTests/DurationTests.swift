@@ -1,4 +1,4 @@
-import TandemBroker
+import Messaging
 import XCTest
 
 final class DurationTests: XCTestCase {

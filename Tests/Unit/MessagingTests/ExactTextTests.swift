@@ -1,7 +1,6 @@
 import XCTest
 
 @testable import Messaging
-@testable import TandemBroker
 
 final class ExactTextTests: XCTestCase {
     private let (composed, decomposed) = ("Zo\u{EB}", "Zoe\u{308}")

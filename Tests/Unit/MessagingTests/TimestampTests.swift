@@ -2,7 +2,6 @@ import TandemCoding
 import XCTest
 
 @testable import Messaging
-@testable import TandemBroker
 
 final class TimestampTests: XCTestCase {
     func testKnownTimesRoundTrip() {

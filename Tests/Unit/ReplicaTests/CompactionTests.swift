@@ -1,3 +1,4 @@
+import ConsumerTestSupport
 import TandemBroker
 import TandemConsumers
 import TandemFormat
