@@ -279,6 +279,7 @@ class BadInputTests: APITestCase {
             ("/messages/1?limit=1", "unknown-parameter", "limit", "consistency"),
             ("/version?pretty", "unknown-parameter", "pretty", "accepts no parameters"),
             ("/readyz?exclude=luck", "invalid-parameter", "exclude", "caught-up"),
+            ("/status?access_token=x", "unknown-parameter", "access_token", "accepts pretty"),
             ("/version?x=1", "unknown-parameter", "x", "accepts no parameters"),
         ]
         for row in rows {

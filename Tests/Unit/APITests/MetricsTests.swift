@@ -30,7 +30,7 @@ final class MetricsTests: APITestCase {
         _ = try await ask(.post, "/messages", Self.json, "{")
         _ = try await ask(.get, "/messages/1")
         _ = try await ask(.get, "/messages/99")
-        _ = try await ask(.get, "/status?nonsense=1")
+        _ = try await ask(.get, "/status?pretty&pretty")
         let samples = try await samples()
         func count(_ method: String, _ path: String, _ status: Int) -> Double? {
             samples["tandem_http_requests_total{method=\"\(method)\",path=\"\(path)\",status=\"\(status)\"}"]

@@ -1,4 +1,6 @@
-/// The query parameters of one request, all of which its route supports.
+import TandemHTTPServer
+
+/// The query parameters of one request, all of which its route supports or ignores.
 package struct Query: Sendable {
     private let parameters: [(name: String, value: String)]
 
@@ -7,6 +9,8 @@ package struct Query: Sendable {
         // Providers and their users add parameters to a hook's URL. No signature covers them, so they mean nothing.
         let parameters = route.requirement == .signature ? [] : parameters
         for (name, _) in parameters where !route.parameters.contains(name) {
+            // The token has already been used, so ignoring it here would let more routes accept a token in the URL.
+            if route.ignoresUnknownParameters, name != Request.tokenParameter { continue }
             if route.laterParameters.contains(name) {
                 throw Problem(
                     .notSupportedYet,
@@ -27,6 +31,9 @@ package struct Query: Sendable {
     }
 
     var isEmpty: Bool { parameters.isEmpty }
+
+    /// The names of all parameters, in the order of the URL.
+    var names: [String] { parameters.map(\.name) }
 
     /// Every value of a parameter that may be repeated.
     package func all(_ name: String) -> [String] { parameters.compactMap { $0.name == name ? $0.value : nil } }

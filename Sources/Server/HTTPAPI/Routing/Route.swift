@@ -21,6 +21,8 @@ package final class Route: Sendable {
     let laterParameters: [String]
     /// Query parameters that make the request a long poll or a stream.
     let lastingParameters: [String]
+    /// Whether it tolerates other parameters, such as the cache buster of a monitor.
+    let ignoresUnknownParameters: Bool
     let requirement: Requirement
     let audience: Audience
     /// Whether the audit log has a line for every call, and not only for denials.
@@ -33,6 +35,7 @@ package final class Route: Sendable {
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
 
+    private static let monitoredPaths: Set<String> = ["/status", "/livez", "/readyz"]
     private static let settlingPaths = Set(["ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" })
     /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
     private static let routineWrites = settlingPaths.union(Routes.sendPaths).union([
@@ -54,6 +57,7 @@ package final class Route: Sendable {
         self.parameters = parameters
         self.laterParameters = laterParameters
         self.lastingParameters = lastingParameters
+        ignoresUnknownParameters = Self.monitoredPaths.contains(path)
         self.requirement = requirement
         audience = requirement == .peer ? .peers : .clients
         let isRoutine = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)

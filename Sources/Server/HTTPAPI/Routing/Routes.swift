@@ -50,9 +50,9 @@ package enum Routes {
     package static func common(health: HealthHandler, version: String) -> [Route] {
         let documents = DocumentHandler(version: version)
         return [
-            Route(.get, "/livez", needs: .nothing, query: ["verbose", "exclude"], health.live),
-            Route(.get, "/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
-            Route(.options, "/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
+            Route(.get, "/livez", needs: .nothing, query: HealthHandler.parameters, health.live),
+            Route(.get, "/readyz", needs: .nothing, query: HealthHandler.parameters, health.ready),
+            Route(.options, "/readyz", needs: .nothing, query: HealthHandler.parameters, health.ready),
             Route(.get, "/version", needs: .nothing, documents.version),
             Route(.get, "/openapi.yaml", needs: .nothing, documents.openAPI),
             Route(.get, "/problems/{name}", needs: .nothing, documents.problem),

@@ -1,8 +1,11 @@
 import HTTPTypes
+import TandemCoding
 import TandemHTTPServer
 
 /// `/livez` and `/readyz`, in the text form that Kubernetes uses.
 package struct HealthHandler: Sendable {
+    static let parameters = ["verbose", "exclude"]
+
     let lifecycle: Lifecycle
     /// The conditions for readiness, other than that the process is not shutting down.
     let checks: @Sendable () -> [Check]
@@ -55,6 +58,8 @@ package struct HealthHandler: Sendable {
                 if excluded.contains(check.name) { return "[+]\(check.name) excluded: ok" }
                 return check.failure.map { "[-]\(check.name) failed: \($0)" } ?? "[+]\(check.name) ok"
             }
+            let ignored = call.query.names.filter { !Self.parameters.contains($0) }
+            lines += ignored.map { "ignored the unknown parameter \($0.excerpt)" }
         }
         call.exchange.respond(.text(lines.joined(separator: "\n") + "\n", status: passes ? .ok : .serviceUnavailable))
     }

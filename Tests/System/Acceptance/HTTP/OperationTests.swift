@@ -11,6 +11,20 @@ class OperationTests: AcceptanceTestCase {
         }
     }
 
+    func testMonitorsMayAddACacheBuster() async throws {
+        for path in ["/status", "/livez", "/readyz"] {
+            let reply = try await node.get(path + "?_=1&1700000000")
+            XCTAssertEqual(reply.status, 200, reply.text)
+            XCTAssertFalse(reply.text.contains("ignored"), reply.text)
+        }
+        for path in ["/livez", "/readyz"] {
+            let verbose = try await node.get(path + "?verbose&exlude=leader")
+            XCTAssertTrue(verbose.text.hasSuffix(" ok\nignored the unknown parameter exlude\n"), verbose.text)
+            let refused = try await node.get(path + "?_=1&exclude=luck")
+            XCTAssertEqual(refused.status, 400, refused.text)
+        }
+    }
+
     func testVersionReturnsNameAndVersion() async throws {
         let version = try await node.get("/version").object()
         XCTAssertEqual(version["name"] as? String, "tandem")
