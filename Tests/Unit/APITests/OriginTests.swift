@@ -65,6 +65,14 @@ final class OriginTests: APITestCase {
         XCTAssertEqual(allowed.status, 201)
     }
 
+    func testRefusalOfAHiddenOriginNamesTheReferrerPolicy() async throws {
+        configuration.corsOrigins = [Self.page]
+        let headers: HTTPFields = [Self.origin: "null", .contentType: MediaType.form]
+        let reply = try await ask(.post, "/messages", headers, "sender=a&recipient=b&content=c")
+        try assertProblem(reply, 403, "foreign-page", outcome: "not-accepted")
+        XCTAssertTrue(reply.text.contains("referrer policy") && !reply.text.contains("--cors-origin"), reply.text)
+    }
+
     func testNoOriginIsAllowedByDefault() async throws {
         let question: HTTPFields = [Self.origin: Self.page, .accessControlRequestMethod: "POST"]
         let plain: HTTPFields = [Self.origin: Self.page]

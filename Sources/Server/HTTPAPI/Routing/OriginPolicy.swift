@@ -86,11 +86,17 @@ package struct OriginPolicy: Sendable {
         let host = request.targetAuthority ?? request.header(.hostField)
         let isOwn = host != nil && HostPolicy.authority(ofURL: origin)?.lowercased() == host?.lowercased()
         guard isOwn || allowsAll || allowed.contains(origin.lowercased()) else {
-            throw Problem(
-                .foreignPage,
-                "The request's Origin, \(origin), does not match its Host, \(host ?? "which is missing"). "
-                    + "Allow the origin with --cors-origin, or configure the proxy to preserve Host and its port."
-            )
+            throw Problem(.foreignPage, Self.explanation(ofRefused: origin, host: host))
         }
+    }
+
+    private static func explanation(ofRefused origin: String, host: String?) -> String {
+        if origin == "null" {
+            return "The browser hid the page's origin, and sent Origin: null. Set the page's referrer policy to "
+                + "strict-origin instead of no-referrer or same-origin. An HTTPS page must also send to an HTTPS URL. "
+                + "Local files and sandboxed frames have no origin, so serve the page from a web server."
+        }
+        return "The request's Origin, \(origin), does not match its Host, \(host ?? "which is missing"). "
+            + "Allow the origin with --cors-origin, or configure the proxy to preserve Host and its port."
     }
 }
