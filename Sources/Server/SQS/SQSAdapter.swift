@@ -49,7 +49,8 @@ package final class SQSAdapter: ConsumerAdapter {
         headers[.authorization] = try authorization(of: request, now: now)
         headers[.adapterTrace] = request.header(.amzTrace).flatMap { $0.utf8.count <= Self.traceBytesMax ? $0 : nil }
         // Derive the idempotency key from the invocation id, which an SDK keeps when it retries a call.
-        if operation.hasPrefix("SendMessage"), let invocation = request.header(.invocationID) {
+        let invocation = request.header(.invocationID) ?? request.header(.phpInvocationID)
+        if operation.hasPrefix("SendMessage"), let invocation {
             headers[.idempotencyKey] =
                 "sqs:" + Crypto.hex(Crypto.sha256(Array(invocation.utf8) + request.body).prefix(16))
         }
@@ -165,6 +166,8 @@ extension HTTPField.Name {
     static let amzDate = name("X-Amz-Date")
     static let amzTrace = name("X-Amzn-Trace-Id")
     static let invocationID = name("amz-sdk-invocation-id")
+    /// The PHP SDK's spelling of `invocationID`.
+    static let phpInvocationID = name("aws-sdk-invocation-id")
     static let queryError = name("x-amzn-query-error")
     static let requestID = name("x-amzn-RequestId")
 }

@@ -5,10 +5,15 @@ import XCTest
 
 /// The main path of the SQS protocol. The phase `sqs` tests it thoroughly with real clients.
 extension ConsumerRouteTests {
-    private func sqs(_ action: String, _ members: String, status: Int = 200) async throws -> JSONValue {
+    private func sqs(
+        _ action: String,
+        _ members: String,
+        status: Int = 200,
+        invocationHeader: String = "amz-sdk-invocation-id"
+    ) async throws -> JSONValue {
         var headers = HTTPFields()
         headers[try XCTUnwrap(.init("X-Amz-Target"))] = "AmazonSQS.\(action)"
-        headers[try XCTUnwrap(.init("amz-sdk-invocation-id"))] = party
+        headers[try XCTUnwrap(.init(invocationHeader))] = party
         let request = HTTPClientRequest(
             method: .post,
             url: last.url,
@@ -39,6 +44,17 @@ extension ConsumerRouteTests {
         _ = try await sqs("DeleteQueue", queue)
         let error = try await sqs("SendMessage", queue + #","MessageBody":"late""#, status: 400)
         XCTAssertEqual("\(error.__type)", "com.amazonaws.sqs#QueueDoesNotExist")
+    }
+
+    func testSQSRetryOfThePHPSDKIsStoredOnce() async throws {
+        let url = try await sqs("CreateQueue", #""QueueName":"\#(party)""#).QueueUrl
+        let queue = #""QueueUrl":"\#(url)""#
+        for _ in 1...2 {
+            _ = try await sqs("SendMessage", queue + #","MessageBody":"a""#, invocationHeader: "aws-sdk-invocation-id")
+        }
+        let messages = try await sqs("ReceiveMessage", queue + #","MaxNumberOfMessages":10"#).Messages
+        XCTAssertEqual("\(messages.items.map(\.Body))", "[a]")
+        _ = try await sqs("DeleteQueue", queue)
     }
 
     func testSQSWorkerCannotAcknowledgeACancelledJob() async throws {
