@@ -13,86 +13,18 @@ info:
     curl -i 'http://127.0.0.1:12345/messages?recipient=bob'
     ```
 
+    **Three routes cover most uses:** `POST /messages`, `GET /messages` and `GET /status`. Any node accepts any request.
+    The manual's page "HTTP API" (`docs/reference/http.md`) explains them, and the conventions of all routes.
+
     **A 201 means that the message is on disk** on the number of nodes in the `Durability` header.
 
-    **Any node accepts any request.** A backup or learner serves reads itself; for a linearizable read, it first gets
-    the commit index from the primary. It forwards writes to the primary and adds a `Primary` header to the response.
-    With `--not-primary redirect` it returns 307 instead, and with `--not-primary reject`, 421. A witness stores no
-    messages, so it routes all reads like writes. A node that lags by thousands of messages does the same with
-    linearizable reads. `/promote`, `/status`, `/metrics`, `/usage`, `/livez`, `/readyz` and `/version` always apply to
-    the node that you call.
-
-    **During an election**, a node holds requests for up to `--hold` (default 2 s), then returns 503. It returns 503
-    immediately if too few nodes are reachable to elect a primary.
-
-    **Errors** use `application/problem+json` (RFC 9457). `type` links to an explanation on the same node. A failed
-    write has an `outcome`: `not-accepted` (it will never be stored, so a retry is safe) or `unknown`. **503 is always
-    `not-accepted`, and 504 is always `unknown`.**
-
-    **Retries.** A request with an `Idempotency-Key` is stored once, however often you retry it. Without a key, a retry
-    after a 504 can store a duplicate.
-
-    **Subscribing.** `GET /messages` lists stored messages. Add `wait=20s` for a long poll, `follow=true` for an NDJSON
-    stream, or `Accept: text/event-stream` for server-sent events (SSE).
-
-    **Gateways.** `tandem-gateway` serves sends, `GET /messages`, `GET /messages/{id}`, the documents and the
-    operation endpoints from NATS JetStream. It also lists, sets, shows and removes consumers, and serves their `lease`,
-    `ack`, `nack`, `release`, `extend` and `cancel`. Lists, streams and consumers need one `recipient`. Its `/status`
-    returns `GatewayStatus`. It rejects the following with 422 `not-on-this-engine`:
-
-    - all other operations, `copies`, `consumer`, `min_id`, `participant`, `recipientPrefix` and
-      `consistency=linearizable`;
-    - `group` and `priority`, and a batch whose recipients are in different partitions;
-    - batches and `deliver` before NATS 2.12, and `removeHandled` before NATS 2.10;
-    - `send` and `through` in an ack, and a `cancel` without `ids` or that skips the oldest open job;
-    - settings other than `recipient`, `lease`, `attempts`, `backoff`, `maxLeased`, `paused`, `deadTo`, `labels`,
-      `keep` and `removeHandled`.
-
-    On a gateway, the IDs of a batch are 256 apart, a failure of NATS or a gateway can cost an attempt, an expired lease
-    is not rejected, and `leased` and `maxLeased` include the messages that wait for a retry. Dead letters move to
-    `deadTo`, which is `NAME.dead` by default. A `PUT` without `attempts`, `deadTo` or `If-None-Match: *` retries forever.
-
-    **Authentication.** A node with `--secret` requires TLS and a token: a JWT in `Authorization: Bearer`, as the
-    password of `Basic`, or in the `access_token` parameter of `/messages`. Each operation names its scope; `admin`
-    includes all others. When a token expires or is revoked, its long polls get 401, and its streams end with the event
-    `unauthorized` or the line `{"unauthorized":{...}}`, which contain the problem.
-
-    **CORS.** A node accepts requests from web pages of its own origin and of the origins in `--cors-origin`.
-
-    **Hosts.** The `Host` header must be an IP address, `localhost`, the advertised host or a name given with `--host`.
-    Other names get 421, which prevents DNS rebinding.
-
-    **Methods.** Every GET endpoint supports HEAD. OPTIONS returns 204 with `Allow`; on `/readyz`, it does so only while
-    the node is ready. Unsupported methods return 405 with `Allow`, and unknown paths return 404.
-
-    **Unknown parameters and fields** are rejected with 400 and 422, because ignoring a misspelt filter would return the
-    wrong messages. A field that is `null` counts as absent, except where its description gives `null` a meaning,
-    as in `PATCH`.
-
-    **In a query string**, `+` means a space; write `%2B` for a plus sign.
-
-    **JSON bodies** have `Content-Type: application/json`. The default types of `curl -d` and `fetch` work too, except
-    from a web page of another origin.
-
-    **`Accept`** selects among the formats of `GET /messages`. If it matches none, the response has the default format.
+    **Errors** use `application/problem+json` (RFC 9457). `type` links to an explanation on the same node. After a 503,
+    nothing was stored. After a 504, the outcome is unknown, so retry with the same `Idempotency-Key`.
 
     **Schemas have one shape**, so that client generators can use them. Where the server accepts or returns several
-    shapes, the description names the others.
+    shapes, the description names the others. A later version can add fields, and values to each `x-extensible-enum`.
 
-    **Responses can grow.** A later version can add fields, and values to each `x-extensible-enum`. Clients must accept
-    both.
-
-    **Server limits.** The server can reject a request before routing it: 400 (invalid HTTP, or too many
-    parameters), 408 (not received within 30 s), 411 (a type but no length), 413 (body too large for any endpoint), 414 (URL over
-    8 KiB), 431 (more than 100 headers or 16 KiB), 501 (a `Transfer-Encoding` other than `chunked`), 503
-    `too-many-connections` or 505 (not HTTP/1.x). These errors use the same format and store nothing. Most close the
-    connection.
-
-    **HTML errors.** On a reused connection, libmicrohttpd rejects some malformed requests itself, with an HTML body,
-    and closes the connection: 400 for an invalid request line or a header without a colon, 414 for a URL over 32 KiB,
-    and 505 for another HTTP version. If several clients are sending requests at that moment, the same applies to 431
-    for headers over 32 KiB, and to 400 and 413 for invalid chunks. The first request on a connection never gets an HTML
-    error.
+    **`tandem-gateway`** serves only part of this API; see `docs/reference/gateway-behavior.md`.
 
 servers:
   - url: http://127.0.0.1:12345
@@ -2937,6 +2869,7 @@ paths:
         Scope: `status`.
 
         The node responds immediately from its local state, even without a primary and during startup or bootstrap.
+        Like `/livez` and `/readyz`, this route ignores unknown parameters, such as a cache buster.
 
         ```
         curl -s 'http://127.0.0.1:12345/status?pretty'

@@ -19,8 +19,8 @@ PARAMETER_TITLES = {"path": "Path parameters", "query": "Query parameters", "hea
 INTRODUCTION = f"""# API reference
 
 These pages are generated from [openapi.yaml](../openapi.yaml), which every node also serves at `/openapi.yaml`.
-[Conventions](api/{CONVENTIONS_PAGE}) has the rules that all routes share, and [Objects](api/{OBJECTS_PAGE}) the fields
-of their responses."""
+[HTTP API](http.md) has the rules that all routes share, [Conventions](api/{CONVENTIONS_PAGE}) their tokens and headers,
+and [Objects](api/{OBJECTS_PAGE}) the fields of their responses."""
 
 
 @dataclass

@@ -11,7 +11,7 @@ DOCS = Path(__file__).resolve().parents[1]
 SUBSTITUTES = {
     "index.md": ["[Quick start](../README.md)"],
     "contents.md": [],
-    "reference/api.md": ["[HTTP API](../openapi.yaml)"],
+    "reference/api.md": ["[API reference](../openapi.yaml)"],
 }
 
 

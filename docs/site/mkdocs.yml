@@ -62,8 +62,8 @@ nav:
           - operate/scaling.md
           - operate/gateway.md
   - API:
-      - reference/api.md
       - reference/http.md
+      - reference/api.md
       - reference/errors.md
   - Reference:
       - reference/command.md

@@ -21,7 +21,7 @@ package struct ResponseCheck {
     ) throws -> [String] {
         let place = "\(method) \(target) \(status)"
         if method == "OPTIONS", status == 204 { return headers[.allow] == nil ? ["\(place) has no Allow"] : [] }
-        // The introduction of openapi.yaml says that a gateway may reject any operation.
+        // A gateway may reject any operation; see docs/reference/gateway-behavior.md.
         if status == 422, body.contains("/problems/not-on-this-engine".utf8) { return [] }
         let documented = try responses(of: method == "HEAD" ? "GET" : method, Self.path(of: target))
         guard let response = documented[String(status)] else { return ["\(place) is not documented"] }
