@@ -38,6 +38,21 @@ def test_form_sends_only_from_allowed_origins(page, sandbox, origin, node):
     assert node.contents("support") == ["Grüße & 1+1=2"]
 
 
+@pytest.mark.parametrize("policy", ["same-origin", "no-referrer"])
+def test_form_overrides_a_referrer_policy_that_hides_its_origin(page, origin, node, policy):
+    form = node.recipe("Web pages")
+    without_meta = form.split("\n", 1)[1]
+    headers = {"Content-Type": "text/html", "Referrer-Policy": policy}
+    page.route(f"{origin}/plain", lambda route: route.fulfill(body=without_meta, headers=headers))
+    page.route(f"{origin}/form", lambda route: route.fulfill(body=form, headers=headers))
+    for path, status, text in [("plain", 403, "referrer policy"), ("form", 201, "hello")]:
+        page.goto(f"{origin}/{path}")
+        page.fill("textarea", "hello")
+        with page.expect_response(f"{node.url}/messages") as response:
+            page.click("button")
+        assert response.value.status == status and text in response.value.text()
+
+
 def test_foreign_pages_cannot_send_without_a_preflight(page, origin, node):
     page.goto(origin.replace("app", "foreign"))
     url = f"{node.url}/messages?sender=alice&recipient=bob"

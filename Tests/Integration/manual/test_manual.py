@@ -11,21 +11,24 @@ from subprocess import PIPE
 
 import pytest
 import requests
-from harness import EXAMPLES, ROOT, TANDEM, TIMEOUT, Sandbox, recipe, wait_until, write_task_example
+from harness import EXAMPLES, ROOT, TANDEM, TIMEOUT, Sandbox, recipe, wait_for_http, wait_until, write_task_example
 from secured import Secret
 
 # A script can also install Python packages.
 SCRIPT_TIMEOUT = 4 * TIMEOUT
 
 
-def blocks(page: str, language: str) -> list[str]:
-    return re.findall(rf"(?ms)^```(?:{language})\n(.*?)^```", (ROOT / page).read_text())
+def blocks(page: str, language: str, section: str | None = None) -> list[str]:
+    text = (ROOT / page).read_text()
+    if section:
+        text = text.split(f"\n## {section}\n")[1].split("\n## ")[0]
+    return re.findall(rf"(?ms)^```(?:{language})\n(.*?)^```", text)
 
 
-def commands(page: str) -> list[str]:
+def commands(page: str, section: str | None = None) -> list[str]:
     """The lines of the `sh` blocks, and the commands of the `console` blocks."""
     lines: list[str] = []
-    for block in blocks(page, "sh|console"):
+    for block in blocks(page, "sh|console", section):
         lines += re.findall(r"(?m)^\$ ((?:.*\\\n)*.+)", block) or block.splitlines()
     return lines
 
@@ -111,14 +114,66 @@ def assert_safe_and_empty(clone: Clone, name: str) -> None:
 
 
 def test_readme_follows_a_message_and_runs_a_safe_queue(clone: Clone) -> None:
-    start, run_tests, *rest = commands("README.md")
+    start, run_tests = commands("README.md", "Quick start")
     assert run_tests.startswith("deploy/test ")
     clone.start_cluster(start)
-    output = clone.run(rest)
+    output = clone.run([*commands("README.md", "Follow a message"), *commands("README.md", "Run a queue")])
     expected = ["201 Created", "3 of 3 copies", '"content":"hello"', '"warning"', "copies=2", "resize photo 17"]
     assert_in_order(output, expected)
     assert "copies=1" not in output
     assert_safe_and_empty(clone, "jobs")
+
+
+def test_readme_starts_a_pair_by_hand(clone: Clone) -> None:
+    clone.start_cluster("deploy/run")
+    *start_pair, run_suites = commands("README.md", "Start a primary and a backup by hand")
+    assert run_suites.endswith(" deploy/test acceptance")
+    script = clone.with_own_ports("\n".join([*start_pair, "jobs -p >pids.new", "mv pids.new pids", "wait"]))
+    clone.sandbox.start("bash", "-ec", script, env=clone.environment)
+    wait_until("the commands to start", (clone.directory / "pids").exists)
+    processes = dict(zip("ab", map(int, (clone.directory / "pids").read_text().split()), strict=True))
+    urls = {"a": f"http://localhost:{clone.port}", "b": f"http://localhost:{clone.port + 1}"}
+    for url in urls.values():
+        wait_for_http(f"{url}/readyz")
+
+    def send(node: str, key: str) -> requests.Response:
+        url = f"{urls[node]}/messages?sender=alice&recipient=bob"
+        return requests.post(url, key, headers={"Idempotency-Key": key}, timeout=TIMEOUT)
+
+    def get(node: str, path: str) -> requests.Response:
+        return requests.get(urls[node] + path, timeout=TIMEOUT)
+
+    stored = wait_until("a write to succeed", lambda: send("b", "hello"))
+    assert stored.headers["Durability"] == "fsync; copies=2"
+    primary = wait_until("a primary", lambda: get("b", "/status").json()["leader"])
+    [backup] = urls.keys() - {primary["id"]}
+    wait_until("the backup's copy", lambda: get(backup, "/messages?consistency=stale").json()["messages"])
+
+    os.kill(processes[primary["id"]], signal.SIGKILL)
+    wait_until("writes to be refused", lambda: send(backup, "refused").status_code == 503)
+    wait_until("reads to be refused", lambda: get(backup, "/messages").status_code == 503)
+    wait_until("the backup to be unready", lambda: get(backup, "/readyz").status_code == 503)
+
+    shutil.copy(ROOT / ".gitignore", clone.directory)
+    clone.sandbox.run("git", "init", "--quiet")
+    assert (clone.directory / "tandem-a").is_dir() and (clone.directory / "tandem-b").is_dir()
+    assert "tandem-" not in clone.sandbox.run("git", "status", "--porcelain")
+
+
+def test_tidy_uses_the_build_of_the_default_phases(clone: Clone) -> None:
+    settings = "$* ${WITH_LIBNATS:-} $TANDEM_OPTIMIZE_CORE $TANDEM_TEST_TARGETS"
+    swift = f'#!/bin/sh\necho Swift version 6.4\necho "{settings}" >build\n[ "$1" != build ]\n'
+    clone.sandbox.write("bin/swift", swift)
+
+    def build_of(*arguments: str) -> str:
+        clone.sandbox.attempt("deploy/test", *arguments, env=clone.environment | {"WITH_LIBNATS": ""})
+        return (clone.directory / "build").read_text()
+
+    default = build_of()
+    assert ".build-run" in default
+    assert build_of("tidy", "lint") == default
+    assert "build-mixed" in build_of("--ci", "tidy")
+    assert "build-mixed" in build_of("tidy", "simulation")
 
 
 def test_run_names_an_old_libcurl_before_it_builds(clone: Clone) -> None:
