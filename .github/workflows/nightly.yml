@@ -48,3 +48,15 @@ jobs:
       # Unlike the scripts, this uses the default build system.
       - run: swift test
         if: ${{ !cancelled() }}
+
+  # Docker runs this architecture on most Macs.
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 180
+    container:
+      image: swift:6.3-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - run: deploy/run --detach && deploy/run --stop
+      - run: deploy/test
