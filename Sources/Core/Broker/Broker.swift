@@ -1,6 +1,7 @@
-/// The replicated state machine. Nodes that apply the same entries in the same order reach the same state.
+/// The part of the replicated state that describes the messages: which are retained, and under which policy. It also
+/// holds the revocations. Nodes that apply the same entries in the same order reach the same state.
 ///
-/// The messages themselves stay in the log. This holds only aggregate state.
+/// The messages themselves stay in the log. `ReplicatedState` combines this with the state of the consumers.
 package struct Broker: Hashable, Sendable {
     /// A retention policy, and the entry that set it.
     struct Retention: Hashable, Sendable {

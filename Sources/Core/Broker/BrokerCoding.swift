@@ -1,6 +1,6 @@
 package import TandemCoding
 
-/// The snapshot encoding of the state machine, part of the disk and wire formats. Numbers are little-endian.
+/// The snapshot encoding of the broker, part of the disk and wire formats. Numbers are little-endian.
 ///
 /// ```
 /// version (1 byte) │ applied index (8) │ last message id, 0 for none (8) │ latest clock reading (8)
@@ -118,7 +118,7 @@ extension Broker {
     }
 }
 
-/// The checkpoint encoding: the state machine of a node whose log still has the applied entries. Never sent to peers.
+/// The checkpoint encoding: the broker of a node whose log still has the applied entries. Never sent to peers.
 ///
 /// ```
 /// version 2 (1 byte) │ applied index (8) │ floor (8) │ last message at or before the floor (8)
