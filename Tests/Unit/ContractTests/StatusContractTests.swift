@@ -158,7 +158,8 @@ final class StatusContractTests: XCTestCase {
     private func documentWays(_ path: String, _ method: HTTPRequest.Method = .get) -> [String: Way] {
         refusals(Self.anywhere).merging([
             method == .options ? "204" : "200": { try $0.ask(method, path) },
-            "400": { try $0.ask(method, "\(path)?luck=1") },
+            // The health routes ignore an unknown parameter, but not a repeated one of their own.
+            "400": { try $0.ask(method, "\(path)?verbose&verbose&pretty&pretty") },
             "421": { try $0.ask(method, path, [.hostField: "evil.example"]) },
         ]) { $1 }
     }
