@@ -8,6 +8,9 @@ import TandemHTTPTransport
 #endif
 
 /// One request and its response or stream.
+///
+/// It never resumes or cancels a task under its lock. Both need that task's own lock, which the runtime holds while the
+/// task's cancellation handler calls `cancel`.
 final class SessionExchange: StreamSource {
     private struct State {
         /// Nil after the exchange has ended.
@@ -116,29 +119,41 @@ final class SessionExchange: StreamSource {
         return HTTPClientResponse(status: .init(code: response.statusCode), headers: headers)
     }
 
+    /// The session calls this serially, so chunks stay in order although the lock is not held throughout.
     func didReceive(_ data: Data, of dataTask: URLSessionTask) {
-        let (size, endsStream) = state.withLock { state in
-            guard state.task != nil else { return (0, false) }
+        beginStreamIfNeeded(of: dataTask)
+        let isNextInStream = state.withLock { state in
             state.lastProgress = .now
-            if !state.isStream, let streaming = request.streaming, let head = Self.head(of: dataTask),
-                head.status.kind == .successful, head.headers[.contentType]?.hasPrefix(streaming.mediaType) == true
-            {
-                state.silenceMax = streaming.silenceMax(for: head.headers)
-                // The deadline may have moved earlier.
-                state.watchdog?.cancel()
-                state.watchdog = Task { await self.enforceDeadline() }
-                outcome.continuation.yield(.success(head))
-            }
-            if state.isStream, state.body.isEmpty, buffer.take(data) { return (0, false) }
-            state.body += data
-            // End a slow reader's stream, so that it reconnects, because suspending a task restarts its request on
-            // Linux. End only after a complete event, so that events larger than the buffer still get through.
-            return (state.body.count, state.isStream && data.range(of: Data("\n\n".utf8)) != nil)
+            return state.task != nil && state.isStream && state.body.isEmpty
         }
-        if endsStream { return cancel() }
+        if isNextInStream, buffer.take(data) { return }
+        let (size, isStream) = state.withLock { state in
+            if state.task != nil { state.body += data }
+            return (state.body.count, state.isStream)
+        }
+        // End a slow reader's stream, so that it reconnects, because suspending a task restarts its request on
+        // Linux. End only after a complete event, so that events larger than the buffer still get through.
+        if isStream, data.range(of: Data("\n\n".utf8)) != nil { return cancel() }
         if size > request.responseBytesMax {
             abort(.responseTooLarge, "the response exceeds the limit of \(request.responseBytesMax) bytes")
         }
+    }
+
+    /// Completes the request if its response is a stream, and has not begun yet.
+    private func beginStreamIfNeeded(of dataTask: URLSessionTask) {
+        guard let streaming = request.streaming, !state.withLock({ $0.isStream }), let head = Self.head(of: dataTask),
+            head.status.kind == .successful, head.headers[.contentType]?.hasPrefix(streaming.mediaType) == true
+        else { return }
+        let formerWatchdog = state.withLock { state -> Task<Void, Never>? in
+            guard state.task != nil else { return nil }
+            state.lastProgress = .now
+            state.silenceMax = streaming.silenceMax(for: head.headers)
+            // The deadline may have moved earlier.
+            return exchange(&state.watchdog, with: Task { await self.enforceDeadline() })
+        }
+        guard let formerWatchdog else { return }
+        formerWatchdog.cancel()
+        outcome.continuation.yield(.success(head))
     }
 
     func didSend(bytes: Int64) {

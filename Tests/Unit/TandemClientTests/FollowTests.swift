@@ -107,4 +107,27 @@ class FollowTests: TandemClientTestCase {
             XCTAssertEqual(error.problem?.status, 403)
         }
     }
+
+    /// Many small chunks make it likely that one arrives during the cancellation.
+    func testCancellingWhileEventsArriveDoesNotDeadlock() async throws {
+        let text = (1...20).map { Self.event($0) }.joined()
+        let node = try node { _, _ in .events(text, piece: 16) }
+        let client = client(node.url)
+        let finished = expectation(description: "all rounds have finished")
+        let rounds = Task {
+            defer { finished.fulfill() }
+            for _ in 1...200 {
+                let (arrivals, arrived) = AsyncStream.makeStream(of: Void.self)
+                let reader = Task {
+                    defer { arrived.finish() }
+                    for try await _ in client.follow() { arrived.finish() }
+                }
+                for await _ in arrivals {}
+                reader.cancel()
+                try await reader.value
+            }
+        }
+        await fulfillment(of: [finished], timeout: 60)
+        try await rounds.value
+    }
 }
