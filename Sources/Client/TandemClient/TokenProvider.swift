@@ -9,6 +9,8 @@ import Synchronization
 /// The client fetches a token before its first call, and again when it gets a 401 or lacks a scope. It then
 /// repeats the request once. Concurrent calls share one fetch. All tokens must have the same issuer and subject,
 /// because idempotency keys are scoped to them.
+///
+/// The provider keeps its token until the cluster rejects it. After a logout, create a new provider and client.
 public final class TokenProvider: Hashable, Sendable {
     private typealias Outcome = Result<String, TandemError>
 
@@ -43,14 +45,13 @@ public final class TokenProvider: Hashable, Sendable {
     func token(before deadline: ContinuousClock.Instant) async throws(TandemError) -> String {
         if let token = state.withLock({ $0.token }) { return token }
         let (outcomes, waiter) = AsyncStream.makeStream(of: Outcome.self)
-        state.withLock { state in
-            if let token = state.token {
-                waiter.yield(.success(token))
-            } else {
-                state.waiters.append(waiter)
-                if state.tasks.isEmpty { state.tasks = start(state.round, before: deadline) }
-            }
+        let fetchedMeanwhile = state.withLock { state -> String? in
+            if let token = state.token { return token }
+            state.waiters.append(waiter)
+            if state.tasks.isEmpty { state.tasks = start(state.round, before: deadline) }
+            return nil
         }
+        if let fetchedMeanwhile { return fetchedMeanwhile }
         for await outcome in outcomes { return try outcome.get() }
         throw TandemError(.cancelled, "the task was cancelled while waiting for a token")
     }
@@ -65,8 +66,11 @@ public final class TokenProvider: Hashable, Sendable {
     }
 
     /// The tasks are unstructured, so the deadline holds even if `fetch` ignores cancellation.
+    ///
+    /// A worker's handlers can occupy every thread of the shared pool, and `fetch` may block too. Each task therefore
+    /// has its own executor.
     private func start(_ round: Int, before deadline: ContinuousClock.Instant) -> [Task<Void, Never>] {
-        let work = Task {
+        let work = WorkerExecutor().start { [self] in
             do {
                 finish(round, .success(try await fetch()))
             } catch let error as TandemError where error.code == .rejected {
@@ -75,8 +79,7 @@ public final class TokenProvider: Hashable, Sendable {
                 finish(round, .failure(TandemError(tokenFailure: "failed to get a token: \(error)")))
             }
         }
-        let timer = Task {
-            try? await Task.sleep(until: deadline)
+        let timer = WorkerExecutor().start(after: deadline - .now) { [self] in
             finish(round, .failure(TandemError(tokenFailure: "timed out waiting for the token provider")))
         }
         return [work, timer]

@@ -63,6 +63,7 @@ final class WorkerTests: TandemClientTestCase {
     /// - Parameter script: gets a request and how often it has been made. If it returns nil, the request succeeds.
     private func startWorker(
         slots: Int = 2,
+        tokens: TokenProvider? = nil,
         script: @escaping @Sendable (String, Int) -> Answer?,
         handler: @escaping @Sendable (TandemConsumer.Delivery) async throws -> Void
     ) throws -> Task<Void, any Error> {
@@ -86,7 +87,7 @@ final class WorkerTests: TandemClientTestCase {
             default: return .respond("204 No Content")
             }
         }
-        let jobs = client(node.url).consumer("jobs")
+        let jobs = client(node.url) { $0.tokenProvider = tokens }.consumer("jobs")
         let options = TandemConsumer.WorkOptions(concurrency: slots) { [events] error, _ in events.add("\(error)") }
         return Task { try await jobs.work(options, handler: handler) }
     }
@@ -325,5 +326,30 @@ final class WorkerTests: TandemClientTestCase {
         let outcomes = try await stop(worker, after: "nack L1")
         XCTAssertEqual(outcomes, ["release L1", "nack L1"])
         XCTAssertTrue(events.all.contains { $0.contains("the attempt counts") }, "\(events.all)")
+    }
+
+    func testExtensionRenewsItsTokenWhileHandlersBlockEveryThread() async throws {
+        try skipUnlessExhaustive()
+        let extended = DispatchGroup()
+        extended.enter()
+        let deadline = DispatchTime.now() + 20
+        let block: @Sendable () -> DispatchTimeoutResult = { extended.wait(timeout: deadline) }
+        let worker = try startWorker(slots: 1, tokens: TokenProvider { "token" }) { [events] request, count in
+            if request == "lease", count == 1 { return Self.delivery("L1") }
+            guard request == "extend L1", events.all.contains("blocking") else { return nil }
+            let attempt = events.add("extension")
+            if attempt == 2 { extended.leave() }
+            return attempt == 1 ? .problem(401, "token-expired") : nil
+        } handler: { [events] _ in
+            await withTaskGroup(of: DispatchTimeoutResult.self) { group in
+                // The pool slowly adds threads while others are blocked.
+                for _ in 1...1000 { group.addTask { block() } }
+                events.add("blocking")
+                let first = await group.next()
+                XCTAssertEqual(first, .success, "the worker did not extend the lease")
+            }
+        }
+        let outcomes = try await stop(worker, after: "ack L1")
+        XCTAssertEqual(outcomes, ["ack L1"])
     }
 }
