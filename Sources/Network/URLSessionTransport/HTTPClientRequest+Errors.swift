@@ -25,21 +25,26 @@ extension HTTPClientRequest {
     /// Converts a `URLSession` error. Only a failure to connect proves that the server did not receive the request.
     func translate(_ error: any Error) -> HTTPClientError {
         let reason = error.localizedDescription
-        let offline = "the device is offline: \(reason)"
         return switch (error as? URLError)?.code ?? .unknown {
         case .cannotConnectToHost: notSent(.refused, "connection refused")
         case .cannotFindHost, .dnsLookupFailed: notSent(.couldNotConnect, reason)
-        // A device can also go offline during a request. `SessionExchange` notices that only by the sent body bytes.
         case .notConnectedToInternet, .dataNotAllowed, .internationalRoamingOff, .callIsActive:
-            body.isEmpty ? interrupted(.connectionLost, offline) : notSent(.couldNotConnect, offline)
+            notSentUnlessBodyLeft("the device is offline: \(reason)")
         case .appTransportSecurityRequiresSecureConnection: notSent(.invalidURL, reason)
         case .serverCertificateUntrusted, .serverCertificateHasUnknownRoot: notSent(.untrusted)
         case .serverCertificateHasBadDate, .serverCertificateNotYetValid: notSent(.expired)
         case .clientCertificateRequired, .clientCertificateRejected: notSent(.rejected)
         // FoundationNetworking reports TLS errors only in libcurl's text.
         case .unknown where reason.contains("certificate"): notSent(.couldNotConnect, reason, tls: .untrusted)
+        case .secureConnectionFailed, .unknown: notSentUnlessBodyLeft(reason)
         case .timedOut: interrupted(.timedOut, reason)
         default: interrupted(.connectionLost, reason)
         }
+    }
+
+    /// For a failure that can occur both before and during a request. `SessionExchange` tells them apart by the sent
+    /// bytes of the body, so a request without a body may have been received.
+    private func notSentUnlessBodyLeft(_ reason: String) -> HTTPClientError {
+        body.isEmpty ? interrupted(.connectionLost, reason) : notSent(.couldNotConnect, reason)
     }
 }

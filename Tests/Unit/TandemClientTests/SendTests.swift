@@ -222,4 +222,18 @@ class SendTests: TandemClientTestCase {
         }
         XCTAssertEqual(error.code, .closed)
     }
+
+    func testFailedHandshakeIsRetriedAndLeavesNoDoubt() async throws {
+        // It closes each connection during the handshake.
+        let broken = try TestServer { _ = $0.read(count: 1) }
+        defer { broken.stop() }
+        let full = try node { _, _ in .problem(507, "disk-full", outcome: "not-accepted") }
+        let client = client("https://127.0.0.1:\(broken.port)", full.url) { $0.healthCheckInterval = nil }
+        let error = try await failure { () throws(TandemError) in
+            try await client.send(from: "alice", to: "bob", content: "hello")
+        }
+        XCTAssertGreaterThan(broken.connectionCount, 0)
+        XCTAssertEqual(error.problem?.name, "disk-full")
+        XCTAssertEqual(error.code, .unavailable)
+    }
 }
