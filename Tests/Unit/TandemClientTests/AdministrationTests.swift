@@ -54,4 +54,15 @@ class AdministrationTests: TandemClientTestCase {
         XCTAssertTrue(body.contains(#""epoch":3"#) && body.contains(#""acceptLoss":false"#), body)
         XCTAssertEqual(node.lines, ["POST /promote HTTP/1.1"])
     }
+
+    func testTasksThatShareAListingGetEachItemOnce() async throws {
+        let items = ["a", "b"].map { #"{"name":"\#($0)","recipient":"\#($0)","untilHandled":false,"paused":false}"# }
+        let node = try node { _, _ in .json(#"{"rules":[\#(items.joined(separator: ","))],"more":false}"#) }
+        let rules = client(node.url).retentionRules()
+        let readers = (1...2).map { _ in Task { try await rules.reduce(into: [String]()) { $0.append($1.name) } } }
+        var names: [String] = []
+        for reader in readers { names += try await reader.value }
+        XCTAssertEqual(names.sorted(), ["a", "b"])
+        XCTAssertEqual(node.lines.count, 1)
+    }
 }

@@ -130,4 +130,33 @@ class FollowTests: TandemClientTestCase {
         await fulfillment(of: [finished], timeout: 60)
         try await rounds.value
     }
+
+    func testTasksThatShareAStreamGetEachMessageOnce() async throws {
+        let node = try node { _, _ in .events((1...40).map { Self.event($0) }.joined(), piece: 100) }
+        let stream = client(node.url).follow()
+        let readers = (1...2).map { _ in
+            Task { try await stream.prefix(20).reduce(into: [UInt64]()) { $0.append($1.id) } }
+        }
+        var ids: [UInt64] = []
+        for reader in readers { ids += try await reader.value }
+        XCTAssertEqual(ids.sorted(), Array(1...40))
+        XCTAssertEqual(node.lines.count, 1)
+    }
+
+    func testCancellingEndsTheTasksThatShareAStream() async throws {
+        let (asked, continuation) = AsyncStream.makeStream(of: Void.self)
+        let node = try node { _, _ in
+            continuation.finish()
+            return .events(":\n\n")
+        }
+        let stream = client(node.url).follow()
+        let readers = (1...3).map { _ in
+            Task { for try await message in stream { XCTFail("unexpected \(message)") } }
+        }
+        for await _ in asked {}
+        for reader in readers {
+            reader.cancel()
+            try await reader.value
+        }
+    }
 }

@@ -54,7 +54,7 @@ extension TandemClient {
     /// The items of all pages, which are fetched on demand.
     func items<Item: Decodable & Sendable>(_ call: Call) -> AsyncThrowingStream<Item, any Error> {
         let pager = Pager<Item>(call)
-        return AsyncThrowingStream { try await pager.next(using: self) }
+        return AsyncThrowingStream(serializing: { try await pager.next(using: self) })
     }
 
     /// Turns each item's embedded `message.content` into a string. `JSONDecoder` can't return a value's source text,

@@ -27,7 +27,10 @@ final class Slots: Sendable {
     func acquireIfFree() -> Bool { state.withLock { $0.acquireIfFree() } }
 
     /// Returns false if the time passes first, or the task is cancelled.
-    func acquire(within time: Duration) async -> Bool {
+    ///
+    /// - Parameter time: nil to wait for as long as the other tasks hold their slots.
+    func acquire(within time: Duration?) async -> Bool {
+        if acquireIfFree() { return true }
         let (turn, signal) = AsyncStream<Void>.makeStream()
         let ticket = state.withLock { state -> UInt64? in
             if state.acquireIfFree() { return nil }
@@ -36,12 +39,14 @@ final class Slots: Sendable {
             return state.lastTicket
         }
         guard let ticket else { return true }
-        let timer = Task {
-            try? await Task.sleep(for: time)
-            signal.finish()
+        let timer = time.map { time in
+            Task {
+                try? await Task.sleep(for: time)
+                signal.finish()
+            }
         }
         for await _ in turn {}
-        timer.cancel()
+        timer?.cancel()
         return state.withLock { state in
             // `release` removes the waiter to which it passes a slot.
             guard let place = state.waiters.firstIndex(where: { $0.ticket == ticket }) else { return true }

@@ -44,7 +44,7 @@ actor Subscription {
         feed = SubscriptionFeed(client: client, filter: filter, start: start, interruptions: interruptions)
     }
 
-    /// The next event; nil if the task is cancelled, or its `ServiceGroup` shuts down.
+    /// The next event; nil if the task is cancelled, or its `ServiceGroup` shuts down. Calls must not overlap.
     func next() async throws -> Event? {
         do {
             while !isShuttingDown {

@@ -86,11 +86,11 @@ extension TandemClient {
         -> AsyncThrowingStream<Message, any Error>
     {
         let subscription = Subscription(client: self, filter: filter, start: .after(after), interruptions: .fatal)
-        return AsyncThrowingStream {
+        return AsyncThrowingStream(serializing: {
             while let event = try await subscription.next() {
                 if case .message(let message) = event, since?.excludes(message) != true { return message }
             }
             return nil
-        }
+        })
     }
 }

@@ -57,6 +57,6 @@ extension TandemClient {
         from start: SubscriptionStart = .after(0)
     ) -> AsyncThrowingStream<SubscriptionEvent, any Error> {
         let subscription = Subscription(client: self, filter: filter, start: start, interruptions: .reported)
-        return AsyncThrowingStream { try await subscription.next() }
+        return AsyncThrowingStream(serializing: { try await subscription.next() })
     }
 }
