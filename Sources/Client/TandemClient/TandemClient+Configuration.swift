@@ -36,6 +36,16 @@ extension TandemClient {
         /// A configuration with the defaults.
         public init() {}
 
+        /// This configuration with durations that a timer accepts. The others have narrower limits of their own.
+        var clamped: Configuration {
+            var clamped = self
+            clamped.timeout = timeout.clamped
+            clamped.attemptTimeout = attemptTimeout.clamped
+            clamped.connectTimeout = connectTimeout.clamped
+            clamped.pollInterval = pollInterval.clamped
+            return clamped
+        }
+
         package var tls: (any HTTPClientTLSSource)? {
             if let tlsSource { return tlsSource.source }
             guard authoritiesFile != nil || certificateFile != nil || keyFile != nil else { return nil }

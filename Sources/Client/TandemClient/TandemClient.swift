@@ -67,7 +67,7 @@ public final class TandemClient: Sendable {
         writeCheck: (any WriteCheck)? = nil,
         onProgress: (@Sendable (CallProgress) -> Void)?
     ) {
-        self.configuration = configuration
+        self.configuration = configuration.clamped
         self.onProgress = onProgress
         self.writeCheck = writeCheck
         nodes = Nodes(urls)

@@ -236,4 +236,20 @@ class SendTests: TandemClientTestCase {
         XCTAssertEqual(error.problem?.name, "disk-full")
         XCTAssertEqual(error.code, .unavailable)
     }
+
+    func testTimeoutsCanBeArbitrarilyLong() async throws {
+        let node = try node { _, _ in .created(.example(id: 3)) }
+        let client = client(node.url) {
+            $0.timeout = .seconds(Int.max)
+            $0.attemptTimeout = .seconds(Int.max)
+            $0.connectTimeout = .seconds(Int.max)
+            $0.tokenProvider = TokenProvider {
+                // This simulates a slow provider, during whose fetch the timer starts.
+                try await Task.sleep(for: .milliseconds(50))
+                return "token"
+            }
+        }
+        let message = try await client.send(from: "alice", to: "bob", content: "hello")
+        XCTAssertEqual(message.id, 3)
+    }
 }

@@ -37,7 +37,7 @@ final class WorkerExecutor: SerialExecutor {
     /// Like `Task.sleep`, whose timer needs the shared pool. Returns false if the task is cancelled.
     func sleep(for duration: Duration) async -> Bool {
         let (stream, continuation) = AsyncStream<Void>.makeStream()
-        let seconds: Double = duration / .seconds(1)
+        let seconds: Double = duration.clamped / .seconds(1)
         requests.queue.asyncAfter(deadline: .now() + seconds) { continuation.finish() }
         for await _ in stream {}
         return !Task.isCancelled

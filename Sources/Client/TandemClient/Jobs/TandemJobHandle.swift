@@ -85,8 +85,7 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
 
     /// Returns the result's message, or nil if the job succeeded without one.
     private func waitForSuccess(timeout: Duration) async throws(TandemError) -> Message? {
-        // The clock would overflow for a timeout such as `.seconds(Int.max)`.
-        let timeout = min(max(timeout, .zero), .seconds(Int32.max))
+        let timeout = timeout.clamped
         let first = await withTaskGroup(of: Result<Message?, TandemError>?.self) { group in
             group.addTask { await poll(until: .now + timeout) }
             group.addTask {
