@@ -89,6 +89,7 @@ extension ThrowawayCluster {
     ///
     /// - Parameter waited: The nodes to wait for, or nil for all nodes.
     public func waitUntilServing(_ waited: [String]? = nil, within time: Duration = .seconds(30)) async throws {
+        for node in waited ?? [] { try requireNode(node) }
         for node in waited ?? nodes {
             let ready = try await Deadline.poll(within: time) { () -> Bool? in
                 if let end = lastProcess(of: node)?.ended {
@@ -112,6 +113,7 @@ extension ThrowawayCluster {
 
     private func process(_ node: String) throws -> NodeProcess {
         try requireOwnNodes(to: "kill, stop or pause a node")
+        try requireNode(node)
         guard let process = running(node) else { throw ThrowawayClusterError(.misuse, "Node \(node) is not running.") }
         return process
     }

@@ -6,7 +6,8 @@ import TandemLibC
 /// A temporary cluster of real `tandem` processes on free local ports, for one test.
 ///
 /// The nodes are named `a`, `b`, …, and a witness `w`. `stop()` kills them and deletes their temporary directory. They
-/// also exit if the test process exits or crashes.
+/// also exit if the test process exits or crashes. For an unknown name, a call that can throw fails with `.misuse`.
+/// ``url(of:)``, ``client(for:)`` and ``processID(of:)`` require a name from ``nodes``.
 ///
 /// ``withThrowawayCluster(nodes:witness:secured:flags:_:)`` starts and stops one for you.
 ///
@@ -122,8 +123,12 @@ public final class ThrowawayCluster: Sendable {
         places: [String: NodePlace],
         parent: URL
     ) throws {
-        precondition([1, 2, 3, 5].contains(count), "a cluster requires 1, 2, 3 or 5 voters, not \(count)")
-        precondition(!hasWitness || count == 2, "a witness requires 2 voters, not \(count)")
+        guard [1, 2, 3, 5].contains(count) else {
+            throw ThrowawayClusterError(.misuse, "A cluster requires 1, 2, 3 or 5 voters, not \(count).")
+        }
+        guard !hasWitness || count == 2 else {
+            throw ThrowawayClusterError(.misuse, "A witness requires 2 voters, not \(count).")
+        }
         witness = hasWitness ? "w" : nil
         founders = ["a", "b", "c", "d", "e"].dropLast(5 - count) + (hasWitness ? ["w"] : [])
         self.flags = flags
@@ -197,6 +202,7 @@ public final class ThrowawayCluster: Sendable {
     /// - Parameter rejoining: Whether the old node is still a member and must be removed first.
     public func replace(_ node: String, rejoining: Bool = false, within time: Duration = .seconds(30)) async throws {
         try requireOwnNodes(to: "replace a node")
+        try requireNode(node)
         guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) is still running.") }
         try FileManager.default.removeItem(at: dataDirectory(of: node))
         let asWitness = node == witness ? ["--witness", "\(node)=\(url(of: node))"] : []
@@ -283,6 +289,14 @@ public final class ThrowawayCluster: Sendable {
 
     // MARK: Processes
 
+    /// Throws for an unknown name. A shared cluster accepts any name, because it may lack a node that the test expects.
+    func requireNode(_ node: String) throws {
+        guard isShared || nodes.contains(node) else {
+            let names = nodes.joined(separator: ", ")
+            throw ThrowawayClusterError(.misuse, "The cluster has no node \(node). Its nodes are: \(names).")
+        }
+    }
+
     func running(_ node: String) -> NodeProcess? {
         precondition(isShared || nodes.contains(node), "no node \(node) in \(nodes)")
         return processes.withLock { $0[node] }.flatMap { $0.ended == nil ? $0 : nil }
@@ -295,6 +309,7 @@ public final class ThrowawayCluster: Sendable {
     /// Starts a node's process without waiting until it is ready.
     func launch(_ node: String) async throws {
         try requireOwnNodes(to: "start a node")
+        try requireNode(node)
         guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) is already running.") }
         var arguments = (places[node]?.launcher ?? []) + [binary]
         arguments += ["serve", "--id", node] + addressFlags(of: node)

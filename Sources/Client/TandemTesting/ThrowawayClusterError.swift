@@ -10,7 +10,7 @@ public struct ThrowawayClusterError: LocalizedError, Hashable, Sendable, CustomS
         case couldNotStart
         /// The operation timed out.
         case timedOut
-        /// The cluster has no node with that name, or the node's state does not allow the call.
+        /// An argument is invalid, such as the name of an unknown node, or the node's state does not allow the call.
         case misuse
     }
 

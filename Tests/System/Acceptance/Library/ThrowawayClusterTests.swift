@@ -70,6 +70,32 @@ final class ThrowawayClusterTests: SystemTestCase {
         XCTAssertEqual(received, sent)
     }
 
+    func testAnUnknownNodeOrTopologyIsAMisuse() async throws {
+        let cluster = try await ThrowawayCluster.start(nodes: 1)
+        self.cluster = cluster
+        let calls: [(text: String, run: () async throws -> Void)] = [
+            ("no node x", { try await cluster.kill("x") }),
+            ("no node x", { try await cluster.terminate("x") }),
+            ("no node x", { try cluster.pause("x") }),
+            ("no node x", { try cluster.resume("x") }),
+            ("no node x", { try await cluster.restart("x") }),
+            ("no node x", { try await cluster.relaunch("x") }),
+            ("no node x", { try await cluster.replace("x") }),
+            ("no node x", { try await cluster.waitUntilServing(["a", "x"]) }),
+            ("not 4", { _ = try await ThrowawayCluster.start(nodes: 4) }),
+            ("not 3", { _ = try await ThrowawayCluster.start(nodes: 3, witness: true) }),
+        ]
+        for call in calls {
+            do {
+                try await call.run()
+                XCTFail("no error")
+            } catch let error as ThrowawayClusterError {
+                XCTAssertEqual(error.code, .misuse)
+                XCTAssertTrue(error.message.contains(call.text), error.message)
+            }
+        }
+    }
+
     func testANodeThatCannotStartShowsItsLog() async throws {
         do {
             cluster = try await ThrowawayCluster.start(nodes: 1, flags: ["--max-message", "nonsense"])
