@@ -170,4 +170,48 @@ final class FailureTests: HTTPClientTestCase {
         }
         XCTAssertEqual(try failure(of: HTTPClientRequest(url: server.url)).code, .responseTooLarge)
     }
+
+    func testResponseThatIsCutInItsHeadIsReportedAsALostConnection() throws {
+        let heads = [
+            "HTTP/1.1 20", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\nServer: ta", "HTTP/1.1 200 OK\r\nServer: a\r\n\r",
+            "HTTP/1.1 103 Early Hints\r\n\r\n", "HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\n",
+        ]
+        for head in heads {
+            var request = try request(answeredWith: head)
+            for discardsHeaders in [false, true] {
+                request.discardsResponseHeaders = discardsHeaders
+                let error = try send(request).error
+                XCTAssertEqual(error?.code, .connectionLost, head.debugDescription)
+                XCTAssertEqual(error?.mayHaveBeenReceived, true, head.debugDescription)
+            }
+        }
+    }
+
+    func testResponseIsCompleteAlthoughItsHeadersAreDiscarded() throws {
+        let responses = [
+            "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "HTTP/1.1 200 OK\n\nok",
+            "HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\n\r\nok",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nTrailing: a\r\n\r\n",
+        ]
+        for response in responses {
+            var request = try request(answeredWith: response)
+            request.discardsResponseHeaders = true
+            XCTAssertEqual(try send(request).text, "ok", response.debugDescription)
+        }
+    }
+
+    func testStatusSufficesIfTheBodyIsDiscarded() throws {
+        var request = try request(answeredWith: "HTTP/1.1 202 Accepted\r\nServer: ta")
+        request.discardsResponseBody = true
+        XCTAssertEqual(try send(request).get().status, .accepted)
+    }
+
+    /// A request whose server writes the text, and closes the connection.
+    private func request(answeredWith text: String) throws -> HTTPClientRequest {
+        let server = try serve { connection in
+            _ = connection.readRequest()
+            connection.write(text)
+        }
+        return HTTPClientRequest(method: .post, url: server.url, body: [1])
+    }
 }

@@ -15,6 +15,8 @@ final class ScriptedNode: Sendable {
         case events(_ text: String, headers: [String] = [], piece: Int = .max, ends: Bool = false)
         /// Closes the connection without a response.
         case hangUp
+        /// Closes the connection after this part of a response.
+        case cut(String)
         /// Reads the request, but never responds.
         case silence
     }
@@ -43,6 +45,7 @@ final class ScriptedNode: Sendable {
                     }
                     return ends ? () : connection.waitForEnd()
                 case .hangUp: return
+                case .cut(let text): return connection.write(text)
                 case .silence: return connection.waitForEnd()
                 }
             }

@@ -223,6 +223,16 @@ class SendTests: TandemClientTestCase {
         XCTAssertEqual(error.code, .closed)
     }
 
+    func testResponseThatIsCutInItsHeadersIsRetried() async throws {
+        let first = try node { _, _ in .cut("HTTP/1.1 201 Created\r\nContent-Type: application/json\r\n") }
+        let second = try node { _, _ in .created(.example(id: 3)) }
+        // Always use libcurl, because FoundationNetworking traps on such a response before it calls the transport.
+        let client = TandemClient(urls: [first.url, second.url])
+        defer { client.close() }
+        let message = try await client.send(from: "alice", to: "bob", content: "hello")
+        XCTAssertEqual(message.id, 3)
+    }
+
     func testFailedHandshakeIsRetriedAndLeavesNoDoubt() async throws {
         // It closes each connection during the handshake.
         let broken = try TestServer { _ = $0.read(count: 1) }

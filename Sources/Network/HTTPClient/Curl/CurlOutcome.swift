@@ -7,7 +7,9 @@ extension HTTPTransfer {
     /// Translates libcurl's outcome of this transfer.
     func outcome(_ result: ccurl_result, of handle: CurlHandle) -> Result<HTTPClientResponse, HTTPClientError> {
         if handle.wasResent { wasResent = true }
-        guard result.outcome != CCURL_DONE else {
+        // libcurl also reports success if the connection closes within the head, or after an interim response.
+        let hasFinalHead = head.isComplete && result.status >= 200
+        if result.outcome == CCURL_DONE, hasFinalHead {
             let status = HTTPResponse.Status(code: Int(result.status))
             return .success(HTTPClientResponse(status: status, headers: head.fields, body: body, wasResent: wasResent))
         }
@@ -33,6 +35,8 @@ extension HTTPTransfer {
 
     private func explanation(_ result: ccurl_result, _ handle: CurlHandle) -> (HTTPClientError.Code, String) {
         switch result.outcome {
+        case CCURL_DONE:
+            return (.connectionLost, "the connection closed before the end of the response's headers")
         case CCURL_INVALID_URL:
             return (.invalidURL, "invalid http or https URL (\(handle.errorText))")
         case CCURL_COULD_NOT_CONNECT where result.system_error == ECONNREFUSED && handle.hasSent:

@@ -7,7 +7,8 @@ struct ResponseHead {
 
     private(set) var status = HTTPResponse.Status(code: 0)
     private(set) var fields = HTTPFields()
-    private var isComplete = false
+    /// Whether the blank line that ends the head has arrived.
+    private(set) var isComplete = false
     private var byteCount = 0
 
     /// Consumes the next line, with or without its line ending. Returns false if the head is too large.
@@ -17,16 +18,16 @@ struct ResponseHead {
     mutating func append(line: some BidirectionalCollection<UInt8>, parsing: Bool) -> Bool {
         byteCount += line.count
         guard byteCount <= Self.bytesMax else { return false }
-        guard parsing else { return true }
-        let text = line.prefix { $0 != UInt8(ascii: "\r") && $0 != UInt8(ascii: "\n") }
-        if text.starts(with: "HTTP/".utf8) {
+        let isStatusLine = line.starts(with: "HTTP/".utf8)
+        if isStatusLine { isComplete = false }
+        if line.first.map(Self.isLineEnding) ?? true { isComplete = true }
+        guard parsing, !isComplete else { return true }
+        let text = line.prefix { !Self.isLineEnding($0) }
+        if isStatusLine {
             let code = text.drop { $0 != UInt8(ascii: " ") }.dropFirst().prefix(3)
             status = HTTPResponse.Status(code: Int(UInt16(String(decoding: code, as: UTF8.self)) ?? 0))
             fields = HTTPFields()
-            isComplete = false
-        } else if text.isEmpty {
-            isComplete = true
-        } else if !isComplete, let field = Self.field(text) {
+        } else if let field = Self.field(text) {
             fields.append(field)
         }
         return true
@@ -34,6 +35,8 @@ struct ResponseHead {
 
     /// The value of `Content-Length`, if there is a usable one.
     var contentLength: Int? { fields[.contentLength].flatMap(Int.init) }
+
+    private static func isLineEnding(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "\r") || byte == UInt8(ascii: "\n") }
 
     private static func field(_ text: some BidirectionalCollection<UInt8>) -> HTTPField? {
         guard let colon = text.firstIndex(of: UInt8(ascii: ":")),
