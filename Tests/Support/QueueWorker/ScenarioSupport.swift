@@ -1,4 +1,5 @@
 import Foundation
+import TandemClient
 
 /// Prints a line for the scenario's runner, without buffering.
 func say(_ line: String) {
@@ -6,15 +7,10 @@ func say(_ line: String) {
 }
 
 extension Task where Failure == any Error {
-    /// Waits for the task, and cancels it on SIGTERM.
+    /// Waits for the task, and cancels it on the signals that stop `TandemWorker.runUntilSignal()`.
     func valueCancellingOnTermination() async throws -> Success {
-        signal(SIGTERM, SIG_IGN)
-        let termination = DispatchSource.makeSignalSource(signal: SIGTERM)
-        termination.setEventHandler { @Sendable in
-            cancel()
-        }
-        termination.resume()
-        defer { termination.cancel() }
+        let signals = SignalWatch { cancel() }
+        defer { signals.cancel() }
         return try await value
     }
 }

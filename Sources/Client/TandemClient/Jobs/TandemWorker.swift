@@ -79,7 +79,8 @@ public struct TandemWorker: Sendable {
         try await makeWorker().runUntilShutdown()
     }
 
-    /// Like ``run()``, but also stops on SIGTERM and SIGINT. Repeating the signal ends the process at once.
+    /// Like ``run()``, but also stops on SIGTERM and SIGINT. Signals within a second of the first count as one. A
+    /// later one ends the process at once.
     ///
     /// Use it only if no other part of the program, such as a `ServiceGroup`, handles these signals.
     public func runUntilSignal() async throws(TandemError) {
