@@ -5,14 +5,17 @@ package import TandemMessageQueries
 import TandemThreads
 
 extension JetStreamLog {
+    /// The followers of an idle stream respond to one heartbeat a second.
+    private static let majorityWait: Duration = .seconds(2)
+
     package func beginRead(_ read: LogRead, completion: @escaping @Sendable (Result<LogView, ReadFailure>) -> Void) {
         if let reason = unusability { return completion(.failure(.unavailable(reason))) }
         switch read.target {
         case .list(let selection):
             let after: UInt64? = if case .after(let id) = selection.start { id } else { nil }
-            view(of: stream(for: selection.filter), reaching: after, until: read.begun + hold, completion)
+            view(of: stream(for: selection.filter), reaching: after, since: read.begun, waiting: hold, completion)
         case .stream(let filter, let after):
-            view(of: stream(for: filter), reaching: after, until: read.begun + hold, completion)
+            view(of: stream(for: filter), reaching: after, since: read.begun, waiting: hold, completion)
         case .message(let id, _, let acceptsStale):
             guard let stream = stream(holding: id) else {
                 return completion(
@@ -21,25 +24,36 @@ extension JetStreamLog {
             }
             let known = stream.knownInfo.map { LogView($0, of: stream.partition) }
             if acceptsStale, let known, id <= known.through { return completion(.success(known)) }
-            view(of: stream, reaching: nil, until: read.begun, completion)
+            view(of: stream, reaching: id, since: read.begun, waiting: .zero, completion)
         }
     }
 
-    /// Determines the readable end of the stream. If the requested id is beyond the end, waits briefly, because a new
-    /// leader may not have applied that message yet.
+    /// Determines the readable end of the stream.
+    ///
+    /// An id beyond the end counts as lost, so the end must then come from a leader that a majority has followed since
+    /// the read began. A deposed leader lacks the messages of its successor.
+    ///
+    /// - Parameter wait: the time for a new leader to apply the message with that id.
     private func view(
         of stream: StreamReader,
         reaching id: UInt64?,
-        until deadline: MonotonicInstant,
+        since begun: MonotonicInstant,
+        waiting wait: Duration,
         _ completion: @escaping StreamReader.Completion<LogView>
     ) {
+        let elapsed: Duration = .now - begun
         stream.info { [self] result in
-            let result = result.map { LogView($0, of: stream.partition) }
-            guard let id, case .success(let found) = result, id > found.through, .now < deadline else {
-                return completion(result)
+            let found = result.map { LogView($0, of: stream.partition) }
+            guard let id, case .success(let info) = result, id > stream.partition.id(of: info.state.lastSeq) else {
+                return completion(found)
+            }
+            if elapsed >= wait, info.hasHeardMajority(within: elapsed) { return completion(found) }
+            guard elapsed < max(hold, Self.majorityWait) else {
+                let reason = "The leader of \(stream.partition.stream) has no majority. Retry, or use another gateway."
+                return completion(.failure(.unavailable(reason)))
             }
             DispatchQueue.global().asyncAfter(deadline: .now() + NATSClient.retryPause) { [self] in
-                view(of: stream, reaching: id, until: deadline, completion)
+                view(of: stream, reaching: id, since: begun, waiting: wait, completion)
             }
         }
     }
@@ -86,7 +100,7 @@ extension JetStreamLog {
         let (low, high) = (range.lowerBound, range.upperBound)
         guard low < high else { return completion(.success(stream.partition.id(of: low))) }
         let middle = low + (high - low + 1) / 2
-        stream.message(middle, orNextOf: stream.partition.subjects) { [self] result in
+        stream.message(middle, orNextOf: StreamReader.anySubject) { [self] result in
             switch result {
             case .failure(let failure): completion(.failure(failure))
             case .success(let found?) where found.stamp.timestamp < moment:

@@ -98,6 +98,7 @@ package final class JetStreamLog: ExternalEngine {
             space.endMeasurement(streams: streams.map(\.latestInfo))
             done()
             versions.refresh(streams.compactMap(\.knownInfo))
+            for stream in streams where stream.knownInfo != nil { renewMark(in: stream) }
             // The streams take turns, because a comparison transfers two messages of any size.
             for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
                 stream.compareReplicas()

@@ -52,7 +52,12 @@ struct AttemptLog: Sendable {
         guard log.hasAttemptStream else { return Set(beyond.map(\.delivery.sequence)) }
         let grants = await read(.last, of: beyond.map(\.delivery), in: queue)
         let exhausted = beyond.filter { (grants[$0.delivery.sequence]?.count ?? 0) > $0.released ?? .max }
-        return Set(exhausted.map(\.delivery.sequence))
+        return await withTaskGroup(of: UInt64?.self) { group in
+            for attempt in exhausted {
+                group.addTask { await isReleaseKnown(of: attempt, in: queue) ? attempt.delivery.sequence : nil }
+            }
+            return await group.reduce(into: []) { if let sequence = $1 { $0.insert(sequence) } }
+        }
     }
 
     func recordLast(_ attempts: [Attempt], in queue: Queue) async throws(Problem) {
@@ -88,6 +93,16 @@ struct AttemptLog: Sendable {
         let result = await log.client.data(from: operation, body, until: .now + Self.readTimeout)
         guard case .success(let data) = result, let found = APIReply(apiJSON: data)?.stored else { return nil }
         return found.flatMap { Record(apiJSON: $0.data) } ?? Self.missing
+    }
+
+    /// NATS reports a record that it fails to load as missing, so only its count shows that there was no release.
+    private func isReleaseKnown(of attempt: Attempt, in queue: Queue) async -> Bool {
+        guard attempt.released == Self.missing.count else { return true }
+        let body: [UInt8] = .object { $0.add("subjects_filter", subject(.released, of: attempt.delivery, in: queue)) }
+        let operation = "$JS.API.STREAM.INFO.\(Self.stream)"
+        let result = await log.client.data(from: operation, body, until: .now + Self.readTimeout)
+        guard case .success(let data) = result, let info = APIReply(apiJSON: data)?.info else { return false }
+        return info.state.subjects?.isEmpty ?? true
     }
 
     private func write(_ kind: Kind, of attempts: [Attempt], in queue: Queue) async throws(Problem) {

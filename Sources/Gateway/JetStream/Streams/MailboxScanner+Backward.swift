@@ -8,7 +8,7 @@ extension MailboxScanner {
     /// Starts at the mailbox's last message. NATS has an index for that, so later messages of others cost nothing.
     func beginBackward(_ scan: Scan, in sequences: ClosedRange<UInt64>) {
         let before = scan.stream.knownInfo
-        scan.stream.lastMessage(of: scan.mailbox) { [self] reply in
+        scan.stream.lastMessage(of: scan.mailbox.subject) { [self] reply in
             let last: StoredMessage?
             do throws(ReadFailure) { last = try reply.get() } catch { return finish(scan, .failure(error)) }
             let search = BackwardSearch(sequences, last: last)

@@ -94,7 +94,9 @@ final class MailboxScanner: Sendable {
             add((0..<count).compactMap { replies[$0] }, from: next, to: scan, before: before)
         }
         for index in 0..<count {
-            scan.stream.message(next + UInt64(index), orNextOf: scan.mailbox.subject) { replies.add($0, at: index) }
+            scan.stream.unconfirmedMessage(from: next + UInt64(index), of: scan.mailbox.subject) {
+                replies.add($0, at: index)
+            }
         }
     }
 
@@ -107,7 +109,13 @@ final class MailboxScanner: Sendable {
             guard let ids = scan.remainingIDs else { break }
             switch reply {
             case .failure(let failure): return finish(scan, .failure(failure))
-            case .success(nil): return confirmEnd(of: scan, at: ids.upperBound, before: before)
+            case .success(nil):
+                return scan.stream.confirmNone(from: sequence, of: scan.mailbox.subject) { [self] reply in
+                    guard case .success(nil) = reply else {
+                        return add([reply], from: sequence, to: scan, before: before)
+                    }
+                    confirmEnd(of: scan, at: ids.upperBound, before: before)
+                }
             case .success(let stored?):
                 add(stored, within: ids, to: scan)
                 next = max(sequence, stored.sequence) + 1

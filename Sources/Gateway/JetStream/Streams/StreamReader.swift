@@ -12,6 +12,20 @@ import TandemThreads
 final class StreamReader: Sendable {
     typealias Completion<Value> = @Sendable (Result<Value, ReadFailure>) -> Void
 
+    enum Selector {
+        case sequence(UInt64)
+        case next(from: UInt64, subject: String)
+        case last(subject: String)
+
+        var body: [UInt8] {
+            switch self {
+            case .sequence(let sequence): Array(#"{"seq":\#(sequence)}"#.utf8)
+            case .next(let sequence, let subject): Array(#"{"seq":\#(sequence),"next_by_subj":"\#(subject)"}"#.utf8)
+            case .last(let subject): Array(#"{"last_by_subj":"\#(subject)"}"#.utf8)
+            }
+        }
+    }
+
     private struct State {
         /// The latest reply.
         var info: StreamInfo?
@@ -19,8 +33,7 @@ final class StreamReader: Sendable {
         /// Why the stream is unsafe to use, according to the latest reply.
         var fault: String?
         var divergence: Divergence?
-        /// The latest search for the removal mark.
-        var mark: (state: StreamInfo.State, value: UInt64?)?
+        var marks = RemovalMarks()
         /// The callers that arrived after the current request started, and so wait for the next one. Nil if no request
         /// is in flight.
         var waiting: [Completion<StreamInfo>]?
@@ -47,7 +60,8 @@ final class StreamReader: Sendable {
     /// Shared by all streams. It can mistake a slow server for a stuck one, so each stream also has a strict limit.
     private let largeReplies: LargeReplyLimit
     private let ownLargeReplies = LargeReplyLimit(reclaims: false)
-    private let hold: Duration
+    let hold: Duration
+    let quietMailboxes = QuietMailboxes()
     private let state = Mutex(State())
 
     /// - Parameter hold: for how long a request is retried.
@@ -64,6 +78,9 @@ final class StreamReader: Sendable {
 
     /// The latest known state, also during an election.
     var latestInfo: StreamInfo? { state.withLock { $0.info } }
+
+    /// The value of a removal mark that the stream needs, because its limits were removed.
+    var unstoredMark: UInt64? { state.withLock { $0.marks.unstored } }
 
     /// Why the stream must not be used now.
     var fault: String? { state.withLock { $0.fault } }
@@ -114,25 +131,17 @@ final class StreamReader: Sendable {
     private func markedInfo(completion: @escaping Completion<StreamInfo>) {
         askLeader("INFO", [], until: .now + hold, parse: \.info) { [self] result in
             guard case .success(let info) = result else { return completion(result) }
-            let current = info.state
-            // With limits, the start of the stream moves all the time, and may have passed any message.
-            let hasOwnStart = current.firstSeq > 1 && !info.config.hasLimits
-            guard hasOwnStart || current.numDeleted ?? 0 > 0 else { return completion(result) }
-            @Sendable func marked(_ value: UInt64?) -> StreamInfo {
-                var info = info
-                info.hasRemovalMark = value != nil
-                info.state.markedThrough = info.config.hasLimits ? nil : value
-                return info
+            guard state.withLock({ $0.marks.needsSearch(in: info) }) else {
+                return completion(.success(state.withLock { $0.marks.apply(to: info) }))
             }
-            if let mark = state.withLock({ $0.mark }), mark.state.firstSeq == current.firstSeq,
-                mark.value != nil || mark.state.numDeleted == current.numDeleted
-            {
-                return completion(.success(marked(mark.value)))
-            }
-            leaderGet(Self.selector(1, orNextOf: partition.removalMark), until: .now + hold) { [self] result in
-                let found = result.map { $0.flatMap { UInt64(String(decoding: $0.data, as: UTF8.self)) } }
-                if case .success(let value) = found { state.withLock { $0.mark = (current, value) } }
-                completion(found.map(marked))
+            lastMessage(of: partition.removalMark) { [self] result in
+                let marked = result.map { stored in
+                    state.withLock { state in
+                        state.marks.record(stored.flatMap { RemovalMarks.Mark($0) }, in: info)
+                        return state.marks.apply(to: info)
+                    }
+                }
+                completion(marked)
             }
         }
     }
@@ -164,19 +173,14 @@ final class StreamReader: Sendable {
         }
     }
 
-    /// Gets the message with this sequence number or, with a subject, the first such message from there on.
-    func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
-    {
-        permittedGet(Self.selector(sequence, orNextOf: subject), completion: completion)
-    }
-
-    func lastMessage(of mailbox: Mailbox, completion: @escaping Completion<StoredMessage?>) {
-        permittedGet(Array(#"{"last_by_subj":"\#(mailbox.subject)"}"#.utf8), completion: completion)
-    }
-
-    private func permittedGet(_ selector: [UInt8], completion: @escaping Completion<StoredMessage?>) {
-        // The wait for a permit counts, so that the read fails before its HTTP request times out.
-        let deadline: MonotonicInstant = .now + hold
+    /// Sends one `MSG.GET`. Its nil result can be an error of NATS: see `confirmNone`.
+    ///
+    /// - Parameter deadline: includes the wait for a permit, so that the read fails before its HTTP request times out.
+    func get(_ selector: Selector, until deadline: MonotonicInstant, completion: @escaping Completion<StoredMessage?>) {
+        // A mark is small, and the stream's state must not wait behind large reads.
+        if case .last(let subject) = selector, subject == partition.removalMark {
+            return leaderGet(selector, until: deadline, completion: completion)
+        }
         acquirePermit { [self] release in
             guard let release else { return completion(.failure(.overloaded)) }
             leaderGet(selector, until: deadline) { result in
@@ -213,31 +217,26 @@ final class StreamReader: Sendable {
         directGet(sequence) { [self] copy in
             if copy?.data == data { return completion(.success(copy)) }
             // A small message needs no permit, so a send does not wait behind large reads.
-            leaderGet(Self.selector(sequence), until: .now + hold, completion: completion)
+            leaderGet(.sequence(sequence), until: .now + hold, completion: completion)
         }
     }
 
-    private static func selector(_ sequence: UInt64, orNextOf subject: String? = nil) -> [UInt8] {
-        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
-        return Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
-    }
-
     private func leaderGet(
-        _ selector: [UInt8],
+        _ selector: Selector,
         until deadline: MonotonicInstant,
         completion: @escaping Completion<StoredMessage?>
     ) {
-        askLeader("MSG.GET", selector, until: deadline, parse: \.stored, completion: completion)
+        askLeader("MSG.GET", selector.body, until: deadline, parse: \.stored, completion: completion)
     }
 
     private func directGet(_ sequence: UInt64, completion: @escaping @Sendable (StoredMessage?) -> Void) {
-        let body = Self.selector(sequence)
+        let body = Selector.sequence(sequence).body
         client.request("$JS.API.DIRECT.GET.\(partition.stream)", body, until: .now + Self.replyTimeout / 4) { [self] in
             completion((try? $0.get()).flatMap { StoredMessage(direct: $0, of: partition) })
         }
     }
 
-    private func askLeader<Value: Sendable>(
+    func askLeader<Value: Sendable>(
         _ operation: String,
         _ body: [UInt8],
         until deadline: MonotonicInstant,
@@ -272,9 +271,11 @@ extension StreamReader {
     }
 
     func messageCount(of mailbox: Mailbox) async throws(Problem) -> UInt64 {
-        let body = Array(#"{"subjects_filter":"\#(mailbox.subject)"}"#.utf8)
-        let info: StreamInfo = try await value { askLeader("INFO", body, until: .now, parse: \.info, completion: $0) }
-        return info.state.subjects?.values.first ?? 0
+        do { return try await count(of: mailbox.subject, until: .now).count } catch { throw problem(for: error) }
+    }
+
+    func lastMessage(of subject: String) async throws(Problem) -> StoredMessage? {
+        try await value { lastMessage(of: subject, completion: $0) }
     }
 
     /// A new leader reports unapplied messages as missing, so this trusts only one that has applied the message.
@@ -288,8 +289,15 @@ extension StreamReader {
     }
 
     private func value<Value: Sendable>(of read: (@escaping Completion<Value>) -> Void) async throws(Problem) -> Value {
-        let result = await withCheckedContinuation { continuation in read { continuation.resume(returning: $0) } }
-        guard case .success(let value) = result else { throw unavailable }
-        return value
+        try await result(of: read).mapError(problem(for:)).get()
+    }
+
+    func result<Value: Sendable>(of read: (@escaping Completion<Value>) -> Void) async -> Result<Value, ReadFailure> {
+        await withCheckedContinuation { continuation in read { continuation.resume(returning: $0) } }
+    }
+
+    private func problem(for failure: ReadFailure) -> Problem {
+        guard case .unavailable(let reason) = failure else { return unavailable }
+        return Problem(.engineUnavailable, reason)
     }
 }

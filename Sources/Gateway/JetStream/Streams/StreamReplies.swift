@@ -52,7 +52,8 @@ struct APIReply: Decodable {
         )
     }
 
-    /// The result of `MSG.GET`. The outer nil means that the reply is unusable.
+    /// The result of `MSG.GET`. The outer nil means that the reply is unusable. The inner one means that NATS has no
+    /// such message, or has failed to load it.
     var stored: StoredMessage?? {
         if error?.errCode == Failure.messageNotFound { return .some(nil) }
         guard let message,
@@ -85,6 +86,8 @@ struct StreamInfo: Sendable {
         struct Replica: Decodable, Sendable {
             let name: String
             let current: Bool
+            /// The nanoseconds since the leader heard from it; 0 if it never has.
+            let active: Int64?
         }
 
         let leader: String?
@@ -105,6 +108,14 @@ struct StreamInfo: Sendable {
     var servers: [String] { [leader] + followers.map(\.name) }
     /// Whether the stream's limits can delete messages that a consumer has not handled.
     var deletesJobs: Bool { config.hasLimits && state.consumerCount ?? 0 > 0 }
+
+    /// Whether a majority has followed the leader within this time. A leader that is cut off keeps responding for ten
+    /// seconds, and calls its followers `current` for as long.
+    func hasHeardMajority(within time: Duration) -> Bool {
+        let silences = followers.compactMap(\.active).filter { $0 > 0 }
+        let heard = 1 + silences.count { .nanoseconds($0) < time }
+        return 2 * heard > servers.count
+    }
 }
 
 extension Decodable {

@@ -32,10 +32,8 @@ extension JetStreamLog {
 
     /// Checks the recipient's latest message. It is the likeliest original, because a full partition takes no others.
     private func findLatest(_ publication: Publication, in stream: StreamReader) async -> Original {
-        let result = await withCheckedContinuation { continuation in
-            stream.lastMessage(of: publication.mailboxes[0]) { continuation.resume(returning: $0) }
-        }
-        guard case .success(let latest) = result else { return .unanswered }
+        let latest: StoredMessage?
+        do { latest = try await stream.lastMessage(of: publication.mailboxes[0].subject) } catch { return .unanswered }
         guard let latest else { return .absent }
         return latest.key == publication.key ? .stored(last: latest.sequence) : .unsupported
     }

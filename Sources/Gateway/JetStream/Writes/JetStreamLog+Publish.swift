@@ -119,16 +119,35 @@ extension JetStreamLog {
     /// Records how far the stream was deleted before the gateways remove anything from it.
     ///
     /// Removing jobs, schedules and expired messages moves the start of a stream, which readers would take for a gap.
-    /// While this message exists, they use its value instead. An operator's purge deletes it with the messages.
+    /// While such marks exist, they use the newest instead. An operator's purge deletes the marks with the messages.
     func markRemovals(in stream: StreamReader) async throws(Problem) {
         guard stream.knownInfo?.hasRemovalMark != true else { return }
         let partition = stream.partition
         if let start = stream.knownInfo?.state.firstSeq, markedStarts.withLock({ $0[partition] }) == start { return }
         let state = try await stream.info().state
-        guard try await stream.message(1, orNextOf: partition.removalMark) == nil else {
+        guard try await stream.lastMessage(of: partition.removalMark) == nil else {
             return markedStarts.withLock { $0[partition] = state.firstSeq }
         }
-        try await store(Array(String(state.deletedThrough).utf8), under: partition.removalMark, until: .now + hold)
+        try await storeMark(state.deletedThrough, in: partition, until: .now + hold)
+    }
+
+    /// Stores the mark that a stream needs after its limits were removed. The next status round repeats a failure.
+    func renewMark(in stream: StreamReader) {
+        guard let value = stream.unstoredMark else { return }
+        Task {
+            do throws(Problem) {
+                try await storeMark(value, in: stream.partition, until: .now)
+            } catch {
+                let details: Logger.Metadata = ["stream": "\(stream.partition.stream)", "reason": "\(error.detail)"]
+                logger.warning("failed to record what the stream's limits have deleted; retrying", metadata: details)
+            }
+        }
+    }
+
+    private func storeMark(_ value: UInt64, in partition: Partition, until deadline: MonotonicInstant)
+        async throws(Problem)
+    {
+        try await store(Array(String(value).utf8), under: partition.removalMark, until: deadline)
     }
 
     /// Runs an auxiliary write. If NATS is full, the operation continues without it, because it helps to free space.

@@ -1,0 +1,146 @@
+import TandemBroker
+import TandemMessageQueries
+import TandemThreads
+
+/// Reads that tell a missing message from one that NATS failed to load.
+///
+/// NATS replies "no message found" to every error of its store, such as a lack of file descriptors. These reads report
+/// absence only with evidence: a later message, an earlier last message, or a count, which NATS keeps in memory.
+extension StreamReader {
+    /// With any narrower filter, NATS 2.10 can pass over a file that it failed to load.
+    static let anySubject: String = ">"
+
+    private enum Finding {
+        case message(StoredMessage)
+        case absent
+        case unreadable
+    }
+
+    private var unreadable: ReadFailure {
+        .unavailable(
+            "The leader of \(partition.stream) can't read a stored message. Retry, or check its log, its storage and "
+                + "its limit of open files."
+        )
+    }
+
+    /// Gets the message with this sequence number or, with a subject, the first such message from there on.
+    func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
+    {
+        guard let subject else {
+            return message(sequence, orNextOf: Self.anySubject) { result in
+                completion(result.map { $0?.sequence == sequence ? $0 : nil })
+            }
+        }
+        unconfirmedMessage(from: sequence, of: subject) { [self] result in
+            guard case .success(nil) = result else { return completion(result) }
+            confirmNone(from: sequence, of: subject, completion: completion)
+        }
+    }
+
+    /// The first message from this sequence number on. A nil result means nothing without `confirmNone`.
+    func unconfirmedMessage(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>)
+    {
+        get(.next(from: sequence, subject: subject), until: .now + hold, completion: completion)
+    }
+
+    /// Completes with nil if the subject has no message from this sequence number on, or else with the first one.
+    func confirmNone(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>) {
+        retry(completion) { [self] deadline throws(ReadFailure) in
+            if try await hasNone(from: sequence, of: subject, until: deadline) { return .absent }
+            // The message may have arrived after the first request.
+            let next = try await get(.next(from: sequence, subject: subject), until: deadline)
+            return next.map(Finding.message) ?? .unreadable
+        }
+    }
+
+    func lastMessage(of subject: String, completion: @escaping Completion<StoredMessage?>) {
+        retry(completion) { [self] deadline throws(ReadFailure) in try await last(of: subject, until: deadline) }
+    }
+
+    private func retry(
+        _ completion: @escaping Completion<StoredMessage?>,
+        _ read: @escaping @Sendable (MonotonicInstant) async throws(ReadFailure) -> Finding
+    ) {
+        let deadline: MonotonicInstant = .now + hold
+        Task {
+            do throws(ReadFailure) {
+                while true {
+                    switch try await read(deadline) {
+                    case .message(let stored): return completion(.success(stored))
+                    case .absent: return completion(.success(nil))
+                    case .unreadable:
+                        guard .now < deadline else { return completion(.failure(unreadable)) }
+                        await NATSClient.pause()
+                    }
+                }
+            } catch {
+                completion(.failure(error))
+            }
+        }
+    }
+
+    private func hasNone(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
+        async throws(ReadFailure) -> Bool
+    {
+        // The count precedes the last message, so that it never includes a later one.
+        var counted: (count: UInt64, info: StreamInfo)?
+        if let entry = quietMailboxes.entry(for: subject) {
+            let (count, info) = try await count(of: subject, until: deadline)
+            if let tally = entry.tally, tally.last < sequence, tally.isCurrent(count: count, in: info) { return true }
+            counted = (count, info)
+        }
+        switch try await last(of: subject, until: deadline) {
+        case .unreadable: return false
+        case .absent:
+            quietMailboxes.remove(subject)
+            return true
+        case .message(let last):
+            if subject != Self.anySubject { try await remember(last, of: subject, counted, until: deadline) }
+            return last.sequence < sequence
+        }
+    }
+
+    private func remember(
+        _ last: StoredMessage,
+        of subject: String,
+        _ counted: (count: UInt64, info: StreamInfo)?,
+        until deadline: MonotonicInstant
+    ) async throws(ReadFailure) {
+        guard QuietMailboxes.isCostlyToRead(last) else { return quietMailboxes.remove(subject) }
+        guard let (count, info) = counted else { return quietMailboxes.record(nil, for: subject) }
+        var watched: StoredMessage? = last
+        if info.config.hasLimits, count > 1 {
+            watched = try await get(.next(from: 1, subject: subject), until: deadline)
+        }
+        let tally = watched.map { QuietMailboxes.Tally(count: count, last: last.sequence, watched: $0.sequence) }
+        quietMailboxes.record(tally, for: subject)
+    }
+
+    private func last(of subject: String, until deadline: MonotonicInstant) async throws(ReadFailure) -> Finding {
+        // For `anySubject`, NATS looks only at the last sequence number, whose message may be deleted.
+        let filter = subject == Self.anySubject ? partition.subjects : subject
+        if let last = try await get(.last(subject: filter), until: deadline) { return .message(last) }
+        guard try await count(of: subject, until: deadline).count > 0 else { return .absent }
+        // After the deletion of a subject's last message, NATS 2.10 finds the one before it only with a wildcard.
+        let last = try await get(.last(subject: partition.wildcard(for: filter)), until: deadline)
+        return last.map(Finding.message) ?? .unreadable
+    }
+
+    /// The number of a subject's messages, and the stream's state without its removal mark.
+    func count(of subject: String, until deadline: MonotonicInstant) async throws(ReadFailure) -> (
+        count: UInt64, info: StreamInfo
+    ) {
+        // With a wildcard, NATS would list every subject.
+        let isAll = subject == Self.anySubject
+        let body = isAll ? [] : Array(#"{"subjects_filter":"\#(subject)"}"#.utf8)
+        let info: StreamInfo = try await result {
+            askLeader("INFO", body, until: deadline, parse: \.info, completion: $0)
+        }.get()
+        return (isAll ? info.state.messages : info.state.subjects?.values.first ?? 0, info)
+    }
+
+    private func get(_ selector: Selector, until deadline: MonotonicInstant) async throws(ReadFailure) -> StoredMessage?
+    {
+        try await result { get(selector, until: deadline, completion: $0) }.get()
+    }
+}

@@ -1,0 +1,152 @@
+"""A gateway reports a message as missing only with evidence, and a deleted one never stalls it."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from harness import wait_until
+from jetstream import Nats, Queue
+from nats_faults import STREAM, Relay, SplittableNats, begin_next_file, leader_of, out_of_files
+from test_cleanup import SECOND, handle, start
+
+
+def send(gateway, recipient, content, **fields):
+    body = {"sender": "alice", "recipient": recipient, "content": content} | fields
+    response = gateway.request("POST", "/messages", json=body, headers={"Prefer": "return=minimal"})
+    assert response.status_code == 201, response.text
+    return response.json()["id"]
+
+
+def status(gateway, path):
+    return gateway.request("GET", path).status_code
+
+
+def delete(servers, message):
+    servers.request(f"$JS.API.STREAM.MSG.DELETE.{STREAM}", {"seq": message // 256})
+
+
+@pytest.mark.parametrize("is_restarted", [pytest.param(False, marks=pytest.mark.ci), True])
+def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
+    servers = Nats(sandbox)
+    servers.require(2, 10)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
+    began = datetime.now(UTC) - timedelta(minutes=1)
+    first, second = send(gateway, "bob", "first"), send(gateway, "bob", "second")
+    begin_next_file(gateway)
+    if is_restarted:
+        for name in servers.addresses:
+            servers.restart(name)
+        wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
+    paths = [
+        f"/messages/{second}",
+        f"/messages?recipient=bob&after={first}",
+        "/messages?recipient=bob&order=desc",
+        f"/messages?recipient=bob&since={began:%FT%TZ}",
+    ]
+    with out_of_files(servers, leader_of(gateway)):
+        responses = [gateway.request("GET", path) for path in paths]
+    assert [each.status_code for each in responses] == [503] * len(paths)
+    assert all("limit of open files" in each.text for each in responses)
+    assert gateway.contents("bob") == ["first", "second"]
+
+
+def test_a_last_nack_keeps_a_job_that_the_leader_cannot_read(sandbox):
+    servers = Nats(sandbox)
+    servers.require(2, 10)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1))
+    queue = Queue([gateway], "jobs")
+    queue.create(attempts=1, lease="1h", deadTo=queue.dead_to)
+    send(gateway, "jobs", "job")
+    begin_next_file(gateway)
+    leases = {"leases": [queue.lease(wait="20s")[0]["lease"]]}
+    # The restart drops the file that the lease has loaded.
+    for name in servers.addresses:
+        servers.restart(name)
+    wait_until("the queue", lambda: queue.request("GET", "").ok and status(gateway, "/messages?recipient=none") == 200)
+    with out_of_files(servers, leader_of(gateway)):
+        assert queue.request("POST", "/nack", leases).status_code == 503
+    assert queue.show()["leased"] == 1
+    queue.post("nack", **leases)
+    assert [each["content"] for each in queue.dead_letters()] == ["job"]
+
+
+@pytest.mark.ci
+def test_deleted_messages_stall_no_reader_and_no_queue(sandbox):
+    servers, gateway = start(sandbox)
+    queue = Queue([gateway], "jobs")
+    queue.create(attempts=1, lease="1h", deadTo=queue.dead_to)
+    ids = [send(gateway, "bob", content) for content in "abcd"]
+    begin_next_file(gateway)
+    later = send(gateway, "carol", "later")
+    job = send(gateway, "jobs", "job")
+    [delivery] = queue.lease(wait="20s")
+    for message in (ids[1], ids[3], job):
+        delete(servers, message)
+    assert gateway.get(f"/messages?recipient=bob&after={ids[3] + 256 * 10}").json()["messages"] == []
+    assert [status(gateway, f"/messages/{each}") for each in (*ids, later, job)] == [200, 404, 200, 404, 200, 404]
+    assert [each["content"] for each in gateway.get("/messages?recipient=bob&order=desc").json()["messages"]] == [*"ca"]
+    assert gateway.contents("bob") == [*"ac"] and gateway.contents("jobs") == []
+    assert gateway.get("/messages?recipient=bob&since=2999-01-01T00:00:00Z").json()["messages"] == []
+    queue.post("nack", leases=[delivery["lease"]])
+    assert queue.dead_letters() == []
+
+
+@pytest.mark.parametrize("limits", [pytest.param({}, marks=pytest.mark.ci), {"max_msgs": 12}], ids=["none", "limited"])
+def test_idle_polls_do_not_download_a_large_message_again(sandbox, limits):
+    servers = Nats(sandbox)
+    relay = Relay(sandbox, servers.addresses["nats-0"])
+    gateway = servers.ready_gateway(f"--nats={relay.address}", "--partitions=1", "--hold=20s")
+    servers.configure(**limits)
+    for _ in range(10):
+        send(gateway, "carol", "other")
+    position = f"/messages?recipient=bob&after={send(gateway, 'bob', 'x' * 900_000)}"
+
+    def poll():
+        nonlocal position
+        send(gateway, "carol", "other")
+        page = gateway.get(position).json()
+        position = page["next"]
+        return [each["content"] for each in page["messages"]]
+
+    assert poll() == poll() == []
+    before = relay.reply_bytes
+    assert [poll() for _ in range(6)] == [[]] * 6
+    assert relay.reply_bytes - before < 900_000
+    send(gateway, "bob", "new")
+    assert poll() == ["new"]
+
+
+def test_only_a_leader_with_a_majority_reports_a_loss(sandbox):
+    servers = SplittableNats(sandbox)
+    gateways = {name: servers.gateway_beside(name, "--hold=100ms") for name in servers.addresses}
+    leader = leader_of(gateways["nats-0"])
+    gateway = gateways[leader]
+    stored = send(gateway, "bob", "stored")
+    paths = [f"/messages?recipient=bob&after={stored + 256}", f"/messages/{stored + 256}"]
+    assert [status(gateway, path) for path in paths] == [410, 404]
+    with servers.isolated(leader):
+        assert [status(gateway, path) for path in (*paths, f"{paths[0]}&follow=true")] == [503] * 3
+
+
+@pytest.mark.ci
+def test_a_gap_stays_when_the_limits_are_removed(sandbox):
+    servers, gateway = start(sandbox)
+    queue = Queue([gateway], "jobs")
+    queue.create(removeHandled="0s")
+    ids = [send(gateway, "bob", content) for content in "abc"]
+    send(gateway, "jobs", "first")
+    assert handle(queue, 1) == ["first"]
+    wait_until("the mark", lambda: gateway.contents("jobs") == [])
+    servers.configure(max_msgs=1)
+    lost = f"/messages?recipient=bob&after={ids[0]}"
+    assert status(gateway, lost) == 410
+    servers.configure(max_msgs=-1, duplicate_window=SECOND)
+    assert status(gateway, lost) == 410
+    wait_until("the new mark", lambda: gateway.status()["partitions"][0]["messages"] >= 2)
+    position = send(gateway, "jobs", "second")
+    send(gateway, "jobs", "third")
+    send(gateway, "bob", "d")
+    while not queue.is_empty():
+        handle(queue, 2)
+    wait_until("the removal", lambda: gateway.contents("jobs") == [])
+    for each in (gateway, servers.ready_gateway(*servers.flags(partitions=1))):
+        assert [status(each, lost), status(each, f"/messages?recipient=bob&after={position}")] == [410, 200]
