@@ -6,6 +6,7 @@ import itertools
 import json
 import os
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import requests
@@ -43,6 +44,18 @@ def test_the_largest_batch_is_stored_and_replayed(gateway):
     for contents in (range(999), range(1, 1000), [999], range(1, 1001)):
         assert post(gateway, "large", contents, key="large").json()["type"] == "/problems/key-reused"
     assert post(gateway, "large", ["late"], key="large", deliver="1h").json()["type"] == "/problems/key-reused"
+
+
+@pytest.mark.ci
+def test_a_key_is_refused_for_another_absolute_deliver(gateway):
+    day = datetime.now(UTC) + timedelta(days=2)
+
+    def schedule(time):
+        return post(gateway, "later", "a", key="later", deliver=f"{day:%F}T{time}")
+
+    first = schedule("12:00:00.123456Z")
+    assert first.status_code == 202 and schedule("14:00:00.123456+02:00").json() == first.json()
+    assert schedule("12:00:01Z").json()["type"] == "/problems/key-reused"
 
 
 def test_a_batch_has_any_recipients_of_one_partition(gateway):

@@ -149,7 +149,12 @@ extension JetStreamLog {
             }
             // A schedule is gone once it is delivered.
             let isSame = originals.elementsEqual(publication.messages) { $0 == nil || $0?.data == $1.data }
-            guard isSame else { return write.refuse(reused) }
+            // A relative `deliver` gives each attempt another time.
+            let isSameTime = zip(originals, write.drafts).allSatisfy { original, draft in
+                guard let original, case .at(let due)? = draft.deliver else { return true }
+                return original.due == due
+            }
+            guard isSame, isSameTime else { return write.refuse(reused) }
             let dueTimes = zip(originals, publication.dueTimes).map { $0?.due ?? min($1, time) }
             write.accept(dueTimes, through: last, in: partition, isReplay: true)
         }
