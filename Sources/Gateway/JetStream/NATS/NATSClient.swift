@@ -33,6 +33,13 @@ final class NATSClient: Sendable {
         var fail: @Sendable (SetupError) -> Void
     }
 
+    /// A new connection that is not in use yet.
+    private struct Link: Sendable {
+        let number: Int
+        let connection: NATSConnection
+        let replies: NATSConnection.Subscription
+    }
+
     private struct Request {
         let deadline: MonotonicInstant
         let completion: Completion
@@ -41,6 +48,8 @@ final class NATSClient: Sendable {
 
     private struct State {
         var connection: NATSConnection?
+        /// The `number` of the link whose events count.
+        var link: Int?
         var isConnected = false
         var payloadBytesMax = Int.max
         var requests: [UInt64: Request] = [:]
@@ -56,6 +65,7 @@ final class NATSClient: Sendable {
 
     static let retryPause = DispatchTimeInterval.milliseconds(100)
     private static let requestsMax = 20_000
+    private static let renewalInterval = DispatchTimeInterval.seconds(2)
 
     let settings: NATSSettings
     private let logger: Logger
@@ -63,6 +73,7 @@ final class NATSClient: Sendable {
     /// Makes all calls to the library, in order.
     private let sender = DispatchQueue(label: "tandem.nats-sender")
     private let queuedCalls = Atomic(0)
+    private let linkCount = Atomic(0)
     private let state = Mutex(State())
     private let subscriptions = Mutex(Subscriptions())
 
@@ -73,25 +84,72 @@ final class NATSClient: Sendable {
     var payloadBytesMax: Int { state.withLock { $0.payloadBytesMax } }
 
     /// Connects in the background, and retries until a server responds.
-    func start(observer: Observer, after failure: String? = nil) {
+    func start(observer: Observer) {
+        connect(observer)
+        if settings.usesTLS { renewWhileDisconnected(observer) }
+    }
+
+    private func connect(_ observer: Observer, after failure: String? = nil) {
         DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(failure == nil ? 0 : 250)) { [self] in
             do throws(NATSConnection.ConnectError) {
-                let connection = try NATSConnection(settings) { [self] in handle($0, observer) }
-                guard let replies = connection.subscribe(to: inbox + "*", receive: receive(reply:)) else {
-                    return observer.fail(SetupError("can't subscribe to \(inbox)*: check the NATS user's permissions"))
-                }
-                subscriptions.withLock { $0.bySubject[inbox] = replies }
-                state.withLock { $0.connection = connection }
-                handle(.reconnected, observer)
+                adopt(try makeLink(observer), replacing: nil, observer)
             } catch {
                 switch error {
                 case .rejected(let error): observer.fail(error)
                 case .unreachable(let reason):
-                    let details: Logger.Metadata = ["servers": "\(settings.servers)", "reason": "\(reason)"]
-                    if reason != failure { logger.warning("NATS is unreachable; retrying", metadata: details) }
-                    start(observer: observer, after: reason)
+                    if reason != failure { logUnreachable(reason) }
+                    connect(observer, after: reason)
                 }
             }
+        }
+    }
+
+    /// libnats reconnects with the TLS files that it read at first, and does not report why that fails. A new
+    /// connection reads renewed files. The old one keeps trying, because it may know more servers.
+    private func renewWhileDisconnected(_ observer: Observer, after failure: String? = nil) {
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.renewalInterval) { [self] in
+            var reason: String?
+            if let old = state.withLock({ $0.isConnected ? nil : $0.link }) {
+                do throws(NATSConnection.ConnectError) {
+                    adopt(try makeLink(observer), replacing: old, observer)
+                } catch {
+                    reason = error.reason
+                    if reason != failure { logUnreachable(error.reason) }
+                }
+            }
+            renewWhileDisconnected(observer, after: reason)
+        }
+    }
+
+    private func logUnreachable(_ reason: String) {
+        let details: Logger.Metadata = ["servers": "\(settings.servers)", "reason": "\(reason)"]
+        logger.warning("NATS is unreachable; retrying", metadata: details)
+    }
+
+    private func makeLink(_ observer: Observer) throws(NATSConnection.ConnectError) -> Link {
+        let number = linkCount.add(1, ordering: .relaxed).newValue
+        let connection = try NATSConnection(settings) { [self] in handle($0, of: number, observer) }
+        guard let replies = connection.subscribe(to: inbox + "*", receive: receive(reply:)) else {
+            throw .rejected(SetupError("can't subscribe to \(inbox)*: check the NATS user's permissions"))
+        }
+        return Link(number: number, connection: connection, replies: replies)
+    }
+
+    /// Switches to a new connection, unless the old one has reconnected or closed meanwhile.
+    private func adopt(_ link: Link, replacing old: Int?, _ observer: Observer) {
+        sender.async { [self] in
+            let isNeeded = state.withLock { state in
+                guard state.link == old, old == nil || !state.isConnected else { return false }
+                state.link = link.number
+                return true
+            }
+            guard isNeeded else { return link.replies.cancel() }
+            discardConnection()
+            subscriptions.withLock { $0.bySubject[inbox] = link.replies }
+            state.withLock { $0.connection = link.connection }
+            // The link's events were ignored until now.
+            let event: NATSConnection.Event = link.connection.closeReason.map { .closed(reason: $0) } ?? .reconnected
+            handle(event, of: link.number, observer)
         }
     }
 
@@ -101,7 +159,8 @@ final class NATSClient: Sendable {
         complete(number, reply.hasNoResponders ? .failure(.notDelivered) : .success(reply))
     }
 
-    private func handle(_ event: NATSConnection.Event, _ observer: Observer) {
+    private func handle(_ event: NATSConnection.Event, of link: Int, _ observer: Observer) {
+        guard state.withLock({ $0.link }) == link else { return }
         switch event {
         case .disconnected:
             logger.warning("lost the connection to NATS")
@@ -110,30 +169,44 @@ final class NATSClient: Sendable {
             observer.connectionChanged()
         case .reconnected:
             logger.notice("connected to NATS")
-            let limit = state.withLock { $0.connection }?.payloadBytesMax ?? .max
-            state.withLock { ($0.isConnected, $0.payloadBytesMax) = (true, limit) }
+            let connection = state.withLock { $0.connection }
+            // NATS announces the account's own `max_payload` just after the handshake.
+            connection?.awaitServer()
+            updatePayloadLimit(of: connection)
+            state.withLock { $0.isConnected = true }
             observer.connectionChanged()
         case .closed(let reason):
             logger.error("NATS closed the connection", metadata: ["reason": "\(reason)"])
-            if isConnected { handle(.disconnected, observer) }
+            if isConnected { handle(.disconnected, of: link, observer) }
             sender.async { [self] in
-                discardConnection(closedBecause: reason)
+                guard state.withLock({ $0.link }) == link else { return }
+                state.withLock { $0.link = nil }
+                learnSubscriptionLimit(from: reason)
+                discardConnection()
                 // Reconnect. If NATS rejected the credentials, the new attempt reports that.
-                start(observer: observer, after: reason)
+                connect(observer, after: reason)
             }
         case .error(let reason): logger.error("NATS reported an error", metadata: ["reason": "\(reason)"])
         }
     }
 
-    private func discardConnection(closedBecause reason: String) {
+    private func updatePayloadLimit(of connection: NATSConnection?) {
+        guard let limit = connection?.payloadBytesMax, limit > 0 else { return }
+        state.withLock { $0.payloadBytesMax = limit }
+    }
+
+    private func learnSubscriptionLimit(from closeReason: String) {
+        guard closeReason.lowercased().contains("maximum subscriptions") else { return }
+        subscriptions.withLock { $0.countMax = $0.bySubject.count / 2 }
+        logger.error("some subscribers will get messages late: raise max_subscriptions in NATS, and restart")
+    }
+
+    private func discardConnection() {
         subscriptions.withLock { subscriptions in
-            if reason.lowercased().contains("maximum subscriptions") {
-                subscriptions.countMax = subscriptions.bySubject.count / 2
-                logger.error("some subscribers will get messages late: raise max_subscriptions in NATS, and restart")
-            }
             for subscription in exchange(&subscriptions.bySubject, with: [:]).values { subscription.cancel() }
         }
-        state.withLock { $0.connection = nil }
+        // Release it outside the lock, because closing waits for the library's attempt to reconnect.
+        _ = state.withLock { $0.connection.take() }
     }
 
     /// - Parameters:
@@ -192,7 +265,10 @@ final class NATSClient: Sendable {
             connection?.publish(message.data, to: message.subject, replyTo: reply, headers: message.headers) == true
         }
         let isSent = preceding.allSatisfy { publish($0, replyTo: nil) } && publish(message, replyTo: reply)
-        if !isSent { complete(number, .failure(.notDelivered)) }
+        guard !isSent else { return }
+        // NATS may have announced a lower limit, which the caller's next attempt then reports.
+        updatePayloadLimit(of: connection)
+        complete(number, .failure(.notDelivered))
     }
 
     /// Sends a message that may be lost.

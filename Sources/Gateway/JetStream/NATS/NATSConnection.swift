@@ -34,6 +34,13 @@ final class NATSConnection: @unchecked Sendable {
     enum ConnectError: Error {
         case unreachable(reason: String)
         case rejected(SetupError)
+
+        var reason: String {
+            switch self {
+            case .unreachable(let reason): reason
+            case .rejected(let error): error.description
+            }
+        }
     }
 
     // libnats locks the subscription in every call.
@@ -124,6 +131,11 @@ final class NATSConnection: @unchecked Sendable {
     private static func failure(_ status: natsStatus, _ settings: NATSSettings) -> ConnectError {
         let remedy: String
         switch status {
+        case NATS_ERR where lastError.lowercased().contains("connections exceeded"):
+            return .unreachable(reason: "\(lastError); raise max_connections in NATS")
+        // A server that is full or stops closes the connection during the handshake, after an error in plain text.
+        case NATS_SSL_ERROR where lastError.contains(#/unexpected eof|wrong version number|\(null\)/#):
+            return .unreachable(reason: "\(lastError); check max_connections in NATS")
         case NATS_CONNECTION_AUTH_FAILED, NATS_NOT_PERMITTED:
             remedy = "check --nats-creds, or the credentials in --nats"
         case NATS_SSL_ERROR: remedy = "check --nats-ca, the host names in --nats, and --nats-cert if NATS requires one"
@@ -153,7 +165,10 @@ final class NATSConnection: @unchecked Sendable {
         return reason.isEmpty ? String(cString: natsStatus_GetText(status)) : reason
     }
 
-    /// The server's `max_payload`, for the headers and the data together.
+    /// Nil unless the connection is permanently closed.
+    var closeReason: String? { natsConnection_IsClosed(raw) ? Self.lastError(of: raw) : nil }
+
+    /// The `max_payload` of the server or the account, for the headers and the data together.
     var payloadBytesMax: Int { Int(natsConnection_GetMaxPayload(raw)) }
 
     /// - Returns: false if the library did not accept the message, so that nothing was sent.
@@ -174,6 +189,9 @@ final class NATSConnection: @unchecked Sendable {
 
     /// Sends buffered data now instead of a millisecond later, and waits briefly for the server.
     func flush() { natsConnection_FlushTimeout(raw, 5) }
+
+    /// Waits until the library has processed what the server sent so far, or for a second.
+    func awaitServer() { natsConnection_FlushTimeout(raw, 1000) }
 
     /// - Parameter receive: called on the one thread that delivers the messages of all subscriptions.
     func subscribe(to subject: String, receive: @escaping Receiver) -> Subscription? {
