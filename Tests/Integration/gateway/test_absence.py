@@ -49,6 +49,7 @@ def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
     assert gateway.contents("bob") == ["first", "second"]
 
 
+@pytest.mark.ci
 def test_a_last_nack_keeps_a_job_that_the_leader_cannot_read(sandbox):
     servers = Nats(sandbox)
     servers.require(2, 10)

@@ -46,6 +46,7 @@ def certify(sandbox, name):
     )
 
 
+@pytest.mark.ci
 def test_a_gateway_reconnects_with_a_renewed_certificate(sandbox):
     def copy(source, target):
         shutil.copy(sandbox.directory / source, sandbox.directory / target)
@@ -86,6 +87,7 @@ def test_a_message_beyond_the_accounts_max_payload_gets_413(sandbox):
     gateway.send("x" * 60_000)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("uses_tls", [False, True])
 def test_a_gateway_waits_while_nats_is_at_max_connections(sandbox, uses_tls):
     certify(sandbox, "nats")
