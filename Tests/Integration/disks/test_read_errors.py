@@ -58,6 +58,20 @@ def test_unreadable_segments_survive_a_start_and_a_salvage_report(sandbox):
     assert [message["id"] for message in node.pages("/messages?consumer=jobs", "messages")] == ids[20:]
 
 
+def test_a_salvage_discards_nothing_for_a_few_temporary_errors(sandbox):
+    node = start_node(sandbox, sandbox.directory)
+    for _ in range(12):
+        node.send(*MESSAGES)
+    kill(node.process)
+    data = sandbox.directory / "data"
+    # With a checkpoint, the node would read the segment a second time.
+    (data / "checkpoint").unlink(missing_ok=True)
+    flaky = unreadable([data / "log/0000000002.log"], "error=EIO:when=1..3")
+    sandbox.run(*flaky, node.program, "salvage", "--data", data, "--accept-loss")
+    node.restart()
+    assert node.contents("bob") == 12 * MESSAGES
+
+
 def test_an_interrupted_salvage_reports_the_loss_and_can_be_repeated(sandbox):
     node = start_node(sandbox, sandbox.directory)
     node.send("lost")

@@ -9,12 +9,15 @@ final class RealFile: DiskFile {
     private let bytesPerCallMax: Int
     /// The file descriptor, or -1 once the file is closed.
     private let descriptor: Atomic<Int32>
-    /// Set once a cached read has lost data. One bad sector fails the cached reads of its whole folio, which has up to
+    /// How many cached reads have lost data. One bad sector fails the cached reads of its whole folio, which has up to
     /// 1 MiB, but only the direct reads of its own block.
-    private let bypassesCache = Atomic(false)
-    /// The numbers of the blocks that a direct read has failed on, until they are written. They are not read again,
-    /// because a drive can take seconds for each attempt.
-    private let badBlocks = Mutex(RangeSet<Int>())
+    private let cacheFailures = Atomic(0)
+    /// How many direct reads of each block have failed since it was written. A bad block is not read again, because a
+    /// drive can take seconds for each attempt.
+    private let blockFailures = Mutex<[Int: Int]>([:])
+
+    /// A read error can be temporary, so the cache or a block counts as bad only after this many.
+    private static let failuresMax = 3
 
     /// The alignment of the offset, the length and the buffer of a direct read.
     private static let blockBytes = 4096
@@ -38,10 +41,12 @@ final class RealFile: DiskFile {
         return Int(status.st_size)
     }
 
+    private var bypassesCache: Bool { cacheFailures.load(ordering: .relaxed) >= Self.failuresMax }
+
     func read(at offset: Int, count: Int) throws(StorageError) -> [UInt8] {
-        if !bypassesCache.load(ordering: .relaxed) {
+        if !bypassesCache {
             if let bytes = try ignoring(\.isLostData, readCached(at: offset, count: count)) { return bytes }
-            bypassesCache.store(true, ordering: .relaxed)
+            cacheFailures.add(1, ordering: .relaxed)
         }
         return try readUncached(at: offset, count: count)
     }
@@ -75,9 +80,10 @@ final class RealFile: DiskFile {
     /// Reads with O_DIRECT. Returns nil if that is not possible, for any other reason than lost data.
     private func readDirectly(at offset: Int, count: Int) throws(StorageError) -> [UInt8]? {
         let blocks = Self.blocks(at: offset, count: count)
-        guard badBlocks.withLock({ $0.isDisjoint(RangeSet(blocks)) }) else {
-            throw System.error("read", shownPath, EIO)
+        let hasBadBlock = blockFailures.withLock { failures in
+            failures.contains { blocks.contains($0.key) && $0.value >= Self.failuresMax }
         }
+        guard !hasBadBlock else { throw System.error("read", shownPath, EIO) }
         // A repair may have given the path to another file, so reopen the descriptor.
         let direct = Glibc.open("/proc/self/fd/\(open)", O_RDONLY | O_CLOEXEC | __O_DIRECT)
         guard direct >= 0 else { return nil }
@@ -91,7 +97,7 @@ final class RealFile: DiskFile {
             received = try System.call("read", shownPath) { pread(direct, buffer.baseAddress, length, start) }
         } catch {
             guard error.isLostData else { return nil }
-            if blocks.count == 1 { badBlocks.withLock { $0.insert(contentsOf: blocks) } }
+            if blocks.count == 1 { blockFailures.withLock { $0[blocks.lowerBound, default: 0] += 1 } }
             throw error
         }
         let wanted = offset - start..<offset - start + count
@@ -106,7 +112,7 @@ final class RealFile: DiskFile {
     }
 
     func willRead(at offset: Int, count: Int) {
-        guard !bypassesCache.load(ordering: .relaxed) else { return }
+        guard !bypassesCache else { return }
         // This is only a hint, so errors are ignored.
         _ = posix_fadvise(open, offset, count, POSIX_FADV_WILLNEED)
     }
@@ -127,8 +133,9 @@ final class RealFile: DiskFile {
             written += count
         }
         // A drive remaps a bad sector when it is written.
-        badBlocks.withLock { blocks in
-            if !blocks.isEmpty { blocks.remove(contentsOf: Self.blocks(at: offset, count: bytes.count)) }
+        blockFailures.withLock { failures in
+            guard !failures.isEmpty else { return }
+            for block in Self.blocks(at: offset, count: bytes.count) { failures[block] = nil }
         }
     }
 
