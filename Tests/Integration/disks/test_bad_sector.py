@@ -261,16 +261,18 @@ def test_the_advice_keeps_the_messages_of_a_degraded_pair(sandbox, drive, report
     kill(backup.process)
     wait_until("a degraded pair", lambda: "degraded" in problems(primary))
     send(primary, MESSAGES[100:1100])
+    term = primary.status()["lastTerm"]
     kill(primary.process)
     drive.spoil(*end_of_log(data))
     drive.drop_caches()
 
     advice = refusal(primary)
-    last_readable = int(re.findall(r"compare the lastIndex in their /status with (\d+)", advice)[0])
+    last_readable = tuple(map(int, re.findall(r"lastTerm (\d+) and lastIndex (\d+)", advice)[0]))
     backup.launch()
     wait_for_http(f"{backup.url}/livez")
     wait_until("no primary", lambda: sandbox.attempt(backup.program, "status", "--url", backup.url)[0] == 75)
-    assert backup.status()["lastIndex"] < last_readable
+    assert last_readable[0] == term
+    assert (backup.status()["lastTerm"], backup.status()["lastIndex"]) < last_readable
     assert "stop the others, run tandem salvage --accept-loss --alone, and start this node" in advice
     stop(backup)
     stop(witness)

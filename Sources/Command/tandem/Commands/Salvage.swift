@@ -64,7 +64,7 @@ struct Salvage: ParsableCommand {
         guard alone || loss.others.isEmpty else {
             let others = loss.others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
             let remedy =
-                loss.end.map(RecoveryAdvice.forMember(missing:))
+                loss.end.map { RecoveryAdvice.forMember(missing: $0, after: directory.log.summary.last.term) }
                 ?? "Start this node while they are running, and it repairs its log from them. If they are permanently "
                 + "lost, add --alone."
             throw CommandFailure(

@@ -12,16 +12,16 @@ package enum LossConsent: Sendable {
     ///
     /// - Parameters:
     ///   - readError: a sentence that says what can't be read.
-    ///   - firstLost: the first entry after the readable log.
+    ///   - advice: what to do if there are other members.
     ///   - others: the other known members.
-    func require(despite readError: String, firstLost: LogIndex, others: [Membership.Member]) throws(StorageError) {
+    func require(despite readError: String, advice: String, others: [Membership.Member]) throws(StorageError) {
         let isGiven = self == .accepted || (self == .acceptedIfAlone && others.isEmpty)
         guard !isGiven else { return }
         let names = others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
         let remedy =
             others.isEmpty
             ? "replace the node with tandem restore, or give up the unreadable data with tandem salvage --accept-loss."
-            : "check the other members (\(names)). " + RecoveryAdvice.forMember(missing: firstLost)
+            : "check the other members (\(names)). " + advice
         throw StorageError(
             .ioError,
             "\(readError) Nothing was changed. Check the disk, and start the node again. If the error persists, "

@@ -44,7 +44,8 @@ struct OpenedDirectory: Sendable {
         var recovery = try readLog(identity, base: base, checkpoint: &checkpoint, segments, on: disk, settings)
         if let readError = recovery?.readErrorAtEnd ?? vote.readError {
             let others = try otherMembers(of: identity, base, peers, recovery?.makeLog(latencies, derived))
-            try consent.require(despite: readError, firstLost: recovery?.firstLost ?? 1, others: others)
+            let advice = RecoveryAdvice.forMember(missing: recovery?.firstLost ?? 1, after: recovery?.lastTerm ?? .zero)
+            try consent.require(despite: readError, advice: advice, others: others)
         }
         if vote.readError != nil {
             try vote.recreate(on: disk, reaching: recovery?.lastTerm ?? .zero)

@@ -5,15 +5,18 @@ package enum RecoveryAdvice {
     /// For a member of a larger cluster that may have lost its last entries or its vote. The node can't tell whether
     /// another one has those entries, and a rejoin would give up all that only this node has.
     ///
-    /// - Parameter firstLost: the first entry after the readable log.
-    package static func forMember(missing firstLost: LogIndex) -> String {
+    /// - Parameters:
+    ///   - firstLost: the first entry after the readable log.
+    ///   - lastTerm: the term of the last readable entry. A longer log of an earlier term can lack acknowledged entries.
+    package static func forMember(missing firstLost: LogIndex, after lastTerm: Term) -> String {
         "If tandem status on another node shows a primary, replace this node: move this directory aside, and start "
             + "with an empty one and --join URL --rejoin. A witness also needs its --witness option, and must wait "
-            + "for a primary. Without a primary, start all other nodes that you can, and compare the lastIndex in "
-            + "their /status with \(firstLost.previous), the last id that this node can read. Ignore witnesses. If "
-            + "one has reached that id, run tandem promote on the one with the highest, and then replace this node. "
-            + "Otherwise, only this node has the latest messages: stop the others, run tandem salvage --accept-loss "
-            + "--alone, and start this node. Then replace the others in the same way."
+            + "for a primary. Without a primary, start all other nodes that you can, and compare their /status with "
+            + "what this node can read: lastTerm \(lastTerm) and lastIndex \(firstLost.previous). The higher lastTerm "
+            + "is ahead, and lastIndex breaks a tie. Ignore witnesses. If a node is level or ahead, run tandem promote "
+            + "on the one that is furthest ahead, and then replace this node. Otherwise, only this node has the latest "
+            + "messages: stop the others, run tandem salvage --accept-loss --alone, and start this node. Then replace "
+            + "the others in the same way."
     }
 }
 
