@@ -13,12 +13,12 @@ final class IgnoredBodyWarning: Sendable {
     init(logger: Logger) { self.logger = logger }
 
     func check(_ request: Request, now: @autoclosure () -> ContinuousClock.Instant = .now) {
-        // A secured node discards the body of a GET as it arrives, so only the header shows it.
+        // The server may have discarded the body. A chunked one then goes unnoticed, because it can also be empty.
         let declaredBytes = request.header(.contentLength).flatMap { Int($0) } ?? 0
         guard declaredBytes > 0 || !request.body.isEmpty, takeTurn(at: now()) else { return }
         logger.warning(
             "ignored the body of GET /messages; to send a message, use POST",
-            metadata: ["address": "\(request.remoteAddress ?? "unknown")"]
+            metadata: request.remoteAddress.map { ["address": "\($0)"] }
         )
     }
 

@@ -34,7 +34,8 @@ extension ProblemType {
         "Cross-origin request rejected",
         means: "A browser sent a cross-origin request that needs no CORS preflight. The node rejects such requests to "
             + "prevent cross-site request forgery.",
-        remedy: "Send JSON from web pages, and allow their origin with `--cors-origin`."
+        remedy: "Send JSON from web pages, and allow their origin with `--cors-origin`. If the origin is `null`, set "
+            + "the page's referrer policy to `strict-origin`."
     )
 
     package static let tooManyCopies = ProblemType(
