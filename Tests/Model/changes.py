@@ -13,7 +13,7 @@ These are promises to users, and not copies of the node's rules:
 import copy
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from itertools import permutations
 
 from driver import FAILED, FILTER_FIELDS, RECIPIENTS
@@ -315,11 +315,16 @@ class Changes(Takeovers):
 
         self.eventually(check)
 
-    def limit_room(self) -> None:
-        """Exceeds a limit beside so much live data that compaction does not pay."""
+    def limit_room(self, beside: Sequence[str] = ()) -> None:
+        """Exceeds a limit beside so much live data that compaction does not pay.
+
+        The room's messages alternate with those of the other recipients in `beside`.
+        """
         recipient = self.random.choice(RECIPIENTS)
         limits: list[JSON] = [{"maxMessages": 2}, {"maxMessages": 3, "whenFull": "drop"}, {"maxAge": "1s"}]
         self.add_filler(1, 20000)
         self.put_rule(recipient, {"recipient": recipient} | self.random.choice(limits))
-        self.store([self.draft([recipient]) for _ in range(5)])
+        others = [each for each in beside if each != recipient]
+        turns = [[recipient], others] if others else [[recipient]]
+        self.store([self.draft(recipients) for recipients in turns * 5])
         self.await_limits()

@@ -19,6 +19,8 @@ FILTER_FIELDS = ["recipient", "recipients", "recipientPrefix", "sender", "match"
 
 class Driver(Workers):
     random: Random
+    # The `expires` of every message, in the seeds that give all the same.
+    ttl: str | None = None
 
     def uses(self, feature: str, chance: float) -> bool:
         return self.random.random() < chance and feature in self.features
@@ -49,7 +51,9 @@ class Driver(Workers):
             draft["group"] = choice("fgh")
         if self.uses("priorities", 0.3):
             draft["priority"] = choice([0, 9])
-        if self.uses("expiry", 0.25):
+        if self.ttl:
+            draft["expires"] = self.ttl
+        elif self.uses("expiry", 0.25):
             draft["expires"] = choice(["100ms", "500ms", "2s", "1h"])
         return draft
 

@@ -87,12 +87,22 @@ class Message:
     # Whether it may be beyond a limit in which it takes no space, because it is handled.
     is_handled_excess: bool = False
     deleted_at: float = math.inf
-    # Whether a limit may ever have hidden or removed it, which is a gap for readers.
-    may_be_lost: bool = False
-    # Whether a cleanup may ever have done so, which is no gap.
+    # From when on a limit may have hidden or removed it, which is a gap for readers.
+    may_be_lost_at: float = math.inf
+    # Since when listings show that it is certainly hidden or removed. Valid only while `is_missing`.
+    missing_at: float = math.inf
+    # Whether a cleanup may ever have hidden or removed it, which is no gap.
     may_be_cleaned: bool = False
     # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
     former_ages: set[str] = field(default_factory=set)
+
+    @property
+    def may_be_lost(self) -> bool:
+        return self.may_be_lost_at < math.inf
+
+    @property
+    def is_missing(self) -> bool:
+        return self.stays_hidden or not self.is_stored
 
 
 def selects(selector: JSON, message: Message) -> bool:

@@ -33,6 +33,8 @@ class Model:
         self.trusts_clock = True
         # The latest request was processed at some time between these two.
         self.began = self.ended = 0.0
+        # The model knows what may have happened up to this time.
+        self.advanced_to = 0.0
 
     def stored(self, recipient: str | None = None) -> list[Message]:
         return [m for m in self.messages.values() if m.is_stored and recipient in (None, m.recipient)]
@@ -258,7 +260,8 @@ class Model:
                 if "recipientPrefix" in rule:
                     self.shared_gap = max(self.shared_gap, message.id)
             is_cleaned = is_droppable and self.is_cleaned(message, certain=False)
-            message.may_be_lost |= is_droppable
+            if is_droppable and not message.may_be_lost:
+                message.may_be_lost_at = self.advanced_to
             message.may_be_cleaned |= is_finished or (is_cleaned and not self.is_protected(message))
             # Without its `keep` consumer, a handled message counts towards the size limit, which then applies anew.
             counts_again = message.is_handled_excess and not is_cleaned
@@ -274,6 +277,7 @@ class Model:
             if self.may_have_expired(message):
                 for consumer, job in self.pending(message):
                     self.expire(consumer, job)
+        self.advanced_to = began
 
     def expire(self, consumer: Consumer, job: Job) -> None:
         outcome = "expiredDead" if job.state == "dead" else "expired"
@@ -314,6 +318,8 @@ class Model:
             names = [consumer.name for consumer, _ in self.pending(message)]
             need = f"{' and '.join(names)} had not handled it" if names else "nothing allows that"
             require(message.is_at_risk, "loss", f"message {message.id} was removed, but {need}")
+            if not message.is_missing:
+                message.missing_at = self.ended
             message.is_hidden = message.limited_at > self.began - LIMIT_DELAY
             if message.is_hidden:
                 has_rule = self.rule(message.recipient) is not None

@@ -16,6 +16,12 @@ FIGURES = ["totals", "states", "outcomes"]
 
 Step = Callable[[Readers], None]
 
+# The first step of the seeds that end in these digits, and the features that would undo it.
+OPENINGS: dict[Step, tuple[set[int], set[str]]] = {
+    Readers.resume_among_hidden: ({1, 5}, set()),
+    Readers.keep_beside_policy: ({2, 6}, {"set_policy"}),
+    Readers.use_one_ttl: ({4, 8}, {"schedule"}),
+}
 # Every run has these steps, with these weights.
 BASIC_STEPS: dict[Step, int] = {Driver.send: 14, Driver.work: 16, Driver.create: 3, Driver.audit: 6, Driver.compact: 3}
 # A run has only some of these, so that rare combinations get more steps.
@@ -71,7 +77,10 @@ def add_readers(steps: list[Step], features: set[str], random: Random) -> None:
 def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
     """The features and the steps of a seed."""
     random = Random(seed)
-    features = {feature for feature in FEATURES if random.random() < 0.7}.union(FIGURES, FORMS) - without
+    features = {feature for feature in FEATURES if random.random() < 0.7}.union(FIGURES, FORMS, ["readers"]) - without
+    openings = [step for step, (digits, _) in OPENINGS.items() if seed % 10 in digits and step.__name__ not in without]
+    for step in openings:
+        features -= OPENINGS[step][1]
     weights = BASIC_STEPS | {step: weight for step, weight in OPTIONAL_STEPS.items() if step.__name__ in features}
     steps = [Driver.create] * 3 + random.choices(list(weights), list(weights.values()), k=60)
     # Of ten seeds, one has three voters, and two have a pair with a witness. There, a restart is a failover.
@@ -79,8 +88,9 @@ def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
     if (seed % 10 == 0 or has_witness) and "failover" not in without:
         features |= {"failover", "witness"} if has_witness else {"failover"}
         steps.insert(random.randrange(20, 50), Driver.restart)
-    if "readers" not in without:
+    if "readers" in features:
         add_readers(steps, features, random)
+    steps = openings + steps
     if change_queues_freely.__name__ not in without:
         steps.append(change_queues_freely)
     audits = [Driver.audit, Driver.audit_usage] if "audit_usage" not in without else [Driver.audit]

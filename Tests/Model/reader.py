@@ -9,7 +9,7 @@ import queue
 import socket
 import threading
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from jobs import JSON, Violation, require
@@ -18,6 +18,8 @@ from node import TIMEOUT
 EVENT_STREAM = "text/event-stream"
 # A stream without a position must end at once. Until then, it may send padding and `retry`.
 EMPTY_STREAM_LINES = 3
+# The most messages that a node reads for a stream at a time.
+STREAM_PAGE = 1000
 
 
 @dataclass
@@ -32,6 +34,7 @@ class Gap:
     through: int
     # False for the range of a request that reports no gaps, such as one for the oldest messages.
     is_reported: bool = True
+    requested_at: float = field(default=0, repr=False)
 
 
 @dataclass
@@ -60,7 +63,10 @@ class Reader(threading.Thread):
         self.query = query
         self.accept = accept
         self.is_stream = "follow" in query or accept == EVENT_STREAM
+        self.page_size = int(query.get("limit", STREAM_PAGE))
         self.wanted = pauses_after
+        # When a stream's first message or gap arrived. The node had read its first page by then.
+        self.first_line_at = math.inf
         self.position: int | None = None
         self.events: queue.Queue[Event | Exception] = queue.Queue()
         # The requests and their results, for the report of a failure.
@@ -100,12 +106,15 @@ class Reader(threading.Thread):
             self.events.put(error)
             self.has_begun.set()
 
+    def connect(self, address: str) -> http.client.HTTPConnection:
+        return http.client.HTTPConnection(address, timeout=TIMEOUT)
+
     def request(self, address: str) -> None:
         target = "/messages?" + urlencode(self.query, doseq=True)
         headers = {"Accept": self.accept, "Prefer": "keep-alive=1"}
         if self.is_stream and self.position is not None:
             headers["Last-Event-ID"] = str(self.position)
-        with contextlib.closing(http.client.HTTPConnection(address, timeout=TIMEOUT)) as connection:
+        with contextlib.closing(self.connect(address)) as connection:
             began = time.time()
             connection.request("GET", target, headers=headers)
             self.socket = connection.sock
@@ -126,7 +135,7 @@ class Reader(threading.Thread):
             elif response.status == 200:
                 self.read_page(json.load(response), began)
             elif response.status == 410 and not self.is_stream:
-                self.pass_gap(json.load(response))
+                self.pass_gap(json.load(response), began)
             else:
                 raise Violation("status", f"GET {target}: {response.status} {response.read()!r}")
 
@@ -136,9 +145,9 @@ class Reader(threading.Thread):
         self.position = fields["id"]
         self.wanted -= 1
 
-    def report_gap(self, after: int, through: int) -> None:
+    def report_gap(self, after: int, through: int, began: float) -> None:
         self.trace.append(f"(gap from {after} through {through})")
-        self.events.put(Gap(after, through))
+        self.events.put(Gap(after, through, requested_at=began))
         self.position = through
 
     def read_page(self, page: JSON, began: float) -> None:
@@ -159,13 +168,13 @@ class Reader(threading.Thread):
         if not page["more"] and not page["messages"]:
             self.is_closed.wait(0.05 if "wait" in query else 0.25)
 
-    def pass_gap(self, problem: JSON) -> None:
+    def pass_gap(self, problem: JSON, began: float) -> None:
         after = int(self.query["after"])
         through = problem.get("firstId", 0) - 1
         require(through > after, "resume", f"the 410 does not say where to resume: {problem}")
         if "consumer" in self.query:
             self.events.put(Jump(after, through))
-        self.report_gap(after, through)
+        self.report_gap(after, through, began)
         self.query = self.query | {"after": str(through)}
         self.has_begun.set()
 
@@ -193,9 +202,29 @@ class Reader(threading.Thread):
 
     def read_line(self, line: JSON, began: float) -> None:
         assert self.position is not None
+        if line and "position" not in line:
+            self.first_line_at = min(self.first_line_at, time.time())
         if "gap" in line:
-            self.report_gap(self.position, line["gap"]["through"])
+            self.report_gap(self.position, line["gap"]["through"], began)
         elif "position" in line:
             self.position = line["position"]["through"]
         elif line:
             self.deliver(line, began)
+
+
+class StalledReader(Reader):
+    """Stays connected after its first message, but reads no more until `resume`, so the node's next page must wait."""
+
+    def connect(self, address: str) -> http.client.HTTPConnection:
+        connection = super().connect(address)
+        connection.sock = socket.socket()
+        connection.sock.settimeout(TIMEOUT)
+        # With the large segments of loopback, the kernel would buffer megabytes for the node.
+        connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
+        connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
+        connection.sock.connect((connection.host, connection.port))
+        return connection
+
+    def deliver(self, fields: JSON, began: float) -> None:
+        super().deliver(fields, began)
+        self.is_resumed.wait()

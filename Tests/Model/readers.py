@@ -6,13 +6,16 @@ from datetime import UTC, datetime
 from changes import Changes, is_movable
 from driver import RECIPIENTS
 from jobs import JSON, Consumer, Violation, require
+from model import LIMIT_DELAY
 from node import TIMEOUT, Node
-from reader import EVENT_STREAM, Gap, Reader
+from reader import EVENT_STREAM, Reader, StalledReader
 from reading import Reading
 from session import parse_message
 
 FORMS = ["pages", "polls", "streams"]
 PLAIN = "application/json"
+# A recipient that no queue covers.
+QUIET = "quiet"
 
 
 def query_of(selector: JSON) -> JSON:
@@ -51,13 +54,24 @@ class Readers(Changes):
             starts.append(({"since": since}, min(m.id for m in messages if m.timestamp >= time) - 1))
         return self.random.choice(starts)
 
-    def start_reader(self, names: list[str], query: JSON, accept: str, pauses_after: float) -> Reader:
-        reader = Reader([self.node.addresses[name] for name in names], query, accept, pauses_after)
+    def start_reader(
+        self, names: list[str], query: JSON, accept: str, pauses_after: float, kind: type[Reader] = Reader
+    ) -> Reader:
+        reader = kind([self.node.addresses[name] for name in names], query, accept, pauses_after)
         reader.name = f"reader {len(self.script)}"
         self.script.append(f"# Open {reader.name} on {names[0]}: {query} as {accept}; pause after {pauses_after}")
         reader.start()
         self.node.callback(reader.close)
         return reader
+
+    def track(self, reader: Reader, source: Consumer | JSON, after: int) -> Reading:
+        lag = LIMIT_DELAY if len(self.node.addresses) > 1 else 0
+        reading = self.readers[reader] = Reading(self.model, source, after, after, reader.page_size, lag)
+        reading.follow_consumer(self.last_id)
+        if reader.is_stream and reader.query.get("after", "0") == "0":
+            reading.origin = self.last_id
+            reading.shared_gap_at_origin = self.model.shared_gap
+        return reading
 
     def read(self, source: Consumer | JSON, query: JSON, after: int, pauses_after: float | None = None) -> Reader:
         """Opens a reader of any form on any node, and waits for its first response."""
@@ -70,10 +84,7 @@ class Readers(Changes):
         form, accept = self.draw_form()
         reader = self.start_reader(names, query | form, accept, pauses_after)
         require(reader.has_begun.wait(TIMEOUT), "unread", f"{reader.name} gets no response: {reader.trace}")
-        reading = self.readers[reader] = Reading(self.model, source, after, after)
-        reading.follow_consumer(self.last_id)
-        if reader.is_stream and query.get("after", "0") == "0":
-            reading.report(Gap(0, self.last_id, is_reported=False))
+        self.track(reader, source, after)
         return reader
 
     def read_consumer(self, consumer: Consumer) -> Reader:
@@ -98,6 +109,7 @@ class Readers(Changes):
     def check_reader(self, reader: Reader) -> None:
         reading = self.readers[reader]
         events = [reader.events.get() for _ in range(reader.events.qsize())]
+        reading.first_page_at = reader.first_line_at
         self.observe()
         for event in events:
             if isinstance(event, Exception):
@@ -138,7 +150,68 @@ class Readers(Changes):
         selector = self.random.choice(selectors)
         self.read(selector, query_of(selector) | {"after": str(self.last_id)}, self.last_id, pauses_after=0)
         self.send()
-        self.limit_room()
+        self.limit_room(beside=RECIPIENTS)
+
+    def resume_among_hidden(self) -> None:
+        """Readers resume where the hidden messages of a room alternate with visible ones, and lose nothing more."""
+        if "readers" not in self.features:
+            return
+        # Beside this much live data, compaction does not pay.
+        self.add_filler(1, 20000)
+        selector = {"recipients": [QUIET, *RECIPIENTS]}
+        for _ in range(3):
+            self.read(selector, query_of(selector) | {"after": str(self.last_id)}, self.last_id, pauses_after=0)
+        limits: list[JSON] = [{"maxMessages": 2}, {"maxAge": "1s"}]
+        self.put_rule(QUIET, {"recipient": QUIET} | self.random.choice(limits))
+        self.store([self.draft(recipients) | {"expires": "1h"} for recipients in [[QUIET], RECIPIENTS] * 6])
+
+        def check() -> None:
+            self.observe()
+            shown = [m.id for m in self.model.stored(QUIET)[:-2] if not m.is_missing]
+            require(not shown, "cleanup", f"messages {shown} are listed beyond their limit")
+
+        self.eventually(check)
+        self.drain_readers()
+
+    def await_removal(self, recipient: str) -> None:
+        """Sends a message, which the policy must then remove."""
+        self.store([self.draft([recipient]) | {"expires": "1h"}])
+
+        def check() -> None:
+            self.observe()
+            require(not self.model.stored(recipient), "cleanup", f"the policy does not remove {recipient}'s message")
+
+        self.eventually(check)
+
+    def keep_beside_policy(self) -> None:
+        """A rule keeps one recipient's messages from an age policy. No queue may hold a message yet."""
+        kept, busy = self.random.sample(RECIPIENTS, 2)
+        self.put_rule(kept, {"recipient": kept})
+        self.set_policy()
+        if {"readers", "streams"} <= self.features:
+            self.catch_up_during_compaction(kept, busy)
+
+    def catch_up_during_compaction(self, kept: str, busy: str) -> None:
+        """A new stream gets no gap for an earlier loss, although the policy compacts the log between its pages."""
+        content = "0" * 50000
+        for _ in range(7):
+            self.store([self.draft([kept]) | {"content": content, "expires": "1h"}])
+            self.script[-1] = self.script[-1].replace(content, f"'$(printf %0{len(content)}d 0)'")
+        self.await_removal(QUIET)
+        # Under the policy, the room could share the gaps of the busy recipient for a moment after each compaction.
+        self.put_rule(QUIET, {"recipient": QUIET})
+        selector = {"recipients": [kept, QUIET]}
+        reader = self.start_reader([self.node.primary], query_of(selector), EVENT_STREAM, math.inf, StalledReader)
+        reading = self.track(reader, selector, 0)
+        self.eventually(lambda: require(not reader.events.empty(), "unread", f"{reader.name} gets no message"))
+        self.await_removal(busy)
+        # A gap would arrive before this message.
+        self.store([self.draft([kept]) | {"expires": "1h"}])
+        self.finish_reader(reader)
+        require(not reading.reported_gaps, "gaps", f"{reader.name} has missed nothing, but got {reading.reported_gaps}")
+        for message in self.model.stored(kept):
+            self.call("DELETE", f"/messages/{message.id}")
+            self.model.delete(message)
 
     def empty_log(self) -> None:
         """The policy removes every message while readers pause. No queue may hold one yet."""
@@ -157,6 +230,10 @@ class Readers(Changes):
         self.drain_readers()
         self.set_policy()
 
+    def use_one_ttl(self) -> None:
+        """Messages then expire in the order of their IDs, as those of a chat or a feed do."""
+        self.ttl = self.random.choice(["2s", "5s", "10s"])
+
     def await_parked(self, count: int) -> None:
         def check() -> None:
             line = f'tandem_http_parked_requests{{loop="streams"}} {count}'
@@ -170,7 +247,7 @@ class Readers(Changes):
         self.await_parked(0)
         selector = {"recipientPrefix": "q."}
         reader = self.start_reader([self.node.witness], selector | {"after": "latest", "wait": "40s"}, PLAIN, math.inf)
-        self.readers[reader] = Reading(self.model, selector, self.last_id, self.last_id)
+        self.track(reader, selector, self.last_id)
         # A request is also parked while it gets its position. That ends before a later read does.
         self.await_parked(1)
         self.observe()

@@ -2,8 +2,10 @@
 
 - Each matching message arrives once and in order, unless it has expired, was deleted or cleaned up, or a gap covers it.
 - A gap excuses only the messages that a limit may have removed, and needs such a message.
+- A further gap needs a further loss, a cutover, or a full page since the previous gap.
 """
 
+import math
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
 
@@ -19,6 +21,15 @@ class Reading:
     # The reader starts after an ID between these two.
     earliest: int
     latest: int
+    page_size: int
+    # By how many seconds the reader's node may apply a limit later than the primary.
+    lag: float
+    # For a new stream, which does not resume from an ID: the last ID at its request. 0 for other readers.
+    origin: int = 0
+    # The model's `shared_gap` at that request.
+    shared_gap_at_origin: float = 0
+    # The node had read the first page of the stream by this time.
+    first_page_at: float = math.inf
     # Copies of the consumer since the reader began. Each but the last has an entry in `ends`.
     versions: list[Consumer] = field(default_factory=list)
     # The last message that was stored while the version applied.
@@ -92,10 +103,38 @@ class Reading:
         require(delivery.requested_at < gone_at, "return", f"message {id} was deleted or expired before the request")
 
     def report(self, gap: Gap) -> None:
+        if gap.is_reported:
+            lost = [m for m in self.model.messages.values() if m.id > gap.after and m.may_be_lost]
+            is_real = gap.after < self.model.shared_gap or any(self.addresses(m.recipient) for m in lost)
+            require(is_real, "gap", f"no limit explains {gap}")
+            for previous in self.reported_gaps[-1:]:
+                require(self.may_follow(previous, gap), "gaps", f"{previous} should have included {gap}")
         self.gaps.append(gap)
-        lost = [m for m in self.model.messages.values() if m.id > gap.after and m.may_be_lost]
-        is_real = gap.after < self.model.shared_gap or any(self.addresses(m.recipient) for m in lost)
-        require(is_real or not gap.is_reported, "gap", f"no limit explains {gap}")
+
+    @property
+    def reported_gaps(self) -> list[Gap]:
+        return [gap for gap in self.gaps if gap.is_reported]
+
+    def may_follow(self, previous: Gap, gap: Gap) -> bool:
+        """Whether the node may have been unable to report both gaps as one."""
+        between = [m for m in self.model.messages.values() if previous.through < m.id <= gap.through]
+        others = [m for m in between if not self.was_gap(m, previous.requested_at)]
+        has_further_loss = any(m.may_be_lost and m.id > gap.after for m in others)
+        # The model does not follow the fillers.
+        may_end_at_filler = gap.through not in self.model.messages and gap.after < self.model.shared_gap
+        # The node finds hidden messages only as far as it reads for one page.
+        has_full_page = sum(True in self.verdicts(m) for m in others) >= self.page_size
+        return has_further_loss or may_end_at_filler or has_full_page or self.may_have_cutover(previous.after)
+
+    def was_gap(self, message: Message, time: float) -> bool:
+        """Whether the node certainly owed the reader a gap for the message at that time, and has ever since."""
+        was_missing = message.is_missing and message.missing_at + self.lag < time
+        is_owed = message.id > self.origin and self.verdicts(message) == {True}
+        return was_missing and is_owed and not (self.is_gone(message) or message.may_be_cleaned)
+
+    def may_have_cutover(self, after: int) -> bool:
+        has_later_period = any(last > after for version in self.versions for last, _ in version.periods)
+        return has_later_period or any(version.may_have_hidden_period for version in self.versions)
 
     def may_be_jumped(self, message: Message) -> bool:
         if not any(jump.after < message.id <= jump.through for jump in self.jumps):
@@ -107,6 +146,24 @@ class Reading:
     def is_gone(self, message: Message) -> bool:
         return self.model.may_have_expired(message) or message.deleted_at <= self.model.ended
 
+    def may_precede_start(self, lost: Message) -> bool:
+        """A new stream gets no gap for the messages up to the last loss that the node knew at its first page."""
+        prior = [m for m in self.model.messages.values() if m.may_be_lost_at < self.first_page_at]
+        last_loss = max([self.shared_gap_at_origin, *(m.id for m in prior if self.addresses(m.recipient))])
+        return lost.id <= min(self.origin, last_loss)
+
+    def may_omit_gap(self, lost: Message) -> bool:
+        """The node postpones a hidden message's gap to a later hidden one, which may then leave or return."""
+        survivors = [id for id in self.received if id > lost.id]
+        if not survivors or not lost.limited_at:
+            return False
+        hidden = [m for m in self.model.messages.values() if m.id > survivors[0] and m.limited_at]
+        return any(
+            self.is_gone(m) or m.may_be_cleaned or m.id in survivors or False in self.verdicts(m)
+            for m in hidden
+            if True in self.verdicts(m)
+        )
+
     def is_excused(self, message: Message) -> bool:
         if self.is_gone(message) or self.may_be_jumped(message):
             return True
@@ -116,7 +173,8 @@ class Reading:
             return False
         # Messages that outlive a lost one come first, so a reported gap can begin after it.
         is_covered = any(message.id <= gap.through and (gap.is_reported or gap.after < message.id) for gap in self.gaps)
-        return message.may_be_cleaned or (message.may_be_lost and is_covered)
+        needs_no_other_gap = is_covered or self.may_precede_start(message) or self.may_omit_gap(message)
+        return message.may_be_cleaned or (message.may_be_lost and needs_no_other_gap)
 
     def check_complete(self) -> None:
         """Needs a listing that is newer than the reader's events."""
