@@ -16,7 +16,7 @@ FIGURES = ["totals", "states", "outcomes"]
 
 Step = Callable[[Readers], None]
 
-# The first step of the seeds that end in these digits, and the features that would undo it.
+# A step that precedes the queues in the seeds that end in these digits, and the features that would undo it.
 OPENINGS: dict[Step, tuple[set[int], set[str]]] = {
     Readers.resume_among_hidden: ({1, 5}, set()),
     Readers.keep_beside_policy: ({2, 6}, {"set_policy"}),
@@ -90,7 +90,9 @@ def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
         steps.insert(random.randrange(20, 50), Driver.restart)
     if "readers" in features:
         add_readers(steps, features, random)
-    steps = openings + steps
+    # The log can't become empty once an opening has added a rule.
+    start = steps.count(Readers.empty_log)
+    steps[start:start] = openings
     if change_queues_freely.__name__ not in without:
         steps.append(change_queues_freely)
     audits = [Driver.audit, Driver.audit_usage] if "audit_usage" not in without else [Driver.audit]
