@@ -108,6 +108,10 @@ class Handler:
         self._function = function
         self._hooks = hooks
 
+    def options_to_check(self) -> dict[str, TaskOptions]:
+        """The options that the queue's settings must permit."""
+        return self.task_options
+
     def reason(self, error: BaseException) -> str:
         text = error_text(error)
         return text if text and isinstance(error, (Fail, Retry)) else f"{type(error).__name__}: {text}"

@@ -138,7 +138,7 @@ class Worker:
         """Runs beside the jobs, because a full disk may accept a periodic task only after their acks."""
         status, periodic = self._consumer.status, self._handler.periodic_tasks
         warn_if_draining(self._name, status)
-        warn_of_ineffective_options(self._name, self._handler.task_options, status)
+        warn_of_ineffective_options(self._name, self._handler.options_to_check(), status)
         if periodic is not None:
             try:
                 await store_periodic_tasks(self._consumer.transport, self._name, status, periodic)

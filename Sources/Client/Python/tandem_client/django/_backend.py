@@ -34,7 +34,7 @@ from .._options import TaskOptions, job_options, timetable
 from .._settings import Settings
 from .._threads import run_inline
 from .._values import JSON, message
-from ._options import declared_options, options_of
+from ._options import options_of
 from ._results import ENQUEUED_ATTRIBUTE, has_readable_results, read_job, task_result
 
 _OPTIONS: JSON = {
@@ -142,7 +142,7 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
         return _import_once(getattr(settings, "ROOT_URLCONF", None), *self.options["MODULES"])
 
     def task_options(self) -> dict[str, TaskOptions]:
-        return declared_options | {path: options_of(task) for path, task in _tasks.items()}
+        return {path: options_of(task) for path, task in _tasks.items()}
 
     def periodic_tasks(self, queue_name: str) -> dict[str, JSON]:
         """The recurring message of each periodic task of the queue."""

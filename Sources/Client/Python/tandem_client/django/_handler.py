@@ -22,8 +22,10 @@ from .._calls import continue_trace, is_mismatch, parse_call
 from .._errors import Fail, Retry
 from .._handlers import Handler, Job, Outcome, error_text, json_result, settle, traceback_text
 from .._leases import worker_name
+from .._options import TaskOptions
 from .._threads import DaemonThreads, WorkerLoop
 from .._values import JSON, encode
+from ._options import declared_options
 from ._results import message_record, task_result
 
 # A result repeats the call, because retention can remove the job first. A large call would crowd out the value.
@@ -36,7 +38,7 @@ class DjangoHandler(Handler):
         super().__init__(self._call_task, [continue_trace, _caches_of_thread, _fresh_connections])
         self._backend = task_backends[alias]
         self._queue_name = queue_name
-        self.task_options = self._backend.task_options()
+        self.task_options = declared_options | self._backend.task_options()
         self.periodic_tasks = self._backend.periodic_tasks(queue_name)
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -53,6 +55,11 @@ class DjangoHandler(Handler):
             return False
         _, args, kwargs = parse_call(job.content)
         return not is_mismatch(error, task.func, [None, *args] if task.takes_context else args, kwargs)
+
+    def options_to_check(self) -> dict[str, TaskOptions]:
+        """The tasks of other backends may never reach this queue."""
+        options: dict[str, TaskOptions] = self._backend.task_options()
+        return options
 
     def close_thread(self) -> None:
         """With CONN_MAX_AGE, the connections would stay open, and a test could not drop its database."""
