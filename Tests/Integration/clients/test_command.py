@@ -240,7 +240,13 @@ async def awaits():
     await asyncio.to_thread(wait)
 
 @queue.task
-def obeys():
+def pools():
+    global pool
+    pool = concurrent.futures.ProcessPoolExecutor(1)
+    pool.submit(abs, 1).result()
+    wait()
+
+def leave_thread():
     def finish():
         threading.main_thread().join()
         time.sleep(1.5)
@@ -248,11 +254,20 @@ def obeys():
 
     threading.Thread(target=finish, daemon=False).start()
     os.mkdir("waiting")
+
+@queue.task
+def obeys():
+    leave_thread()
     current_job().cancelled.wait()
+
+@queue.task
+async def sleeps():
+    leave_thread()
+    await asyncio.sleep(600)
 """
 
 
-@pytest.mark.parametrize("task", ["blocks", "awaits", "obeys"])
+@pytest.mark.parametrize("task", ["blocks", "awaits", "pools", "obeys", "sleeps"])
 def test_the_command_waits_for_threads_unless_it_has_abandoned_a_job(sandbox, queue, start, task):
     call(queue, task)
     worker = start(EXECUTORS, "--threads=1 --grace=0")
@@ -260,7 +275,7 @@ def test_the_command_waits_for_threads_unless_it_has_abandoned_a_job(sandbox, qu
     worker.terminate()
     output = output_of(worker)
     assert output.count("the exit handler ran") == 1
-    assert ("the thread finished" in output) == (task == "obeys")
+    assert ("the thread finished" in output) == (task in ("obeys", "sleeps"))
     assert {"leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
 
 

@@ -7,9 +7,12 @@ import contextlib
 import os
 import sys
 import threading
+from collections.abc import Callable
 
 # How long the interpreter has to exit by itself.
 _EXIT_SECONDS = 1.0
+# How long the exit handlers have after that.
+_CLEANUP_SECONDS = 5.0
 
 
 class CommandExit:
@@ -28,11 +31,25 @@ class CommandExit:
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
         if not self._is_forced:
             return
-        atexit._run_exitfuncs()
-        flush_output()
-        timer = threading.Timer(_EXIT_SECONDS, os._exit, [_status(error)])
-        timer.daemon = True
-        timer.start()
+        # Exit handlers must wait until the interpreter has stopped the idle executors, or one of them can hang.
+        # Both timers start now, because a thread can't start during the shutdown.
+        cleanup = _start_timer(_EXIT_SECONDS, _clean_up_and_exit, _status(error))
+        _start_timer(_EXIT_SECONDS + _CLEANUP_SECONDS, os._exit, _status(error))
+        # If the interpreter reaches the exit handlers by itself, they must not run twice.
+        atexit.register(cleanup.cancel)
+
+
+def _start_timer(seconds: float, function: Callable[[int], None], status: int) -> threading.Timer:
+    timer = threading.Timer(seconds, function, [status])
+    timer.daemon = True
+    timer.start()
+    return timer
+
+
+def _clean_up_and_exit(status: int) -> None:
+    atexit._run_exitfuncs()
+    flush_output()
+    os._exit(status)
 
 
 def _status(error: BaseException | None) -> int:

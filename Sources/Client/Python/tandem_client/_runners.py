@@ -15,7 +15,7 @@ from ._handlers import Handler, Job, Outcome
 from ._options import check_count
 from ._processes import ProcessPool
 from ._template import Template
-from ._threads import DaemonThreads
+from ._threads import DaemonThreads, TrackingLoop
 from ._values import Duration
 
 ABANDONED_MAX = 100
@@ -83,11 +83,11 @@ class LocalRunner:
         self._thread_ids: dict[Job, int] = {}
         self._abandoned: set[asyncio.Future[Outcome]] = set()
         self._abandoned_max = max(ABANDONED_MAX, concurrency)
-        self._has_abandoned_awaits = False
+        self._calls_after_grace: list[asyncio.Future[Any]] = []
 
     @property
     def has_abandoned_jobs(self) -> bool:
-        return bool(self._abandoned) or self._has_abandoned_awaits
+        return bool(self._abandoned) or any(call.cancelled() for call in self._calls_after_grace)
 
     async def start(self) -> None:
         """Threads start when jobs need them."""
@@ -119,7 +119,9 @@ class LocalRunner:
 
     def end_grace(self) -> None:
         # A coroutine ends at its cancellation, but a call that it awaits in an executor does not.
-        self._has_abandoned_awaits = any(job._interrupt for job in list(self._thread_ids))
+        loop = asyncio.get_running_loop()
+        if isinstance(loop, TrackingLoop):
+            self._calls_after_grace = list(loop.executor_calls)
 
     async def close(self) -> None:
         if cleanups := self._threads.close(self._handler.close_thread):

@@ -80,14 +80,28 @@ class DaemonThreads:
             complete(value)
 
 
+class TrackingLoop(asyncio.SelectorEventLoop):
+    """Knows its unfinished executor calls, which keep running if the task that awaits them is cancelled."""
+
+    def __init__(self) -> None:
+        # Unlike epoll, poll has no state in the kernel that a forked process would share.
+        super().__init__(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        self.executor_calls: set[asyncio.Future[Any]] = set()
+
+    def run_in_executor(self, *args: Any, **kwargs: Any) -> asyncio.Future[Any]:
+        call: asyncio.Future[Any] = super().run_in_executor(*args, **kwargs)
+        self.executor_calls.add(call)
+        call.add_done_callback(self.executor_calls.discard)
+        return call
+
+
 class WorkerLoop:
     """The event loop of the blocking `work`. A process has one, so that its async handlers can share connections."""
 
     _of_process: dict[int, WorkerLoop] = {}
 
     def __init__(self) -> None:
-        # Unlike epoll, poll has no state in the kernel that a forked process would share.
-        self._loop = asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        self._loop = TrackingLoop()
         self._thread = threading.Thread(target=self._serve, name="tandem-worker", daemon=True)
 
     @classmethod
