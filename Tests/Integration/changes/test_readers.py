@@ -133,7 +133,7 @@ def test_a_reader_gets_one_gap_for_hidden_messages_that_alternate_with_visible_o
     sent = ids(node.call("POST", "/messages", batch).json())
     node.call("PUT", "/retention/rules/busy", {"recipient": "busy", "maxMessages": 1, "whenFull": "drop"})
     wait_until("the limit", lambda: ids(node.messages("busy")) == [sent[-2]])
-    events = []
+    events: list[dict] = []
     target = f"/messages?recipient=busy&recipient=quiet&after={position}&follow=true"
     with node.request("GET", target, stream=True) as stream:
         lines = filter(None, stream.iter_lines())

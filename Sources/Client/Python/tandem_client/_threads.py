@@ -12,7 +12,12 @@ import queue
 import selectors
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeVarTuple, Unpack
+
+    Ts = TypeVarTuple("Ts")
 
 T = TypeVar("T")
 _SIGNAL_CHECK_SECONDS = 0.1
@@ -88,8 +93,10 @@ class TrackingLoop(asyncio.SelectorEventLoop):
         super().__init__(getattr(selectors, "PollSelector", selectors.SelectSelector)())
         self.executor_calls: set[asyncio.Future[Any]] = set()
 
-    def run_in_executor(self, *args: Any, **kwargs: Any) -> asyncio.Future[Any]:
-        call: asyncio.Future[Any] = super().run_in_executor(*args, **kwargs)
+    def run_in_executor(
+        self, executor: concurrent.futures.Executor | None, func: Callable[[Unpack[Ts]], T], *args: Unpack[Ts]
+    ) -> asyncio.Future[T]:
+        call = super().run_in_executor(executor, func, *args)
         self.executor_calls.add(call)
         call.add_done_callback(self.executor_calls.discard)
         return call

@@ -7,7 +7,7 @@ package enum RecoveryAdvice {
     ///
     /// - Parameters:
     ///   - firstLost: the first entry after the readable log.
-    ///   - lastTerm: the term of the last readable entry. A longer log of an earlier term can lack acknowledged entries.
+    ///   - lastTerm: the term of the last readable entry. A longer log of an earlier term can lack committed entries.
     package static func forMember(missing firstLost: LogIndex, after lastTerm: Term) -> String {
         "If tandem status on another node shows a primary, replace this node: move this directory aside, and start "
             + "with an empty one and --join URL --rejoin. A witness also needs its --witness option, and must wait "

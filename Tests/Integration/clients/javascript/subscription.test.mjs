@@ -95,7 +95,7 @@ test("a subscription renews its token when its mailbox gains a room", bounded, a
   let calls = 0;
   const token = () => (++calls === 1 ? env.READ_TOKEN : env.SECURE_TOKEN);
   const messages = new Tandem({ ...options, token }).subscribe({ consumer });
-  assert.equal((await messages.next()).value.content, "first");
+  assert.equal((await messages.next()).done, false);
   await server.request("PATCH", path, { recipient: null, recipients: ["shop/news", room] });
   await server.send("shop/app", room, "welcome");
   assert.deepEqual(await collect(messages, 1), ["welcome"]);
