@@ -91,6 +91,38 @@ def test_deleted_messages_stall_no_reader_and_no_queue(sandbox):
     assert queue.dead_letters() == []
 
 
+@pytest.mark.parametrize("kept", [pytest.param(["bob"], marks=pytest.mark.ci), ["bob", "bob"], ["bob", "carol"]])
+def test_a_deleted_last_message_in_a_later_file_stalls_no_reader(sandbox, kept):
+    servers, gateway = start(sandbox)
+    for recipient in kept:
+        send(gateway, recipient, "kept")
+    begin_next_file(gateway)
+    deleted = [send(gateway, recipient, "deleted") for recipient in kept]
+    for message in deleted:
+        delete(servers, message)
+    servers.request(f"$JS.API.STREAM.PURGE.{STREAM}", {"filter": "tandem.0.ZmlsbGVy"})
+    assert gateway.contents("filler") == []
+    for query in ("", "&order=desc", "&since=2020-01-01T00:00:00Z"):
+        page = gateway.get(f"/messages?recipient=bob{query}").json()
+        assert [each["content"] for each in page["messages"]] == ["kept"] * kept.count("bob")
+    assert status(gateway, f"/messages/{deleted[0]}") == 404
+
+
+@pytest.mark.ci
+def test_idle_polls_near_the_end_download_no_last_message(sandbox):
+    servers = Nats(sandbox)
+    relay = Relay(sandbox, servers.addresses["nats-0"])
+    gateway = servers.ready_gateway(f"--nats={relay.address}", "--partitions=1", "--hold=20s")
+    names = [f"large{number}" for number in range(8)]
+    position = max(send(gateway, name, "x" * 200_000) for name in names)
+    send(gateway, "carol", "other")
+    before = relay.reply_bytes
+    for name in names * 2:
+        assert gateway.get(f"/messages?recipient={name}&after={position}").json()["messages"] == []
+    # A comparison of the replicas may still transfer two large messages.
+    assert relay.reply_bytes - before < 800_000
+
+
 @pytest.mark.parametrize("limits", [pytest.param({}, marks=pytest.mark.ci), {"max_msgs": 12}], ids=["none", "limited"])
 def test_idle_polls_do_not_download_a_large_message_again(sandbox, limits):
     servers = Nats(sandbox)
@@ -151,3 +183,20 @@ def test_a_gap_stays_when_the_limits_are_removed(sandbox):
     wait_until("the removal", lambda: gateway.contents("jobs") == [])
     for each in (gateway, servers.ready_gateway(*servers.flags(partitions=1))):
         assert [status(each, lost), status(each, f"/messages?recipient=bob&after={position}")] == [410, 200]
+
+
+@pytest.mark.ci
+def test_limits_that_delete_nothing_leave_no_gap(sandbox):
+    servers, gateway = start(sandbox)
+    queue = Queue([gateway], "jobs")
+    queue.create(removeHandled="0s")
+    path = f"/messages?recipient=bob&after={send(gateway, 'jobs', 'first')}"
+    send(gateway, "jobs", "second")
+    while not queue.is_empty():
+        handle(queue, 2)
+    wait_until("the removal", lambda: gateway.contents("jobs") == [])
+    assert status(gateway, path) == 200
+    servers.configure(max_msgs=1_000_000)
+    assert status(gateway, path) == 410
+    servers.configure(max_msgs=-1)
+    assert status(gateway, path) == 200

@@ -9,9 +9,9 @@ import TandemBroker
 final class QuietMailboxes: Sendable {
     struct Tally {
         let count: UInt64
-        /// The sequence number of the last message.
+        /// No message has a higher sequence number.
         let last: UInt64
-        /// The sequence number of the oldest message if the stream has limits, and of the last one otherwise.
+        /// The tally ends when the start of the stream passes this sequence number.
         let watched: UInt64
 
         func isCurrent(count: UInt64, in info: StreamInfo) -> Bool {
@@ -19,9 +19,11 @@ final class QuietMailboxes: Sendable {
         }
     }
 
-    struct Entry {
-        /// Nil until the mailbox has been counted.
-        var tally: Tally?
+    enum Entry {
+        /// The last message is cheap to read, or there is none.
+        case cheap
+        /// The last message may be costly to read. The tally is nil until the mailbox has been counted.
+        case costly(Tally?)
     }
 
     /// Keyed by subject. Once `recent` is full, it replaces `older`, which drops the entries that were not used.
@@ -58,18 +60,17 @@ final class QuietMailboxes: Sendable {
         }
     }
 
-    func record(_ tally: Tally?, for subject: String) {
+    func record(_ entry: Entry, for subject: String) {
         state.withLock { state in
             _ = state.take(subject)
-            state.add(Entry(tally: tally), for: subject)
+            state.add(entry, for: subject)
         }
     }
 
     func discardTally(of subject: String) {
         state.withLock { state in
-            if state.take(subject) != nil { state.add(Entry(), for: subject) }
+            guard let entry = state.take(subject) else { return }
+            if case .costly = entry { state.add(.costly(nil), for: subject) } else { state.add(entry, for: subject) }
         }
     }
-
-    func remove(_ subject: String) { state.withLock { _ = $0.take(subject) } }
 }

@@ -1,7 +1,7 @@
 /// Decides from a stream's newest removal mark how far readers may have missed messages.
 ///
 /// A mark knows nothing of what the stream's limits deleted after it. Once the limits are removed, the stream's start
-/// therefore becomes the new mark.
+/// therefore becomes the new mark, unless it has not moved since before they were set.
 struct RemovalMarks {
     struct Mark {
         let sequence: UInt64
@@ -13,6 +13,8 @@ struct RemovalMarks {
     private var search: (state: StreamInfo.State, mark: Mark?)?
     /// The previous state of the stream, if it had limits.
     private var limited: StreamInfo.State?
+    /// The start of the stream when it last had no limits and needed no new mark.
+    private var settledStart: UInt64?
     /// The value of the new mark, until the stream has it.
     private(set) var unstored: UInt64?
 
@@ -30,20 +32,23 @@ struct RemovalMarks {
     mutating func apply(to info: StreamInfo) -> StreamInfo {
         let mark = Self.dependsOnMark(info) ? search?.mark : nil
         let previous = exchange(&limited, with: info.config.hasLimits ? info.state : nil)
-        var info = info
-        info.hasRemovalMark = mark != nil
+        defer {
+            if !info.config.hasLimits, unstored == nil { settledStart = info.state.firstSeq }
+        }
+        var marked = info
+        marked.hasRemovalMark = mark != nil
         guard let mark, !info.config.hasLimits else {
             unstored = nil
-            return info
+            return marked
         }
-        if let previous {
+        if let previous, info.state.firstSeq != settledStart {
             // If another gateway was first, expiries may have moved the start since.
             let isRenewed = mark.sequence > previous.lastSeq && mark.through >= previous.deletedThrough
             unstored = isRenewed ? nil : info.state.deletedThrough
         }
         if let value = unstored, value <= mark.through { unstored = nil }
-        info.state.markedThrough = unstored ?? mark.through
-        return info
+        marked.state.markedThrough = unstored ?? mark.through
+        return marked
     }
 
     private static func dependsOnMark(_ info: StreamInfo) -> Bool {

@@ -1,3 +1,4 @@
+import Synchronization
 import TandemBroker
 import TandemMessageQueries
 import TandemThreads
@@ -9,6 +10,8 @@ import TandemThreads
 extension StreamReader {
     /// With any narrower filter, NATS 2.10 can pass over a file that it failed to load.
     static let anySubject: String = ">"
+    /// The longest end of a stream that is read instead of a mailbox's last message.
+    private static let probesMax: UInt64 = 16
 
     private enum Finding {
         case message(StoredMessage)
@@ -82,22 +85,61 @@ extension StreamReader {
     private func hasNone(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
         async throws(ReadFailure) -> Bool
     {
+        let entry: QuietMailboxes.Entry? = subject == Self.anySubject ? .cheap : quietMailboxes.entry(for: subject)
         // The count precedes the last message, so that it never includes a later one.
         var counted: (count: UInt64, info: StreamInfo)?
-        if let entry = quietMailboxes.entry(for: subject) {
+        switch entry {
+        case .cheap?: break
+        case .costly(let tally)?:
             let (count, info) = try await count(of: subject, until: deadline)
-            if let tally = entry.tally, tally.last < sequence, tally.isCurrent(count: count, in: info) { return true }
+            if let tally, tally.last < sequence, tally.isCurrent(count: count, in: info) { return true }
+            counted = (count, info)
+        case nil:
+            let (count, info) = try await count(of: subject, until: deadline)
+            guard count > 0 else { return true }
+            if await endLacks(subject, from: sequence, through: info.state.lastSeq, until: deadline) {
+                let last = min(max(sequence, 1) - 1, info.state.lastSeq)
+                let tally = QuietMailboxes.Tally(count: count, last: last, watched: info.state.firstSeq)
+                quietMailboxes.record(.costly(tally), for: subject)
+                return true
+            }
             counted = (count, info)
         }
         switch try await last(of: subject, until: deadline) {
         case .unreadable: return false
-        case .absent:
-            quietMailboxes.remove(subject)
-            return true
+        case .absent: return true
         case .message(let last):
             if subject != Self.anySubject { try await remember(last, of: subject, counted, until: deadline) }
             return last.sequence < sequence
         }
+    }
+
+    /// Whether the stream's end is short, readable, and has only other subjects. It gives up after a large message.
+    private func endLacks(_ subject: String, from first: UInt64, through last: UInt64, until deadline: MonotonicInstant)
+        async -> Bool
+    {
+        guard last < first + Self.probesMax else { return false }
+        var next = first
+        while next <= last {
+            guard let stored = await probe(from: next, until: deadline), stored.subject != subject else { return false }
+            if stored.sequence < last, stored.data.count >= LargeReplyLimit.largeBytes { return false }
+            next = max(next, stored.sequence) + 1
+        }
+        return true
+    }
+
+    /// The stream's next message, or nil after any failure. Concurrent polls share the request, as it may be large.
+    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> StoredMessage? {
+        let request = probes.withLock { requests in
+            if let request = requests[sequence] { return request }
+            let request = Task<StoredMessage?, Never> { [self] in
+                defer { probes.withLock { $0[sequence] = nil } }
+                return try? await get(.next(from: sequence, subject: Self.anySubject), until: deadline)
+            }
+            requests[sequence] = request
+            return request
+        }
+        return await request.value
     }
 
     private func remember(
@@ -106,23 +148,31 @@ extension StreamReader {
         _ counted: (count: UInt64, info: StreamInfo)?,
         until deadline: MonotonicInstant
     ) async throws(ReadFailure) {
-        guard QuietMailboxes.isCostlyToRead(last) else { return quietMailboxes.remove(subject) }
-        guard let (count, info) = counted else { return quietMailboxes.record(nil, for: subject) }
+        guard QuietMailboxes.isCostlyToRead(last) else { return quietMailboxes.record(.cheap, for: subject) }
+        guard let (count, info) = counted else { return quietMailboxes.record(.costly(nil), for: subject) }
         var watched: StoredMessage? = last
         if info.config.hasLimits, count > 1 {
             watched = try await get(.next(from: 1, subject: subject), until: deadline)
         }
         let tally = watched.map { QuietMailboxes.Tally(count: count, last: last.sequence, watched: $0.sequence) }
-        quietMailboxes.record(tally, for: subject)
+        quietMailboxes.record(.costly(tally), for: subject)
     }
 
     private func last(of subject: String, until deadline: MonotonicInstant) async throws(ReadFailure) -> Finding {
         // For `anySubject`, NATS looks only at the last sequence number, whose message may be deleted.
         let filter = subject == Self.anySubject ? partition.subjects : subject
         if let last = try await get(.last(subject: filter), until: deadline) { return .message(last) }
-        guard try await count(of: subject, until: deadline).count > 0 else { return .absent }
+        let count = try await count(of: subject, until: deadline).count
+        guard count > 0 else { return .absent }
         // After the deletion of a subject's last message, NATS 2.10 finds the one before it only with a wildcard.
-        let last = try await get(.last(subject: partition.wildcard(for: filter)), until: deadline)
+        let wildcard = partition.wildcard(for: filter)
+        if let last = try await get(.last(subject: wildcard), until: deadline) { return .message(last) }
+        // If that one is in an earlier file, even the wildcard can fail. Reading all counted messages finds it.
+        var last = try await get(.next(from: 1, subject: subject), until: deadline)
+        for _ in 1..<count {
+            guard let previous = last, .now < deadline else { return .unreadable }
+            last = try await get(.next(from: previous.sequence + 1, subject: subject), until: deadline)
+        }
         return last.map(Finding.message) ?? .unreadable
     }
 

@@ -14,6 +14,7 @@ struct APIReply: Decodable {
     }
 
     struct Message: Decodable {
+        let subject: String
         let seq: UInt64
         let time: String
         let hdrs: Data?
@@ -59,6 +60,7 @@ struct APIReply: Decodable {
         guard let message,
             var stored = StoredMessage(sequence: message.seq, time: message.time, data: Array(message.data ?? Data()))
         else { return nil }
+        stored.subject = message.subject
         stored.readHeaders(message.header)
         return stored
     }
@@ -167,6 +169,8 @@ struct StoredMessage: Sendable {
     let sequence: UInt64
     let stamp: HybridTimestamp
     let data: [UInt8]
+    /// Set only in the result of `MSG.GET`.
+    fileprivate(set) var subject: String?
     /// The position in its batch, counted from 1.
     private(set) var position: UInt64 = 1
     /// Set if this is a schedule, whose data NATS copies to the recipient at that time.
