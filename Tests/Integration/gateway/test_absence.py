@@ -24,7 +24,7 @@ def delete(servers, message):
     servers.request(f"$JS.API.STREAM.MSG.DELETE.{STREAM}", {"seq": message // 256})
 
 
-@pytest.mark.parametrize("is_restarted", [pytest.param(False, marks=pytest.mark.ci), True])
+@pytest.mark.parametrize("is_restarted", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
     servers = Nats(sandbox)
     servers.require(2, 10)
