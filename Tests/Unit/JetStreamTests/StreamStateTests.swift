@@ -59,9 +59,11 @@ final class StreamStateTests: XCTestCase {
         XCTAssertFalse(tally.isCurrent(count: 3, in: try info(first: 10)))
         XCTAssertFalse(tally.isCurrent(count: 2, in: try info(first: 11)))
         let mailboxes = QuietMailboxes()
-        mailboxes.record(tally, for: "bob")
-        XCTAssertEqual(mailboxes.entry(for: "bob")?.tally?.last, 30)
+        mailboxes.record(.costly(tally), for: "bob")
+        guard case .costly(let recorded)? = mailboxes.entry(for: "bob") else { return XCTFail("the entry is lost") }
+        XCTAssertEqual(recorded?.last, 30)
         mailboxes.discardTally(of: "bob")
-        XCTAssertNil(try XCTUnwrap(mailboxes.entry(for: "bob")).tally)
+        guard case .costly(let remaining)? = mailboxes.entry(for: "bob") else { return XCTFail("the entry is lost") }
+        XCTAssertNil(remaining)
     }
 }
