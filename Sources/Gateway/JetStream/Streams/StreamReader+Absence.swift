@@ -8,7 +8,7 @@ import TandemThreads
 /// NATS replies "no message found" to every error of its store, such as a lack of file descriptors. These reads report
 /// absence only with evidence: a later message, an earlier last message, or a count, which NATS keeps in memory.
 extension StreamReader {
-    /// With any narrower filter, NATS 2.10 can pass over a file that it failed to load.
+    /// With any narrower filter, NATS 2.10 can skip a file that it failed to load.
     static let anySubject: String = ">"
     /// The longest end of a stream that is read instead of a mailbox's last message.
     private static let probesMax: UInt64 = 16
