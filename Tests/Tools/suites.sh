@@ -15,6 +15,7 @@ declare -A suites=(
     [console]='      mixed    all   chromium libnss3-tools'
     [containers]='   -        all   aardvark-dns chromium iptables netavark podman runc'
     [disks]='        mixed    none  mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
+    [drill]='        mixed    pyjwt'
     [gateway]='      mixed    aiohttp,boto3,cryptography,nats-py,pyjwt  node=nodejs'
     [hummingbird]='  -        none'
     [integrations]=' mixed    all   chromium default-jdk-headless esbuild libnss3-tools node-react node-react-dom
@@ -72,6 +73,9 @@ prepare_containers() {
     isolate
     need_conda_tools compose docker-compose=5.5
 }
+
+# One test runs all seeds, and each of its waits has a deadline.
+prepare_drill() { options=(--timeout 7200); }
 
 prepare_gateway() {
     if [[ -n ${NATS_OF_DEBIAN:-} ]]; then need_debian_program "$NATS_OF_DEBIAN" nats-server; else need_nats_server; fi
