@@ -14,7 +14,7 @@ declare -A suites=(
     [compaction]='   release  all   e2fsprogs mount'
     [console]='      mixed    all   chromium libnss3-tools'
     [containers]='   -        all   aardvark-dns chromium iptables netavark podman runc'
-    [disks]='        mixed    none  mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
+    [disks]='        mixed    pyjwt mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
     [drill]='        mixed    pyjwt'
     [gateway]='      mixed    aiohttp,boto3,cryptography,nats-py,pyjwt  node=nodejs'
     [hummingbird]='  -        none'
