@@ -82,4 +82,22 @@ final class WriteDeduplicatorTests: XCTestCase {
         XCTAssertEqual(later[try key("101")], 101...101)
         XCTAssertEqual(later[try key("100")], 100...100)
     }
+
+    /// The newest generation that a restart reads is partial, and must not displace a full one.
+    func testTableKeepsItsCapacityAfterARestart() throws {
+        let capacity = 160
+        for countBefore in [capacity, capacity + 1, capacity + 9] {
+            var earlier = KeyTable(capacity: capacity)
+            for number in 1...countBefore {
+                earlier.record(StoredKey(key: try key("\(number)"), count: 1), at: UInt64(number))
+            }
+            var table = KeyTable(capacity: capacity)
+            table.add(earlier: earlier)
+            for number in countBefore + 1...3 * capacity {
+                XCTAssertNotNil(table[try key("\(number - capacity)")], "before key \(number) of \(countBefore)")
+                XCTAssertLessThanOrEqual(table.count, capacity + 20)
+                table.record(StoredKey(key: try key("\(number)"), count: 1), at: UInt64(number))
+            }
+        }
+    }
 }

@@ -28,9 +28,13 @@ package struct KeyTable: Sendable {
         self.capacity = capacity
     }
 
-    private static let generationsMax = 16
+    /// The number of full generations that hold `capacity` keys.
+    private static let fullGenerations = 16
+    /// Two more are partial: the newest one, and the last one that was read at startup. This limit takes effect only if
+    /// `forget` has thinned out the generations, which frees none of their memory.
+    private static let generationsMax = fullGenerations + 2
 
-    private var generationSize: Int { (capacity + Self.generationsMax - 1) / Self.generationsMax }
+    private var generationSize: Int { (capacity + Self.fullGenerations - 1) / Self.fullGenerations }
 
     package var count: Int { generations.reduce(0) { $0 + $1.count } }
 
@@ -79,7 +83,7 @@ package struct KeyTable: Sendable {
     private mutating func insert(_ key: Fingerprint, at place: Place) {
         if generations[generations.count - 1].count >= generationSize {
             generations.append([:])
-            if generations.count > Self.generationsMax + 1 {
+            while count - generations[0].count >= capacity || generations.count > Self.generationsMax {
                 evictedThrough = generations.removeFirst().values.reduce(evictedThrough) { max($0, $1.id) }
             }
         }
@@ -88,10 +92,8 @@ package struct KeyTable: Sendable {
 
     /// Adds keys that are older than all keys in this table.
     package mutating func add(earlier: KeyTable) {
-        var headroom = Self.generationsMax + 1 - generations.count
-        for generation in earlier.generations.reversed() where headroom > 0 && !generation.isEmpty {
+        for generation in earlier.generations.reversed() where count < capacity && !generation.isEmpty {
             generations.prepend(generation)
-            headroom -= 1
         }
     }
 }
