@@ -43,7 +43,7 @@ extension MessageReader {
             guard try readIndexed(plan, above: snapshot.floor, into: &page) == .exhausted else { return }
             if try mustWaitForIndex(above: max(plan.indexed, snapshot.floor), page) { return }
         }
-        try scanLog(into: &page, within: effort.budget)
+        try scanLog(of: snapshot, into: &page, within: effort.budget)
     }
 
     private func fillDescending(
@@ -56,14 +56,14 @@ extension MessageReader {
         if let plan {
             let lastIndexed = max(plan.indexed, floor)
             if try !mustWaitForIndex(above: lastIndexed, page) {
-                try scanLogBackwards(downTo: lastIndexed, into: &page, within: effort.budget)
+                try scanLogBackwards(of: snapshot, downTo: lastIndexed, into: &page, within: effort.budget)
             }
             if page.hasDescended(to: plan.indexed), try readIndexed(plan, above: floor, into: &page) == .exhausted {
                 // This scan reads entries only if the index has failed.
-                try scanLogBackwards(downTo: floor, into: &page, within: effort.budget)
+                try scanLogBackwards(of: snapshot, downTo: floor, into: &page, within: effort.budget)
             }
         } else {
-            try scanLogBackwards(downTo: floor, into: &page, within: effort.budget)
+            try scanLogBackwards(of: snapshot, downTo: floor, into: &page, within: effort.budget)
         }
         if page.hasDescended(to: floor) { _ = try readCarried(snapshot, into: &page, with: effort) }
     }
@@ -148,13 +148,25 @@ extension MessageReader {
 
     // MARK: Scans
 
+    // Both scans skip the entries that hold the snapshot's blocks, whose messages `readCarried` supplies. Compaction
+    // appends blocks faster than the index follows, and reading them would spend the budget without finding a message.
+
     /// Scans the log for the rest: the entries newer than the index, or all entries if there is no filter.
-    private func scanLog(into page: inout PageBuilder, within budget: ScanBudget) throws {
+    private func scanLog(of snapshot: Snapshot, into page: inout PageBuilder, within budget: ScanBudget) throws {
         var budget = budget
         while !page.isDone, !budget.isSpent, let remaining = page.remaining {
+            let first = remaining.lowerBound
+            var last = min(remaining.upperBound, first + Self.scanStep - 1)
+            if let block = snapshot.contents.directory.blocks(storedIn: first...last).first {
+                guard block.index > first else {
+                    skip(block, of: &page, within: &budget)
+                    continue
+                }
+                last = block.index - 1
+            }
             let entries = try log.entries(
-                from: LogIndex(remaining.lowerBound),
-                through: LogIndex(min(remaining.upperBound, remaining.lowerBound + Self.scanStep - 1)),
+                from: LogIndex(first),
+                through: LogIndex(last),
                 bytesMax: Self.scanStepBytes
             )
             budget.spend(on: entries)
@@ -163,14 +175,25 @@ extension MessageReader {
     }
 
     /// Reads entries from the newest down to the one after `floor`.
-    private func scanLogBackwards(downTo floor: UInt64, into page: inout PageBuilder, within budget: ScanBudget) throws
-    {
+    private func scanLogBackwards(
+        of snapshot: Snapshot,
+        downTo floor: UInt64,
+        into page: inout PageBuilder,
+        within budget: ScanBudget
+    ) throws {
         var budget = budget
         // The log can only be read forwards, so each step reads only as much as the page is likely to need.
         var step = min(UInt64(page.query.limit) + 1, Self.scanStep)
         while !page.isDone, !budget.isSpent, let remaining = page.remaining, remaining.upperBound > floor {
             let last = remaining.upperBound
-            let first = max(remaining.lowerBound, floor + 1, last - min(step, last) + 1)
+            var first = max(remaining.lowerBound, floor + 1, last - min(step, last) + 1)
+            if let block = snapshot.contents.directory.blocks(storedIn: first...last).last {
+                guard block.index < last else {
+                    skip(block, of: &page, within: &budget)
+                    continue
+                }
+                first = block.index + 1
+            }
             let entries = try log.entries(
                 from: LogIndex(first),
                 through: LogIndex(last),
@@ -185,6 +208,12 @@ extension MessageReader {
             step = min(step * 2, Self.scanStep)
             try take(entries.reversed(), into: &page)
         }
+    }
+
+    /// Passes the entry that holds a block. It counts as an entry without bytes, which bounds the scan of a large log.
+    private func skip(_ block: Block, of page: inout PageBuilder, within budget: inout ScanBudget) {
+        page.skip(to: block.index)
+        budget.spend(onPayloadBytes: 0)
     }
 
     private func take(_ entries: [Entry], into page: inout PageBuilder) throws {
