@@ -73,6 +73,12 @@ extension DataDirectory {
         published.withLock { $0.memberships.newest?.coding ?? $0.base?.membership ?? $0.identity.bootstrap }
     }
 
+    /// `latestMembership`, decoded.
+    package func readableMembership() throws(StorageError) -> Membership? {
+        guard let latestMembership else { return nil }
+        return try Self.membership(of: latestMembership)
+    }
+
     /// The membership after this entry of the log.
     package func membership(at index: LogIndex) throws(StorageError) -> Membership {
         if let change = log.summary.membershipIndexes.last(where: { $0 <= index }) {

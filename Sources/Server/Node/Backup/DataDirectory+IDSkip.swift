@@ -14,7 +14,7 @@ extension DataDirectory {
     }
 
     func skipIDs(from state: ReplicatedState, consumingLog: Bool, fork: LogIndex? = nil) throws -> UInt64? {
-        guard var membership = try latestMembership.map({ try MembershipCoding.decode($0).membership }),
+        guard var membership = try readableMembership(),
             IDSkip.isPossible(in: membership.format), membership[identity.node]?.kind != .witness
         else { return nil }
         if let fork, membership.members.count > 1, membership[identity.node] != nil {

@@ -139,7 +139,7 @@ package final class NodeRuntime: Sendable {
         // Start the feed first, so that it can disconnect subscribers even if the replica never starts.
         feed.start()
         defer { feed.stop() }
-        var early = StartupInputs(published: published, heldMax: configuration.heldMax)
+        var early = StartupInputs(published: published, directory: directory, heldMax: configuration.heldMax)
         let cluster: FormedCluster
         switch early.waitForCluster(inbox) {
         case .formed(let formed): cluster = formed

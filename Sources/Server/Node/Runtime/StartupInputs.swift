@@ -1,16 +1,19 @@
 import TandemRaft
 import TandemReplica
+import TandemStorage
 
 /// Handles inputs that arrive before the cluster is bootstrapped or the log is repaired.
 struct StartupInputs {
     private let published: PublishedStatus
+    private let directory: DataDirectory
     private let heldMax: Int
     private var held: [ThreadInput] = []
     /// The rejection for client requests whose hold time expires.
     private var reason = NotAccepted.forming
 
-    init(published: PublishedStatus, heldMax: Int) {
+    init(published: PublishedStatus, directory: DataDirectory, heldMax: Int) {
         self.published = published
+        self.directory = directory
         self.heldMax = heldMax
     }
 
@@ -30,11 +33,35 @@ struct StartupInputs {
     /// out of the cluster.
     mutating func waitForRepair(of cluster: ClusterID, _ inbox: Inbox<ThreadInput>) -> End {
         reason = .repairing
+        if let failure = publishReadableLog() { return failure }
         published.update { status in
             status.role = .follower
             status.clusterID = cluster
         }
         return wait(inbox)
+    }
+
+    /// Operators choose a survivor by its epoch and the end of its log, and a corrupt log can still be the longest.
+    ///
+    /// - Returns: nil, unless the membership can't be decoded.
+    private func publishReadableLog() -> End? {
+        let membership: Membership
+        do {
+            membership = try directory.readableMembership() ?? .empty
+        } catch {
+            return .failed("the replica can't start: \(error)")
+        }
+        let last = directory.log.summary.last
+        published.update { status in
+            status.lastIndex = last.index.rawValue
+            status.lastTerm = last.term.rawValue
+            status.epoch = membership.epoch.number
+            status.fork = membership.epoch.fork.rawValue
+            status.members = membership.members.map {
+                ReplicaStatus.Member(id: $0.id, incarnation: $0.incarnation, url: $0.url, kind: $0.kind)
+            }
+        }
+        return nil
     }
 
     /// Holds each client request until its deadline, and rejects peer RPCs.
@@ -53,6 +80,8 @@ struct StartupInputs {
                     return .stopped
                 case .bootstrapProblems(let problems): published.update { $0.problems = problems }
                 case .replica(.health(let health)):
+                    // A partial repair can make a later membership readable.
+                    if let failure = publishReadableLog() { return failure }
                     published.update { status in
                         status.health = health
                         status.problems = [health.problem].compactMap { $0 }
