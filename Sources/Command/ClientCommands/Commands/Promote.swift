@@ -17,6 +17,10 @@ struct Promote: AsyncParsableCommand {
             may be lost, the command says which, and requires --accept-loss. The node then copies its log, so that \
             new ids start far above the lost ones.
 
+            A voter of a pair skips no ids, even with --accept-loss. If its data is old, because the other node \
+            continued without it, ids would be used again. Save it with tandem backup --stale, and restore that file \
+            instead.
+
             Never promote two nodes: both stop serving when they detect the split brain, and you must discard the \
             data of one. Exit status 75: temporary failure, nothing was changed.
             """

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import TandemAPI
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
@@ -30,6 +31,10 @@ struct Backup: AsyncParsableCommand {
     static let missingCarriesWarning: String =
         "The saved node had not finished catching up from a snapshot, so messages with any id may be missing"
 
+    private static let removedNodeAdvice: String =
+        "A removed node refuses all tokens, because it can't learn of revocations. To save it, restart it with only "
+        + "--id, --data and --listen 127.0.0.1:PORT, and run this command on its machine, without credentials."
+
     func validate() throws {
         if file.isEmpty || file.hasSuffix("/") { throw ValidationError("Name a file, such as tandem.backup.") }
         if file == "-", isatty(STDOUT_FILENO) == 1 {
@@ -52,13 +57,19 @@ struct Backup: AsyncParsableCommand {
         do {
             try await cluster.withClient { client in
                 defer { progress.clear() }
-                try await client.backup(consistency: stale ? .stale : .linearizable) { bytes in
-                    try parser.read(bytes)
-                    try replay?.read(bytes)
-                    try output.requireSameCluster(as: parser.header)
-                    if stale { try output.requireNoLoss(with: parser.header) }
-                    try output.write(bytes)
-                    progress.show(parser)
+                do {
+                    try await client.backup(consistency: stale ? .stale : .linearizable) { bytes in
+                        try parser.read(bytes)
+                        try replay?.read(bytes)
+                        try output.requireSameCluster(as: parser.header)
+                        if stale { try output.requireNoLoss(with: parser.header) }
+                        try output.write(bytes)
+                        progress.show(parser)
+                    }
+                } catch let error as TandemError where stale && error.problem?.name == "not-a-member" {
+                    var failure = CommandFailure(error)
+                    failure.message += "\n\(Self.removedNodeAdvice)"
+                    throw failure
                 }
             }
             let header = try parser.finish()

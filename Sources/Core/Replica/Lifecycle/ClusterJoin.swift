@@ -187,7 +187,7 @@ final class ClusterJoin {
         }
         let reason =
             "--join points to cluster \(other), but this node bootstrapped its own cluster, \(own), when it first "
-            + "started without --join. To join, empty its data directory, which deletes its messages. To keep its own "
+            + "started without --join. To join without its messages, move its data directory aside. To keep its own "
             + "cluster, omit --join"
         node.shell.report(.failed(reason))
     }

@@ -131,9 +131,9 @@ extension ReplicaCore {
         )
     }
 
-    /// The remedy: empty the directory, or the node would restart as the removed member.
+    /// With its old directory, the node would restart as the removed member.
     private static let wayBack =
-        " Stop it. To add it again, empty its data directory and start it with --join and the URL of a member."
+        " Stop it. To add it again, move its data directory aside and start it with --join and the URL of a member."
 
     private static let promoting =
         "This node is being promoted. It copies its log, so that the ids of lost messages are not assigned again, and "
@@ -154,8 +154,8 @@ extension ReplicaCore {
         let advice = staleBackupAdvice ?? pairAdvice ?? quorumAdvice
         let detail = "No primary is known, so writes wait.\(reasons) \(advice)"
         guard context.isWitness else { return detail }
-        return detail + " If a node has since been promoted, this witness is no longer a member: stop it, empty its "
-            + "data directory, and start it with --join and --witness."
+        return detail + " If a node has since been promoted, this witness is no longer a member: stop it, move its "
+            + "data directory aside, and start it with --join and --witness."
     }
 
     /// The advice for a pair that has a majority without one data node. A rejected vote gives no reason, so this node

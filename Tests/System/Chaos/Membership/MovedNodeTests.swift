@@ -185,7 +185,7 @@ final class MovedNodeTests: ChaosTestCase {
         let late = try await nodes.start("d", at: 1, ["--join", nodes.url(0)])
         let end = try await nodes.end(of: late)
         XCTAssertEqual(end, .exited(1))
-        XCTAssertTrue(nodes.log("d").contains("empty its data directory"), nodes.log("d"))
+        XCTAssertTrue(nodes.log("d").contains("move its data directory aside"), nodes.log("d"))
     }
 
     func testClientWithURLsOfTwoClustersGetsAnError() async throws {
