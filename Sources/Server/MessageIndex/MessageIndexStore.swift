@@ -244,13 +244,14 @@ package final class MessageIndexStore: Sendable {
     package func names(withPrefix prefix: ExactText, after: UInt64, through: UInt64, limit: Int) throws(StorageError)
         -> [ExactText]?
     {
-        let (shards, recentNames, blockNames) = try state.withLock { state throws(StorageError) in
+        let isCarried = prefix.hasPrefix(IndexedBlock.List.recipient.name())
+        let (shards, recentNames) = try state.withLock { state throws(StorageError) in
             try state.require(after: LogIndex(after), through: through)
-            return (state.shards, state.recent.names, state.recent.blocks.names(withPrefix: prefix))
+            return (state.shards, isCarried ? state.recent.blocks.names : state.recent.names)
         }
         // Names that start with a control character are internal.
         let first = prefix.text.isEmpty ? " " : prefix
-        var names = Set(blockNames)
+        var names: Set<ExactText> = []
         for name in recentNames where name.hasPrefix(prefix) && name >= first {
             names.insert(name)
             if names.count > limit { return nil }

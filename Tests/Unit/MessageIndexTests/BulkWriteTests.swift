@@ -36,6 +36,28 @@ final class BulkWriteTests: XCTestCase {
         try store.close()
     }
 
+    /// Returns a block with one short message for each id. No two consecutive messages share a name.
+    private func block(of ids: ClosedRange<UInt64>, at entry: UInt64) throws -> IndexedBlock {
+        let drafts = (0..<3).map { Draft(sender: "s\($0)", recipient: "r\($0)", content: "") }
+        let payloads = drafts.map { Command.unstampedPayload(of: $0) }
+        var carry = Carry(ids: ids)
+        carry.items = ids.map { Carry.Item(id: $0, payload: payloads[Int($0 % 3)]) }
+        return try IndexedBlock(payload: carry.payload, at: entry)
+    }
+
+    func testBlocksStayInMemoryDuringABurstAndAreWrittenAfterIt() throws {
+        let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        let large = try block(of: 1...33_000, at: 40_001)
+        XCTAssertGreaterThan(large.sliceCount, 1 << 16)
+        try store.feed([], blocks: [large], through: LogIndex(40_001), chain: .empty, isBurst: true)
+        try store.feed([], through: LogIndex(40_002), chain: .empty, isBurst: true)
+        XCTAssertEqual(store.writtenPosition, .start)
+        try store.feed([], through: LogIndex(40_003), chain: .empty)
+        XCTAssertEqual(store.writtenPosition.index, LogIndex(40_002))
+        XCTAssertEqual(store.shards.count, 1)
+        try store.close()
+    }
+
     func testLargeBurstEndsItsShardAndStaysSearchableAfterARestart() throws {
         let burst: UInt64 = 1 << 19
         let last = burst + 2

@@ -88,15 +88,29 @@ final class ConversationSearchTests: XCTestCase {
         XCTAssertEqual(lists(of: try search(through: 2000)), expectedLists(of: Array(messages[..<2000])))
     }
 
-    func testCarriedMessagesAreFoundOnceWithoutTheirOriginals() throws {
-        let messages = randomMessages(count: 600).filter { $0.expires == nil }
-        var carry = Carry(ids: 1...600)
+    private func block(of messages: [IndexedMessage], at entry: UInt64) throws -> IndexedBlock {
+        var carry = Carry(ids: messages[0].id...messages[messages.count - 1].id)
         carry.items = messages.map { message in
             let draft = Draft(sender: message.sender.text, recipient: message.recipient.text, content: "")
             return Carry.Item(id: message.id, payload: Command.unstampedPayloads(of: [draft])[0])
         }
+        return try IndexedBlock(payload: carry.payload, at: entry)
+    }
+
+    /// A new pass of compaction begins at the oldest message.
+    func testOlderMessagesAreFoundIfTheyAreCarriedAfterNewerOnes() throws {
+        let messages = randomMessages(count: 600).filter { $0.expires == nil }
+        try feed([], blocks: [block(of: Array(messages[200...]), at: 601)])
+        try feed([], blocks: [block(of: Array(messages[..<300]), at: 602)])
+        XCTAssertEqual(lists(of: try search(floor: 600)), expectedLists(of: messages))
+        try store.write()
+        XCTAssertEqual(lists(of: try search(floor: 600)), expectedLists(of: messages))
+    }
+
+    func testCarriedMessagesAreFoundOnceWithoutTheirOriginals() throws {
+        let messages = randomMessages(count: 600).filter { $0.expires == nil }
         for entry: UInt64 in [601, 602] {
-            try feed([], blocks: [IndexedBlock(payload: carry.payload, at: entry)])
+            try feed([], blocks: [block(of: messages, at: entry)])
             XCTAssertEqual(lists(of: try search(floor: 600)), expectedLists(of: messages))
             try store.startShard()
             XCTAssertEqual(lists(of: try search(floor: 600)), expectedLists(of: messages))

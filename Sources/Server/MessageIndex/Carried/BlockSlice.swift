@@ -60,18 +60,16 @@ struct SliceRow: Sendable {
 }
 
 extension SliceRow {
-    /// Encodes slices of a carry's payload, and computes their checksums. There must be at least one.
-    init(_ slices: ArraySlice<BlockSlice>, of payload: [UInt8]) {
-        let final = slices[slices.endIndex - 1]
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(16 * slices.count)
+    /// Appends the `encoded` form of slices of a carry's payload, and computes their checksums. There must be at least
+    /// one.
+    static func encode(_ slices: ArraySlice<BlockSlice>, of payload: [UInt8], into bytes: inout [UInt8]) {
+        let last = slices[slices.endIndex - 1].ids.upperBound
         for slice in slices {
-            bytes.append(leb128: final.ids.upperBound - slice.ids.upperBound)
+            bytes.append(leb128: last - slice.ids.upperBound)
             bytes.append(leb128: (slice.ids.upperBound - slice.ids.lowerBound) * 2 + (slice.hasPlain ? 1 : 0))
             bytes.append(leb128: UInt64(slice.bytes.lowerBound))
             bytes.append(leb128: UInt64(slice.bytes.count))
             bytes.append(leb128: UInt64(payload[slice.bytes].checksum))
         }
-        self.init(index: final.index, last: final.ids.upperBound, encoded: bytes)
     }
 }

@@ -15,62 +15,71 @@ package struct IndexedBlock: Sendable {
         case anyLane = "\u{6}"
 
         package func name(_ name: ExactText = "") -> ExactText { ExactText(rawValue + name.text) }
+
+        /// The recipient or sender whose list has this name.
+        static func owner(of list: ExactText) -> ExactText {
+            ExactText(String(decoding: list.text.utf8.dropFirst(), as: UTF8.self))
+        }
     }
 
-    private(set) var rows: [(name: ExactText, row: SliceRow)] = []
-    private(set) var sliceCount: Int = 0
-    private(set) var messages: [IndexedMessage] = []
+    /// A `SliceRow` of this block.
+    struct Row: Sendable {
+        /// A position in `names`.
+        let list: Int
+        let last: UInt64
+        /// A range of `encodedSlices`.
+        let bytes: Range<Int>
+    }
+
+    /// The names of the lists that have rows.
+    let names: [ExactText]
+    private(set) var rows: [Row] = []
+    private(set) var encodedSlices: [UInt8] = []
+    let sliceCount: Int
+    /// The sender and the recipient of each message are the names of their lists.
+    let messages: [IndexedMessage]
     /// The log entry of the carry.
     let index: UInt64
 
     /// - Parameter payload: a carry that was read intact, because the checksums of its slices are computed from it.
     package init(payload: [UInt8], at index: UInt64) throws(ByteCodingError) {
         let items = try Carry(payload: payload).items
-        self.index = index
-        var all: [BlockSlice] = []
-        var anyLane: [BlockSlice] = []
-        var recipients: [ExactText: [BlockSlice]] = [:]
-        var senders: [ExactText: [BlockSlice]] = [:]
-        var lanes: [ExactText: [BlockSlice]] = [:]
+        let all = List.all.name()
+        var lists = SliceLists()
+        var messages: [IndexedMessage] = []
+        messages.reserveCapacity(items.count)
         for item in items {
             let envelope = try item.envelope
             let isPlain = envelope?.lane.isPlain == true
             let slice = BlockSlice(ids: item.id...item.id, index: index, bytes: item.location, hasPlain: isPlain)
-            all.extend(with: slice)
+            lists.add(slice, to: all)
             guard let envelope else { continue }
+            let recipient = List.recipient.name(ExactText(envelope.recipient))
+            let sender = List.sender.name(ExactText(envelope.sender))
             let expires = try Command.expiry(of: item.payload)
             messages.append(
-                IndexedMessage(id: item.id, sender: envelope.sender, recipient: envelope.recipient, expires: expires)
+                IndexedMessage(id: item.id, sender: sender.text, recipient: recipient.text, expires: expires)
             )
-            recipients[ExactText(envelope.recipient), default: []].extend(with: slice)
-            senders[ExactText(envelope.sender), default: []].extend(with: slice)
+            lists.add(slice, to: recipient)
+            lists.add(slice, to: sender)
             guard !isPlain else { continue }
-            lanes[envelope.lane.indexName, default: []].extend(with: slice)
-            anyLane.extend(with: slice)
+            lists.add(slice, to: List.lane.name(envelope.lane.indexName))
+            lists.add(slice, to: List.anyLane.name())
         }
-        add(all, to: List.all.name(), from: payload)
-        add(anyLane, to: List.anyLane.name(), from: payload)
-        for (name, slices) in recipients { add(slices, to: List.recipient.name(name), from: payload) }
-        for (name, slices) in senders { add(slices, to: List.sender.name(name), from: payload) }
-        for (name, slices) in lanes { add(slices, to: List.lane.name(name), from: payload) }
+        self.index = index
+        self.messages = messages
+        names = lists.names
+        sliceCount = lists.sliceCount
+        rows.reserveCapacity(names.count)
+        lists.visit { list, slices in addRows(of: slices, to: list, from: payload) }
     }
 
-    private mutating func add(_ slices: [BlockSlice], to name: ExactText, from payload: [UInt8]) {
+    private mutating func addRows(of slices: [BlockSlice], to list: Int, from payload: [UInt8]) {
         for start in stride(from: 0, to: slices.count, by: SliceRow.slicesMax) {
-            rows.append((name, SliceRow(slices[start...].prefix(SliceRow.slicesMax), of: payload)))
+            let end = min(start + SliceRow.slicesMax, slices.count)
+            let offset = encodedSlices.count
+            SliceRow.encode(slices[start..<end], of: payload, into: &encodedSlices)
+            rows.append(Row(list: list, last: slices[end - 1].ids.upperBound, bytes: offset..<encodedSlices.count))
         }
-        sliceCount += slices.count
-    }
-}
-
-extension [BlockSlice] {
-    /// Adds the slice of one item. It joins the last slice if it follows that directly, and fits.
-    fileprivate mutating func extend(with item: BlockSlice) {
-        guard let last, last.bytes.upperBound == item.bytes.lowerBound,
-            last.bytes.count + item.bytes.count <= BlockSlice.bytesMax
-        else { return append(item) }
-        self[count - 1].ids = last.ids.lowerBound...item.ids.upperBound
-        self[count - 1].bytes = last.bytes.lowerBound..<item.bytes.upperBound
-        self[count - 1].hasPlain = last.hasPlain || item.hasPlain
     }
 }

@@ -143,7 +143,11 @@ package struct ConversationSearch: Sendable {
     /// Adds the messages of a source that are in memory.
     ///
     /// - Parameter partners: the name for each `Posting.partner`.
-    mutating func add(_ postings: some Sequence<Posting>, of source: NameList, partners: [ExactText]) {
+    mutating func add<Names: RandomAccessCollection<ExactText>>(
+        _ postings: some Sequence<Posting>,
+        of source: NameList,
+        partners: Names
+    ) where Names.Index == Int {
         if let room = place(ofRoom: source) {
             for posting in postings { add(posting, to: room) }
             return
