@@ -16,7 +16,8 @@ struct Salvage: ParsableCommand {
             can be temporary. If you have a recent backup, consider tandem restore instead. Otherwise, stop the node \
             and run this command on its machine, as its user. The command scans the log and reports the lost \
             entries; --accept-loss discards them. All other messages keep their ids. If the end of the log is lost, \
-            new ids start far above it. Exit status 1: the command refused, or a disk error interrupted it. You can \
+            new ids start far above it. Without --accept-loss, the command changes no message, but it counts as a \
+            start of the directory. Exit status 1: the command refused, or a disk error interrupted it. You can \
             safely run it again.
             """
     )
@@ -60,7 +61,7 @@ struct Salvage: ParsableCommand {
             let repairs = directory.recovered.corruption.map { "Repaired the file \($0.file).\n" }
             return repairs.joined() + "The log is intact: there is nothing to discard."
         }
-        let description = Self.description(of: loss)
+        let description = Self.description(of: loss, carriedIDs: try directory.carriedIDs(in: loss))
         guard alone || loss.others.isEmpty else {
             let others = loss.others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
             let remedy =
@@ -81,8 +82,9 @@ struct Salvage: ParsableCommand {
         }
         let pause = loss.mayHaveDirective ? try RetentionPause(salvaging: directory, despite: loss) : nil
         var lines = [description] + (pause?.instructions ?? [])
+        let membership = try directory.replacementMembership(for: loss)
         do {
-            try directory.discard(loss, directives: pause?.directives ?? []) {
+            try directory.discard(loss, directives: pause?.directives ?? [], membership: membership) {
                 guard let end = loss.end else { return }
                 lines.append(NewIDs.notice(skippedThrough: try Self.skipIDs(from: end, in: directory)))
             }
@@ -91,7 +93,8 @@ struct Salvage: ParsableCommand {
             lines.append("The lost entries may be discarded already. Check the disk, and run this command again.")
             throw CommandFailure(status: .refused, message: lines.joined(separator: "\n"))
         }
-        let next = loss.others.isEmpty ? "" : " If it finds no primary, run tandem promote."
+        let isSoleVoter = loss.others.isEmpty && membership == nil
+        let next = isSoleVoter ? "" : " If it finds no primary, run tandem promote."
         lines.append("Discarded the lost entries. Restart the node.\(next)")
         return lines.joined(separator: "\n")
     }
@@ -107,7 +110,7 @@ struct Salvage: ParsableCommand {
         }
     }
 
-    static func description(of loss: LogLoss) -> String {
+    private static func description(of loss: LogLoss, carriedIDs: [ClosedRange<UInt64>]) -> String {
         var lines: [String] = []
         if !loss.entries.isEmpty {
             lines.append(
@@ -125,14 +128,21 @@ struct Salvage: ParsableCommand {
             lines.append("Token revocations may be lost too. Check GET /revocations and repeat any that are missing.")
         }
         if loss.mayHaveRecord {
-            lines.append(
-                "The lost entries can also hold older messages that compaction has moved, so lower ids can be lost too."
-            )
+            lines.append(olderMessages(bytes: loss.recordBytes, ids: carriedIDs))
             lines.append(
                 "Changes to queues, schedules and deletions may be lost too, so a queue may skip or repeat "
                     + "messages. Check tandem queue list, and use tandem queue seek to go back."
             )
         }
         return lines.joined(separator: "\n")
+    }
+
+    private static func olderMessages(bytes: Int?, ids: [ClosedRange<UInt64>]) -> String {
+        let amount =
+            bytes.map { "The lost entries can hold up to \($0) bytes" } ?? "Each lost entry can hold about 128 KiB"
+        let ranges = ids.map { (LogIndex($0.lowerBound)...LogIndex($0.upperBound)).text }.joined(separator: ", ")
+        let which = ids.isEmpty ? "so lower ids can be lost too" : "probably those with the ids \(ranges)"
+        return "\(amount) of older messages that compaction or a recovery has moved, \(which). A backup file has "
+            + "those that were sent before it was saved."
     }
 }

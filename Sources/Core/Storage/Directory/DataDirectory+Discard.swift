@@ -12,10 +12,23 @@ package struct LogLoss: Hashable, Sendable {
     package fileprivate(set) var mayHaveDirective = false
     /// Whether the lost entries may include an entry of kind `record`.
     package fileprivate(set) var mayHaveRecord = false
+    /// The ranges of `entries` that may include an entry of kind `record`.
+    package fileprivate(set) var possibleRecords: [ClosedRange<LogIndex>] = []
+    /// The total payload size of the lost records, or nil if it is unknown.
+    package fileprivate(set) var recordBytes: Int?
+    /// Whether the lost entries may include a membership that is newer than all readable ones.
+    package fileprivate(set) var mayHaveMembership = false
     /// The other known members. They may have copies of the lost entries, and rely on this node's acknowledgements.
     package fileprivate(set) var others: [Membership.Member] = []
 
     package var isEmpty: Bool { entries.isEmpty && end == nil }
+
+    /// - Parameter bytes: the size of the entry's payload; nil if it is unknown.
+    fileprivate mutating func addRecord(in range: ClosedRange<LogIndex>, bytes: Int?) {
+        mayHaveRecord = true
+        if possibleRecords.last != range { possibleRecords.append(range) }
+        recordBytes = recordBytes.flatMap { total in bytes.map { total + $0 } }
+    }
 }
 
 /// Salvage: a single node has no peers to repair its log from, so an operator can discard the lost entries.
@@ -36,20 +49,25 @@ extension DataDirectory {
             guard let bootstrapRecord, range.lowerBound == bootstrapRecord.index, range.count > 1 else { return range }
             return bootstrapRecord.index.next...range.upperBound
         }
-        var mayHaveMembership = loss.end != nil
+        loss.mayHaveMembership = loss.end != nil
+        loss.recordBytes = loss.end == nil ? 0 : nil
         let knowsDirectives = identity.format.allows(.retention)
         let knowsRecords = identity.format.allows(.consumers)
         loss.mayHaveDirective = knowsDirectives && loss.end != nil
         loss.mayHaveRecord = knowsRecords && loss.end != nil
         let newest = published.withLock { $0.memberships.newest }
-        for index in loss.entries.joined() {
-            let kind = try log.kindIfKnown(of: index)
-            if kind == nil || kind == .directive { loss.mayHaveDirective = knowsDirectives }
-            if kind == nil || kind == .record { loss.mayHaveRecord = knowsRecords }
-            if kind == nil || kind == .membership, index > (newest?.index ?? .zero) { mayHaveMembership = true }
+        for range in loss.entries {
+            for index in range {
+                let header = try log.headerIfKnown(of: index)
+                let kind = header?.kind
+                if kind == nil || kind == .directive { loss.mayHaveDirective = knowsDirectives }
+                if knowsRecords, kind == nil || kind == .record { loss.addRecord(in: range, bytes: header?.bytes) }
+                let isAfterNewest = index > (newest?.index ?? .zero)
+                if isAfterNewest, kind == nil || kind == .membership { loss.mayHaveMembership = true }
+            }
         }
         // If a membership entry may be lost, list every known member, because the current membership is unknown.
-        let members = mayHaveMembership ? try everyKnownMember() : try lastMembers(newest?.coding)
+        let members = loss.mayHaveMembership ? try everyKnownMember() : try lastMembers(newest?.coding)
         loss.others = members.filter { $0.incarnation != identity.incarnation }
         return loss
     }
@@ -63,7 +81,7 @@ extension DataDirectory {
         for number in summary.base.index.rawValue..<summary.last.index.rawValue {
             let index = LogIndex(number + 1)
             let isLost = loss.entries.contains { $0.lowerBound <= index && index <= $0.upperBound }
-            guard !isLost, try log.kindIfKnown(of: index) == .directive else { continue }
+            guard !isLost, try log.headerIfKnown(of: index)?.kind == .directive else { continue }
             if let entry = try ignoring(\.isCorruption, log.entry(at: index)) { directives.append(entry) }
         }
         return directives
@@ -76,10 +94,16 @@ extension DataDirectory {
     /// - Parameters:
     ///   - loss: the result of `findLoss`.
     ///   - directives: the payloads of the directives to append if one may have been lost.
+    ///   - membership: the payload of a membership entry to append, if any.
     ///   - skipIDs: called if the tail is lost, once the log is readable. The directory stays unusable until it has
     ///     returned, so that no crash lets the node assign the lost IDs again.
-    package func discard(_ loss: LogLoss, directives: [[UInt8]], skipIDs: () throws -> Void = {}) throws {
-        try replaceLostEntries(loss, directives: directives)
+    package func discard(
+        _ loss: LogLoss,
+        directives: [[UInt8]],
+        membership: [UInt8]? = nil,
+        skipIDs: () throws -> Void = {}
+    ) throws {
+        try replaceLostEntries(loss, directives: directives, membership: membership)
         guard loss.end != nil else { return }
         try skipIDs()
         try guarded { state throws(StorageError) in
@@ -90,26 +114,15 @@ extension DataDirectory {
         }
     }
 
-    private func replaceLostEntries(_ loss: LogLoss, directives: [[UInt8]]) throws(StorageError) {
+    private func replaceLostEntries(_ loss: LogLoss, directives: [[UInt8]], membership: [UInt8]?) throws(StorageError) {
         try guarded { state throws(StorageError) in
             // Make these appends durable before clearing the record that entries were lost.
             if log.summary.last == .zero {
                 guard let bootstrapRecord else { throw .damaged("log", at: 0, "the entire log is missing") }
                 try log.append([.append([bootstrapRecord])])
             }
-            if loss.mayHaveDirective {
-                let summary = log.summary
-                let term = max(hardState.term, summary.last.term).next
-                try state.vote.write(HardState(term: term, vote: identity.node))
-                published.withLock { $0.hardState = state.vote.hardState }
-                var entries: [Entry] = []
-                for payload in directives {
-                    let id = EntryID(term: term, index: (entries.last?.index ?? summary.last.index).next)
-                    let chain = entries.last?.chain ?? summary.lastChain
-                    entries.append(Entry(id: id, kind: .directive, payload: payload, after: chain))
-                }
-                try log.append([.append(entries)])
-            }
+            if loss.mayHaveDirective { try appendInNewTerm(directives, as: .directive, &state) }
+            if let membership { try appendInNewTerm([membership], as: .membership, &state) }
             // Discard the checkpoint and the usage, which still include the lost messages.
             removeUsage()
             log.derived.wait()
@@ -122,6 +135,25 @@ extension DataDirectory {
         if let corruption = log.corruption.first(where: { $0.entries != nil }) { throw .damaged(corruption) }
     }
 
+    private func appendInNewTerm(
+        _ payloads: [[UInt8]],
+        as kind: Entry.Kind,
+        _ state: inout State
+    ) throws(StorageError) {
+        let summary = log.summary
+        let term = max(hardState.term, summary.last.term).next
+        try state.vote.write(HardState(term: term, vote: identity.node))
+        published.withLock { $0.hardState = state.vote.hardState }
+        var entries: [Entry] = []
+        for payload in payloads {
+            let id = EntryID(term: term, index: (entries.last?.index ?? summary.last.index).next)
+            let chain = entries.last?.chain ?? summary.lastChain
+            entries.append(Entry(id: id, kind: kind, payload: payload, after: chain))
+        }
+        try log.append([.append(entries)])
+        published.withLock { $0.memberships.add(entries) }
+    }
+
     /// The members according to the newest readable membership.
     private func lastMembers(_ logged: [UInt8]?) throws(StorageError) -> [Membership.Member] {
         guard let coding = logged ?? base?.membership ?? identity.bootstrap else { return [] }
@@ -130,12 +162,12 @@ extension DataDirectory {
 }
 
 extension SegmentedLog {
-    /// The kind of an entry, or nil if its record header is unreadable.
-    fileprivate func kindIfKnown(of index: LogIndex) throws(StorageError) -> Entry.Kind? {
+    /// The kind and the payload size of an entry, or nil if its record header is unreadable.
+    fileprivate func headerIfKnown(of index: LogIndex) throws(StorageError) -> (kind: Entry.Kind, bytes: Int)? {
         guard let record = positions.withLock({ $0.record(of: index) }),
             let header = try record.header(of: index).header, case .entry(let kind) = header.kind
         else { return nil }
-        return kind
+        return (kind, header.payloadLength)
     }
 
     /// Builds no-ops that replace an unreadable range and chain correctly with the entries on both sides.
