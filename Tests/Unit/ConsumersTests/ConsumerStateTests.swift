@@ -38,6 +38,15 @@ final class ConsumerStateTests: XCTestCase {
         ])
     }
 
+    func testOnlyTheNameOfARemovedConsumerWakesReadersWhenItIsCreated() {
+        var state = ConsumerState()
+        let settings = ConsumerSettings(recipient: "r")
+        state.apply(ConsumerRecord([.create("a", settings), .remove("a"), .create("b", settings)]), at: 1)
+        XCTAssertEqual(state.filterVersion.number, 0)
+        state.apply(ConsumerRecord([.create("a", settings)]), at: 2)
+        XCTAssertEqual(state.filterVersion.number, 1)
+    }
+
     private var state: ConsumerState {
         var state = ConsumerState()
         for (offset, change) in record.changes.enumerated() { state.apply(change, at: 10 + UInt64(offset)) }

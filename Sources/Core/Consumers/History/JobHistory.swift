@@ -77,7 +77,7 @@ extension ConsumerState {
 
     /// The consumer has passed messages that its new filter matches, without receiving them.
     mutating func recordFilterChange(of consumer: Consumer) {
-        filterVersion += 1
+        filterVersion.advance()
         let passed = lastPassed(by: consumer)
         if consumer.filter.period(of: passed) == nil { forgetOutcomes(of: consumer.name, through: passed) }
     }

@@ -31,8 +31,7 @@ package struct ConsumerState: Sendable {
     package private(set) var deleted = IDSet()
     /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
     package private(set) var protectionVersion = 0
-    /// Changes whenever a consumer is created, or gets another filter or other periods. It is not stored.
-    package internal(set) var filterVersion = 0
+    package internal(set) var filterVersion = FilterVersion()
     /// Changes whenever a consumer is created, changed or removed. It is not stored.
     package var definitionVersion = 0
     var history = JobHistory()
@@ -186,11 +185,11 @@ package struct ConsumerState: Sendable {
         setMoved([], of: name)
         sentKeys.remove(name)
         moveTasks.remove(name)
+        filterVersion.recordRemoval(of: name)
     }
 
     private mutating func define(_ defined: Consumer) {
-        // A removed consumer of this name may still have readers.
-        if !table.contains(defined.name) { filterVersion += 1 }
+        if !table.contains(defined.name) { filterVersion.recordCreation(of: defined.name) }
         var consumer = table[defined.name] ?? defined
         if consumer.settings.filter != defined.settings.filter { recordFilterChange(of: consumer) }
         consumer.settings = defined.settings
@@ -206,7 +205,7 @@ package struct ConsumerState: Sendable {
         if unknownThrough > 0 { forgetOutcomes(of: name, through: unknownThrough) }
         consumer.periods = Periods(stored: periods)
         protectionVersion += 1
-        filterVersion += 1
+        filterVersion.advance()
         set(name, consumer)
     }
 

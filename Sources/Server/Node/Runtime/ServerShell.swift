@@ -85,7 +85,8 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
 
     func publish(_ snapshot: ConsumerSnapshot) {
         let previous = node.publishedConsumers.withLock { exchange(&$0, with: snapshot) }
-        if previous.state.filterVersion != snapshot.state.filterVersion { node.feed.announceFilterChange() }
+        let hasFilterChanged = previous.state.filterVersion.number != snapshot.state.filterVersion.number
+        if hasFilterChanged { node.feed.announceFilterChange() }
     }
 
     func readCandidates(_ read: CandidateRead, token: UInt64) {
