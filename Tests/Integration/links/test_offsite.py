@@ -1,6 +1,7 @@
 """Voters lose their disks in a cluster that has an off-site learner."""
 
 import shutil
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -99,3 +100,12 @@ def test_a_removed_sole_voter_acknowledges_nothing_when_it_returns(sandbox):
         wait_until("the news of the removal", has_left)
     assert {each.result() for each in writes} == {503}
     assert learner.contents("bob") == ["kept"]
+
+
+def test_a_sole_voter_is_not_ready_while_it_waits_for_a_silent_learner(sandbox):
+    (voter,) = sandbox.cluster(1)
+    learner = add_learner(sandbox, voter)
+    learner.process.send_signal(signal.SIGSTOP)
+    voter.flags += ["--election-timeout=2s", "--hold=100ms"]
+    voter.restart()
+    voter.send("accepted")

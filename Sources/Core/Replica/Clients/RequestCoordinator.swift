@@ -56,7 +56,7 @@ package final class RequestCoordinator: ReplicaComponent {
     var admission: Admission { Admission(requests: self) }
 
     /// Whether this node is a sole voter that has just started, and waits for the replies of the other members.
-    var awaitsMembers: Bool { node.writesHeldUntil.map { now < $0 } ?? false }
+    package var awaitsMembers: Bool { node.writesHeldUntil.map { now < $0 } ?? false }
 
     /// When the next held request or waiter is due.
     var nextDeadline: Instant {

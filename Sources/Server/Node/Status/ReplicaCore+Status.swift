@@ -136,6 +136,7 @@ extension ReplicaCore {
         guard !awaitsCarry || context.isWitness else { return false }
         // A backup needs the idempotency keys too, because a rolling restart may make it the primary next.
         guard keys.writes.hasEarlier else { return false }
+        guard !requests.awaitsMembers else { return false }
         return switch status.role {
         case .leader:
             // Requests wait for the entries of earlier terms, which can take seconds to apply after a crash.
