@@ -27,12 +27,11 @@ package final class NodeContext: Sendable {
 
     init(relay: Relay, lifecycle: Lifecycle, activity: ConsumerActivity, logger: Logger) {
         let replica = relay.replica
-        let scarcity = Scarcity(replica: replica)
         configuration = relay.configuration
         self.replica = replica
         self.relay = relay
         self.lifecycle = lifecycle
-        authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
+        authorizer = relay.authorizer
         self.activity = activity
         self.logger = logger
         leaseReturn = LeaseReturn(relay: relay, logger: logger)

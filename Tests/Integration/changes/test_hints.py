@@ -2,8 +2,10 @@
 
 import re
 
+import pytest
 import requests
-from harness import TANDEM, TIMEOUT, Node
+from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, wait_until
+from secured import Secret
 from test_changes import queue
 
 
@@ -34,3 +36,34 @@ def test_a_413_names_max_message_only_if_that_is_the_limit(node: Node) -> None:
     assert sent.status_code == 413 and "--max-message" in sent.json()["detail"]
     recurring = requests.put(f"{node.url}/recurring/r", json={"every": "1h", "message": message}, timeout=TIMEOUT)
     assert recurring.status_code == 413 and "--max-message" not in recurring.json()["detail"]
+
+
+@pytest.mark.parametrize("loses_primary", [False, True])
+def test_only_a_caller_with_the_scope_status_gets_advice_that_names_nodes(
+    sandbox: Sandbox, loses_primary: bool
+) -> None:
+    secret = Secret(sandbox)
+    nodes = sandbox.cluster(2, "--secret", secret.path, "--hold=100ms")
+    for node in nodes:
+        node.use_tls(secret.ca, secret.admin)
+    primary = find_primary(nodes)
+    (backup,) = [node for node in nodes if node is not primary]
+    lost, survivor = (primary, backup) if loses_primary else (backup, primary)
+    sender = secret.token("new", "alice", "--scope", "send:alice")
+    send = "/messages?sender=alice&recipient=bob"
+
+    def names_a_node(path: str, **options: object) -> bool:
+        response = survivor.request("POST", path, data="hi", **options)
+        return bool(re.search(r"127\.0\.0\.1|\b[Nn]ode [ab]\b", response.json().get("detail", "")))
+
+    def assert_others_get_no_names() -> None:
+        assert not names_a_node("/hooks/anything", auth=None)
+        assert not names_a_node("/hooks/anything", auth=None, headers={"Tandem-Forwarded": "a"})
+        assert not names_a_node(send, auth=("", sender))
+
+    assert_others_get_no_names()
+    kill(lost.process)
+    assert_others_get_no_names()
+    wait_until("no primary", lambda: "no-primary" in [each["name"] for each in survivor.status()["problems"]])
+    assert_others_get_no_names()
+    assert names_a_node(send)

@@ -2,7 +2,7 @@ import Dispatch
 import HTTPTypes
 import Synchronization
 package import TandemBroker
-import TandemHTTPServer
+package import TandemHTTPServer
 package import TandemSecurity
 
 /// Knows which tokens are still valid.
@@ -134,6 +134,11 @@ package final class Authorizer: Sendable {
         if let problem = revocation(of: token) { throw problem }
         recordUse(of: token)
         return .token(token)
+    }
+
+    /// Whether the request's sender may read `/status`. A forwarded request counts as its client's, not as the peer's.
+    package func mayReadStatus(_ request: Request) -> Bool {
+        (try? authorize(request, for: request.isForwarded ? .scope(.status) : .peerOr(.status))) != nil
     }
 
     /// Who sent a denied request. It also names the subject of a revoked token, so it must not be used for access.

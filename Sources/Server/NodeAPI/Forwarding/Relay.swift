@@ -14,6 +14,7 @@ struct Relay: Sendable {
     let forwarder: Forwarder
     let forwardingTracker: ForwardingTracker
     let probe: PrimaryProbe
+    let authorizer: Authorizer?
 
     init(
         _ configuration: APIConfiguration,
@@ -32,14 +33,18 @@ struct Relay: Sendable {
         )
         forwardingTracker = ForwardingTracker(replica: replica)
         probe = PrimaryProbe(sender: sender, timeout: configuration.requestTimeout)
+        let scarcity = Scarcity(replica: replica)
+        authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
     }
 
     func settle(_ pending: PendingRequest, after reason: NotAccepted) {
         let request = pending.exchange.request
         let isForwarded = request.isForwarded
         switch reason {
-        case .notPrimary where isForwarded:
+        case .notPrimary where isForwarded && mayNameNodes(to: request):
             pending.refuse(Problem(reason.shown(to: request)))
+        case .notPrimary where isForwarded:
+            pending.refuse(Problem(.notPrimary, "This node is not the primary. Retry shortly."))
         case .noPrimary where isForwarded, .removed where isForwarded, .stopping where isForwarded:
             // Respond with `not-primary` rather than 503, so that the forwarding node looks for another primary.
             pending.refuse(Problem(.notPrimary, "This node knows of no primary. Retry shortly."))
@@ -50,8 +55,15 @@ struct Relay: Sendable {
         case .noPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll,
             .forming,
             .removed, .repairing, .overwritten, .stopping:
-            pending.refuse(Problem(reason, knowing: replica.status))
+            pending.refuse(mayNameNodes(to: request) ? Problem(reason, knowing: replica.status) : Problem(reason))
         }
+    }
+
+    /// Names and URLs of nodes are for operators, and a request to a hook needs no token at all.
+    private func mayNameNodes(to request: Request) -> Bool { authorizer?.mayReadStatus(request) ?? true }
+
+    private func describe(_ primary: Primary, to request: Request) -> String {
+        mayNameNodes(to: request) ? "primary at \(request.clientURL(primary.url))" : "primary"
     }
 
     /// Continues on this node if it is the primary. Otherwise the request goes to the primary, once one is known.
@@ -145,8 +157,8 @@ struct Relay: Sendable {
         case .overloaded: pending.refuse(Problem(NotAccepted.overloaded))
         case .closed, .cancelled: pending.refuse(Problem(NotAccepted.stopping))
         case .responseTooLarge, .invalidURL:
-            let url = pending.exchange.request.clientURL(primary.url)
-            let detail = "This node can't relay the response of the primary at \(url): \(error.message)."
+            let source = describe(primary, to: pending.exchange.request)
+            let detail = "This node can't relay the response of the \(source): \(error.message)."
             pending.refuse(Problem(.noPrimary, detail))
         }
     }
@@ -158,8 +170,8 @@ struct Relay: Sendable {
         let wait = min(pending.hold, configuration.forwardRetryInterval)
         replica.awaitPrimary(otherThan: former.id, within: wait) { next in
             guard next != nil || pending.hold > .zero else {
-                let url = pending.exchange.request.clientURL(former.url)
-                let detail = "The primary at \(url) is unreachable. Retry after the failover."
+                let primary = describe(former, to: pending.exchange.request)
+                let detail = "The \(primary) is unreachable. Retry after the failover."
                 return pending.refuse(Problem(.noPrimary, detail))
             }
             pending.attempt(pending)
