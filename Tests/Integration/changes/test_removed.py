@@ -79,6 +79,22 @@ def test_a_narrower_queue_keeps_its_retries_and_dead_letters(node: Node, narrowe
     assert queue(node, "redrive", "a") == str(len(dead)) and work(node, "a") == dead
 
 
+def test_the_open_jobs_of_an_earlier_match_stay_open_when_a_wider_queue_returns(node: Node) -> None:
+    create(node, "a", recipient="a")
+    dead = send(node, "a")
+    assert work(node, "a", "nack", dead=True) == dead
+    delayed = send(node, "a")
+    assert work(node, "a", "nack", delay="1h") == delayed
+    leased = send(node, "a")
+    assert len(lease(node, "a")) == len(leased)
+    node.call("PATCH", "/consumers/a", {"match": {"k": ["x"]}})
+    unmatched = send(node, "a")
+    queue(node, "remove", "a")
+    create(node, "a", recipient="a")
+    assert work(node, "a") == leased + unmatched
+    assert queue(node, "redrive", "a") == str(len(dead)) and work(node, "a") == dead
+
+
 def work_out_of_order(node: Node, name: str, recipient: str) -> list[int]:
     """Leaves an ordered queue with a backlog that precedes a handled job, and returns that backlog."""
     first, *rest = send(node, recipient, 3, group="1", attributes={"k": "x"})

@@ -97,7 +97,10 @@ extension ConsumerAdmin {
             return MessageSet.union([own, new], within: queue.settings.filter)
         }
         if !queue.periods.isEmpty { setPeriods(periods, of: name) }
-        let spared = added.filter.recipientsOnly.overlaps(former.recipientsOnly) ? queue.start ?? 0 : 0
+        let widensMatch = added.filter.recipientsOnly.overlaps(former.recipientsOnly)
+        // Former filters record only recipients, so the added messages can include open jobs of an earlier `match`.
+        if widensMatch { excludeOpen(of: name) }
+        let spared = widensMatch ? queue.start ?? 0 : 0
         extendCleanup(of: queue, to: added.filter, after: max(queue.after, spared))
     }
 
