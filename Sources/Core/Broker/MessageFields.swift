@@ -67,6 +67,10 @@ package struct MessageFields: Equatable {
         /// `rule` completes a sentence that starts with the field's name.
         case field(String, rule: String)
 
+        package static var severalRecipients: Invalid {
+            .field("recipient", rule: "must be a string, not an array; send a batch with one message for each name")
+        }
+
         package var description: String {
             switch self {
             case .notAnObject(let kind): "This is \(kind); a message is an object such as \(MessageFields.example)."
@@ -156,7 +160,9 @@ package struct MessageFields: Equatable {
         }
         switch name {
         case "sender": sender = try text(.sender, isNullable: isPartial)
-        case "recipient": recipient = try text(.recipient, isNullable: isPartial)
+        case "recipient":
+            if case .array = value { throw .severalRecipients }
+            recipient = try text(.recipient, isNullable: isPartial)
         case "content": try setContent(once(.content))
         case "expires":
             if let time = try text(.expires, isNullable: true) { expires = try Self.expiry(time) }

@@ -229,6 +229,39 @@ class BadInputTests: APITestCase {
         XCTAssertEqual(minimal.text, #"{"id":1}"#)
     }
 
+    /// A shell ends an unquoted URL at the first `&`.
+    func testURLWithOneNameAdvisesQuotes() async throws {
+        for type in ["application/x-www-form-urlencoded", "application/json", "text/plain"] {
+            let cut = try await ask(.post, "/messages?sender=a", [.contentType: type], "hi")
+            XCTAssertEqual(cut.status, 422, cut.text)
+            XCTAssertTrue(cut.text.contains("put quotes around the URL"), cut.text)
+            XCTAssertTrue(cut.text.contains("?sender=alice&recipient=bob'"), cut.text)
+            let nameless = try await ask(.post, "/messages?group=g", [.contentType: type], "hi")
+            XCTAssertEqual(nameless.status, 422, nameless.text)
+            XCTAssertFalse(nameless.text.contains("quotes"), nameless.text)
+        }
+    }
+
+    func testSeveralRecipientsNeedABatch() async throws {
+        let reply = try await ask(.post, "/messages", Self.json, #"{"sender":"a","recipient":["b","c"],"content":1}"#)
+        try assertProblem(reply, 422, "invalid-field", outcome: "not-accepted")
+        XCTAssertTrue(reply.text.contains("send a batch"), reply.text)
+        XCTAssertFalse(reply.text.contains("whole body"), reply.text)
+    }
+
+    func testHalfOfACharacterIsDiagnosed() async throws {
+        let cut = "cut inside a character"
+        let half = Array("😀".utf8.prefix(2))
+        let escaped = #"{"content":"\ud83d"}"#
+        let form: HTTPFields = [.contentType: "application/x-www-form-urlencoded"]
+        try await checkSends([
+            Row(escaped, 400, "malformed-json", says: cut),
+            Row(bytes: Array(#"{"content":""#.utf8) + half + [0x22, 0x7D], 400, "malformed-json", says: cut),
+            Row(bytes: half, 422, "invalid-body", target: "/messages?sender=a&recipient=b", says: cut),
+            Row("content=%F0%9F", 422, "invalid-body", headers: form, says: cut),
+        ])
+    }
+
     func testWriteWithInvalidParametersIsRejected() async throws {
         let rows: [(query: String, status: Int, problem: String, parameter: String, says: String)] = [
             ("copies=0", 400, "invalid-parameter", "copies", "from 1"),

@@ -110,6 +110,10 @@ struct Send: AsyncParsableCommand {
     }
 
     func run() async throws {
+        // A comma is valid in a name, so this is not an error.
+        if let to, FilterOptions.isList(to) {
+            StandardError.write("Warning: '\(PlainText.line(to))' is one recipient. For several, send to each in turn.")
+        }
         try await cluster.withClient { client in
             if let content, let from, let to {
                 let message = applyingOptions(

@@ -9,7 +9,7 @@ package struct InvalidUTF8: Error, Equatable {
     package init(encoding: String) { self.encoding = encoding }
 
     package var explanation: String {
-        let kind = encoding == Self.western ? "probably \(encoding)" : encoding
+        let kind = encoding == Self.western ? "probably \(encoding), unless it was cut inside a character" : encoding
         return "not UTF-8 (\(kind)). Convert it with iconv -f \(encoding) -t UTF-8"
     }
 }

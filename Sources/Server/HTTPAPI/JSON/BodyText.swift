@@ -3,6 +3,8 @@ import TandemCoding
 
 /// Checks that a request body is UTF-8. If not, the error names the likely encoding.
 enum BodyText {
+    static let cutAdvice = "If the text was shortened, it may have been cut inside a character, such as an emoji."
+
     /// Removes the byte order mark that some programs put before UTF-8 (RFC 8259 §8.1).
     ///
     /// - Parameter type: the type of problem to throw for UTF-16 and UTF-32.
@@ -26,8 +28,8 @@ enum BodyText {
         if bytes.starts(with: [0x1F, 0x8B]) { return "The body is compressed: add Content-Encoding: gzip." }
         let binary = "Encode binary data as base64."
         guard let encoding = WideEncoding(startOf: bytes) else {
-            return
-                "The body is not UTF-8. If it is text in an encoding such as Windows-1252, save it as UTF-8. \(binary)"
+            return "The body is not UTF-8. If it is text in an encoding such as Windows-1252, save it as UTF-8. "
+                + "\(cutAdvice) \(binary)"
         }
         return "The body is \(encoding.rawValue). Save it as UTF-8 (in PowerShell: Out-File -Encoding utf8). \(binary)"
     }

@@ -24,14 +24,15 @@ extension JSONDocument {
         do throws(JSONSyntaxError) {
             return try scan(text)
         } catch {
-            let remedy = Self.advice(forMalformed: body).map { " \($0)" } ?? ""
+            let remedy = Self.advice(forMalformed: body, error).map { " \($0)" } ?? ""
             throw Problem(.malformedJSON, "The body is not JSON: \(error).\(remedy)")
         }
     }
 
-    /// Advice for a body with the wrong encoding, or whose quotes a shell has changed.
-    static func advice(forMalformed body: [UInt8]) -> String? {
+    /// Advice for a body with the wrong encoding or half of a character, or whose quotes a shell has changed.
+    static func advice(forMalformed body: [UInt8], _ error: JSONSyntaxError) -> String? {
         guard String(validating: body, as: UTF8.self) != nil else { return BodyText.advice(forNonUTF8: body[...]) }
+        if error.reason.contains("surrogate") { return BodyText.cutAdvice }
         let text = String(decoding: body.prefix(1024), as: UTF8.self).drop(while: \.isWhitespace)
         let inside: Substring = text.hasPrefix("{") ? text.dropFirst().drop(while: \.isWhitespace) : ""
         let start = text.prefix(40)

@@ -11,6 +11,7 @@ final class CommandTextTests: CommandTestCase {
             (#"printf 'ok\ncaf\xe9\n' | "$TANDEM" send --from a --to "$PARTY""#, 1, "line 2: the input is not UTF-8"),
             (#""$TANDEM" send --from a --to "$PARTY" < <(printf 'ok\n' | iconv -t UTF-16)"#, 1, "iconv -f UTF-16LE"),
             (#""$TANDEM" send --from a --to "$PARTY" $'caf\xe9'"#, 2, "iconv -f WINDOWS-1252"),
+            (#"printf '😀' | head -c 2 | "$TANDEM" send --from a --to "$PARTY""#, 1, "cut inside a character"),
             (#"TANDEM_FROM=$'\xe9' "$TANDEM" send --to "$PARTY" x"#, 2, "TANDEM_FROM"),
             (
                 // Longer than one read buffer.
@@ -35,6 +36,14 @@ final class CommandTextTests: CommandTestCase {
         let objects = try tandem("send", "--from", "a", "--to", party, "--json", input: json)
         XCTAssertEqual(objects.status, 0, objects.errors)
         XCTAssertEqual(try stored(), ["eins", "zwei", "drei", "vier"])
+    }
+
+    func testSendWarnsOfAListOfRecipientsAndSendsToThatName() throws {
+        let list = "\(party),dev"
+        let sent = try tandem("send", "--from", "a", "--to", list, "hello")
+        XCTAssertEqual(sent.status, 0, sent.errors)
+        XCTAssertTrue(sent.errors.contains("Warning: '\(list)' is one recipient"), sent.errors)
+        XCTAssertEqual(try contents(try tandem("receive", "--to", list, "--json").output), ["hello"])
     }
 
     func testSendAcceptsTextThatBeginsWithADash() throws {

@@ -20,7 +20,9 @@ package enum BodyFormat {
     static let parameters =
         ["sender", "recipient"] + Draft.Parameter.allCases.map(\.rawValue) + [KeptHeaders.parameter]
     package static let advice =
-        "To send the whole body as the content, put both names in the URL: /messages?sender=alice&recipient=bob"
+        "To send the whole body as the content, put both names in the URL: '/messages?sender=alice&recipient=bob'"
+    private static let quotingAdvice =
+        "The URL has only one name. If you typed both, put quotes around the URL, because a shell ends it at the &."
     private static let types = [MediaType.json, MediaType.lines, MediaType.text, MediaType.form, MediaType.multipart]
 
     init(_ request: Request, _ query: Query) throws(Problem) {
@@ -51,6 +53,7 @@ package enum BodyFormat {
             return
         }
         let hasName = sender != nil || recipient != nil
+        let advice = hasName ? "\(Self.quotingAdvice) \(Self.advice)" : Self.advice
         switch name {
         case MediaType.json: self = .json
         case MediaType.lines: self = .jsonLines
@@ -60,12 +63,12 @@ package enum BodyFormat {
         case MediaType.multipart: self = .multipart(boundary: type?.parameters["boundary"])
         case _ where name == MediaType.text || hasName:
             let field = sender == nil ? "sender" : "recipient"
-            throw Problem(.invalidField, "The \(field) is missing. \(Self.advice)", .init(field: field))
+            throw Problem(.invalidField, "The \(field) is missing. \(advice)", .init(field: field))
         default: throw Self.unsupported(header)
         }
         if isDeclaredJSON { try type?.requireUTF8() }
         if let parameter = request.query.first(where: { Self.parameters.contains($0.name) })?.name {
-            let detail = "Move \(parameter) from the URL into each message. \(Self.advice)"
+            let detail = "Move \(parameter) from the URL into each message. \(advice)"
             throw Problem(.conflictingParameters, detail, .init(parameter: parameter))
         }
     }

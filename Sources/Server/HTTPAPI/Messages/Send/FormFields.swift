@@ -16,7 +16,7 @@ enum FormFields {
                 throw Problem(
                     .invalidBody,
                     "A form field has an invalid percent escape or %00, or is not UTF-8. With curl, use "
-                        + "--data-urlencode; in HTML, set accept-charset=\"utf-8\"."
+                        + "--data-urlencode; in HTML, set accept-charset=\"utf-8\". \(BodyText.cutAdvice)"
                 )
             }
             members.append(member(name, value))

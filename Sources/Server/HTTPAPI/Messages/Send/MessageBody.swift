@@ -111,7 +111,7 @@ package struct MessageBody: Sendable {
                 switch record.document {
                 case .success(let document): try add(document, limits)
                 case .failure(let error):
-                    let advice = JSONDocument.advice(forMalformed: body).map { " \($0)" } ?? ""
+                    let advice = JSONDocument.advice(forMalformed: body, error).map { " \($0)" } ?? ""
                     throw Problem(
                         .malformedJSON,
                         "Line \(error.line) is not JSON: column \(error.column): \(error.reason).\(advice)",
@@ -148,7 +148,9 @@ package struct MessageBody: Sendable {
     private func problem(_ invalid: MessageFields.Invalid) -> Problem {
         var problem = Problem(invalid)
         let field = problem.members.field ?? ""
-        let isMeantAsMessage = MessageFields.metadataNames.contains(field) || field == "from" || field == "to"
+        let isMeantAsMessage =
+            MessageFields.metadataNames.contains(field) || field == "from" || field == "to"
+            || invalid == .severalRecipients
         if !isMeantAsMessage { problem.detail += " \(BodyFormat.advice)" }
         return locate(problem, at: payloads.count)
     }
