@@ -1633,6 +1633,8 @@ paths:
         `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can
         drop the queue's jobs, a seek back stops at the oldest job that is still readable.
 
+        Stop a mailbox's reader first, or let it acknowledge with `from`. Otherwise, its next ack can undo the seek.
+
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/seek -d '{"after":0}'
         ```
@@ -2869,7 +2871,7 @@ paths:
         Scope: `status`.
 
         The node responds immediately from its local state, even without a primary and during startup or bootstrap.
-        Like `/livez` and `/readyz`, this route ignores unknown parameters, such as a cache buster.
+        Like `/health`, `/livez` and `/readyz`, this route ignores unknown parameters, such as a cache buster.
 
         ```
         curl -s 'http://127.0.0.1:12345/status?pretty'
@@ -2940,6 +2942,43 @@ paths:
         '403': { $ref: '#/components/responses/Forbidden' }
         '429': { $ref: '#/components/responses/RateLimited' }
         '503': { $ref: '#/components/responses/Unavailable' }
+        default: { $ref: '#/components/responses/Rejected' }
+  /health:
+    get:
+      operationId: getHealth
+      tags: [operation]
+      summary: Check whether writes succeed, for monitors that read only the HTTP status.
+      description: |
+        Reports the `health` of `/status`. Use `/readyz` for a load balancer, and `/livez` as a liveness probe.
+        A gateway reports the outage of a single partition as `warning`, which fails only with `strict`.
+
+        ```
+        curl -i 'http://127.0.0.1:12345/health?strict'
+        ```
+      parameters:
+        - name: strict
+          in: query
+          description: Return 503 for `warning` too.
+          allowEmptyValue: true
+          schema: { type: string }
+      responses:
+        '200':
+          description: The health is `ok`, or `warning` without `strict`.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/HealthReport' }
+              example: { health: ok }
+        '503':
+          description: The health is `unavailable`, or `warning` with `strict`, or the node cannot accept the request.
+          x-problems: [overloaded, stopping, too-many-connections]
+          headers:
+            Retry-After: { $ref: '#/components/headers/Retry-After' }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+            application/json:
+              schema: { $ref: '#/components/schemas/HealthReport' }
+              example: { health: unavailable }
         default: { $ref: '#/components/responses/Rejected' }
   /livez:
     get:
@@ -4998,8 +5037,13 @@ components:
       x-extensible-enum: [ok, warning, unavailable]
       description: |
         `unavailable` if writes fail, for example without a primary, a quorum or disk space. `warning` if they succeed,
-        but a copy is not current, or this node or the primary has `problems`. The HTTP status is 200 in each case.
+        but a copy is not current, or this node or the primary has `problems`. `/status` returns 200 in each case.
         A primary at its connection limit still reports `ok`, although it refuses new clients.
+    HealthReport:
+      type: object
+      required: [health]
+      properties:
+        health: { $ref: '#/components/schemas/Health' }
     HealthSummary:
       type: string
       description: One sentence for people that explains `health`. Its wording can change.
@@ -5036,7 +5080,9 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: The number of messages that this node stores. Always 0 on a witness.
+          description: >-
+            The number of messages that this node stores, including deleted and expired ones until compaction removes
+            them. Always 0 on a witness.
         security:
           type: object
           description: Absent on nodes whose version has no TLS.

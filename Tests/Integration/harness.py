@@ -216,6 +216,11 @@ class Node:
     def status(self):
         return self.get("/status").json()
 
+    def expect_probes(self, *, health, strict, ready):
+        """Waits until /health, /health?strict and /readyz return these statuses."""
+        expected = {"/health": health, "/health?strict": strict, "/readyz": ready}
+        wait_until(str(expected), lambda: expected == {p: self.request("GET", p).status_code for p in expected})
+
     def metric(self, name):
         return float(re.findall(rf"(?m)^{name} (.+)", self.get("/metrics").text)[0])
 

@@ -13,9 +13,13 @@ extension Routes {
         pusher: (any PushWorker)?
     ) -> [Route] {
         let administration = AdministrationHandler(node: node, pusher: pusher)
-        let health = HealthHandler(lifecycle: node.lifecycle) { node.replica.status.readinessChecks(node.relay.probe) }
         let clients = ClientHandler(node: node)
         let status = StatusHandler(node: node, reportedHealth: peers.reportedHealth)
+        let health = HealthHandler(
+            lifecycle: node.lifecycle,
+            verdict: { status.verdict },
+            checks: { node.replica.status.readinessChecks(node.relay.probe) }
+        )
         let handler = node.messages
         return messages(of: handler, send: clients.send, receive: clients.receive, receiveOne: handler.receiveOne) + [
             Route(.get, "/conversations", needs: .receive, query: conversationParameters, clients.listConversations),

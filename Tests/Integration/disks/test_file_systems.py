@@ -58,9 +58,11 @@ def test_a_lack_of_inodes_is_named(sandbox):
 
     wait_until("a refusal", is_refused)
     wait_until("the cause", lambda: is_refused() and "no inodes left" in problems(node).get("disk-full", ""))
+    node.expect_probes(health=503, strict=503, ready=200)
     status, errors = sandbox.attempt(TANDEM, "serve", f"--listen=127.0.0.1:{sandbox.port()}", "--data", disk / "new")
     assert status == 1 and "no inodes left" in errors, errors
 
     free(disk)
     wait_until("a write", lambda: post(node).ok)
     wait_until("a healthy node", lambda: not problems(node))
+    node.expect_probes(health=200, strict=200, ready=200)

@@ -124,6 +124,7 @@ def test_an_unreachable_nats_gives_503_and_an_unknown_outcome_504(sandbox):
     servers = Nats(sandbox)
     gateway = servers.ready_gateway()
     assert post(gateway, "before").ok
+    wait_for_http(f"{gateway.url}/health")
     for process in servers.processes.values():
         process.send_signal(signal.SIGSTOP)
     assert_problem(post(gateway, "unknown", key="unknown"), 504, "unknown")
@@ -135,6 +136,8 @@ def test_an_unreachable_nats_gives_503_and_an_unknown_outcome_504(sandbox):
     for each in (gateway, late):
         for path in ("/messages?recipient=bob", "/messages/256", "/messages?recipient=bob&follow=true", "/readyz"):
             assert each.request("GET", path).status_code == 503, path
+        health = each.request("GET", "/health")
+        assert (health.status_code, health.json()) == (503, {"health": "unavailable"})
         assert "NATS is unreachable" in each.status()["problems"][0]
     for name in servers.addresses:
         servers.launch(name)

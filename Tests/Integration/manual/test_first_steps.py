@@ -34,11 +34,11 @@ def test_help_groups_the_subcommands_and_the_man_page_has_them_all(sandbox: Sand
 
 
 def test_unknown_path_lists_routes_that_exist(node: Node) -> None:
-    for path in ["/queues", "/health", "/healthz", "/message"]:
+    for path in ["/queues", "/healthz", "/message"]:
         response = node.request("GET", path)
         assert response.status_code == 404
         routes = re.findall(r"/[a-z.]+", response.json()["detail"])[1:]
-        assert {"/messages", "/status", "/readyz", "/consumers"} <= set(routes)
+        assert {"/messages", "/status", "/health", "/readyz", "/consumers"} <= set(routes)
         assert all(node.request("GET", route).ok for route in routes)
 
 
@@ -132,6 +132,18 @@ def test_documented_pair_loses_its_primary(sandbox: Sandbox, needs_two_copies: b
     response = survivor.request("POST", "/messages?sender=alice&recipient=bob", data="2")
     expected = (503, None) if needs_two_copies else (201, "fsync; copies=1")
     assert (response.status_code, response.headers.get("Durability")) == expected
+    survivor.expect_probes(health=503 if needs_two_copies else 200, strict=503, ready=200)
+
+
+def test_only_a_strict_monitor_fails_while_one_of_three_nodes_is_down(sandbox: Sandbox) -> None:
+    nodes = sandbox.cluster(3)
+    for node in nodes:
+        node.expect_probes(health=200, strict=200, ready=200)
+    kill(nodes[2].process)
+    for node in nodes[:2]:
+        node.expect_probes(health=200, strict=503, ready=200)
+    kill(nodes[1].process)
+    nodes[0].expect_probes(health=503, strict=503, ready=503)
 
 
 def test_pages_on_set_up_and_tokens_work_in_one_shell(sandbox: Sandbox) -> None:

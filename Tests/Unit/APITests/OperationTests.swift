@@ -10,7 +10,7 @@ import XCTest
 @testable import TandemHTTPAPI
 @testable import TandemNode
 
-/// `/status`, `/livez`, `/readyz`, and shutting down.
+/// `/status`, `/health`, `/livez`, `/readyz`, and shutting down.
 class OperationTests: APITestCase {
     func testPrimaryReportsAllStatusFields() async throws {
         replica.store("one")
@@ -139,6 +139,20 @@ class OperationTests: APITestCase {
         XCTAssertEqual(live.text, "ok\n")
         let verbose = try await ask(.get, "/livez?verbose")
         XCTAssertEqual(verbose.text, "[+]process ok\n")
+    }
+
+    func testHealthHasOnlyTheLevelAndFailsInAnOutage() async throws {
+        replica.update { $0.status.problems = [.init(name: .diskFilling, detail: "Free some space.")] }
+        let warning = try await ask(.get, "/health")
+        XCTAssertEqual(warning.status, 200)
+        XCTAssertEqual(warning.text, #"{"health":"warning"}"#)
+        XCTAssertEqual(warning.header("Cache-Control"), "no-store")
+        let strict = try await ask(.head, "/health?strict")
+        XCTAssertEqual(strict.status, 503)
+        replica.update { $0.status.leader = nil }
+        let outage = try await ask(.get, "/health")
+        XCTAssertEqual(outage.status, 503)
+        XCTAssertEqual(outage.text, #"{"health":"unavailable"}"#)
     }
 
     func testUnreadyNodeReturns503ForEveryMethod() async throws {

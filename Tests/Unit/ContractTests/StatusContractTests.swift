@@ -113,8 +113,8 @@ final class StatusContractTests: XCTestCase {
                 "400": { try $0.ask(.delete, "/members/b?incarnation=7") },
                 "404": { try $0.ask(.delete, "/members/nobody") },
             ]) { $1 }
-        case "GET /readyz": readinessWays(.get)
-        case "OPTIONS /readyz": readinessWays(.options)
+        case "GET /readyz", "GET /health": probeWays(operation.path, .get)
+        case "OPTIONS /readyz": probeWays(operation.path, .options)
         case _ where operation.path.hasPrefix("/retention"): retentionWays(operation)
         case "POST /hooks/{name}": hookEventWays
         case "POST /revocations": directiveWays(.post, "/revocations", #"{"issuer":"shop"}"#)
@@ -159,16 +159,16 @@ final class StatusContractTests: XCTestCase {
         refusals(Self.anywhere).merging([
             method == .options ? "204" : "200": { try $0.ask(method, path) },
             // The health routes ignore an unknown parameter, but not a repeated one of their own.
-            "400": { try $0.ask(method, "\(path)?verbose&verbose&pretty&pretty") },
+            "400": { try $0.ask(method, "\(path)?verbose&verbose&pretty&pretty&strict&strict") },
             "421": { try $0.ask(method, path, [.hostField: "evil.example"]) },
         ]) { $1 }
     }
 
-    private func readinessWays(_ method: HTTPRequest.Method) -> [String: Way] {
-        documentWays("/readyz", method).merging([
+    private func probeWays(_ path: String, _ method: HTTPRequest.Method) -> [String: Way] {
+        documentWays(path, method).merging([
             "503": { node in
                 node.replica.update { $0.status.leader = nil }
-                return try node.ask(method, "/readyz")
+                return try node.ask(method, path)
             }
         ]) { $1 }
     }

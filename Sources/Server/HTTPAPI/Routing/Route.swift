@@ -35,7 +35,7 @@ package final class Route: Sendable {
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
 
-    private static let monitoredPaths: Set<String> = ["/status", "/livez", "/readyz"]
+    private static let monitoredPaths: Set<String> = ["/status", "/health", "/livez", "/readyz"]
     private static let settlingPaths = Set(["ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" })
     /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
     private static let routineWrites = settlingPaths.union(Routes.sendPaths).union([

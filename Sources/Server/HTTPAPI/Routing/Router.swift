@@ -73,8 +73,8 @@ package struct Router: Sendable {
     }
 
     private static let mainRoutes =
-        "The main routes are /messages, /status, /livez and /readyz (health checks), /consumers (queues), and "
-        + "/openapi.yaml, which lists all."
+        "The main routes are /messages, /status, /health (for monitors), /livez and /readyz (probes), /consumers "
+        + "(queues), and /openapi.yaml, which lists all."
 
     private typealias Match = (routes: [Route], pathValues: [String: String])
 

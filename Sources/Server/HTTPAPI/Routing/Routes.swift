@@ -53,6 +53,7 @@ package enum Routes {
             Route(.get, "/livez", needs: .nothing, query: HealthHandler.parameters, health.live),
             Route(.get, "/readyz", needs: .nothing, query: HealthHandler.parameters, health.ready),
             Route(.options, "/readyz", needs: .nothing, query: HealthHandler.parameters, health.ready),
+            Route(.get, "/health", needs: .nothing, query: ["strict"], health.health),
             Route(.get, "/version", needs: .nothing, documents.version),
             Route(.get, "/openapi.yaml", needs: .nothing, documents.openAPI),
             Route(.get, "/problems/{name}", needs: .nothing, documents.problem),

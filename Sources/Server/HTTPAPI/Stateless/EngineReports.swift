@@ -24,18 +24,23 @@ struct EngineReports: Sendable {
             connected: status.isConnected,
             partitions: status.partitions,
             account: status.account,
-            problems: status.problems + credentials.problems.map(\.detail),
+            problems: problems(of: status),
             warnings: warnings
         )
-        try call.respond(Self.verdict(of: status, problemCount: report.problems.count), details: report)
+        try call.respond(verdict(of: status), details: report)
     }
 
-    private static func verdict(of status: EngineStatus, problemCount: Int) -> HealthVerdict {
+    private func problems(of status: EngineStatus) -> [String] {
+        status.problems + credentials.problems.map(\.detail)
+    }
+
+    func verdict(of status: EngineStatus) -> HealthVerdict {
         if let reason = status.unreadiness { return HealthVerdict(.unavailable, reason) }
         if status.isFull { return HealthVerdict(.unavailable, "the gateway refuses messages because NATS is full") }
         let available = status.partitions.count(where: \.hasQuorum)
         let summary = "\(available) of \(status.partitions.count) partitions are available"
         let verdict = HealthVerdict(available == 0 ? .unavailable : .ok, summary)
+        let problemCount = problems(of: status).count
         guard problemCount > 0 else { return verdict }
         return verdict.addingWarning("the gateway reports \(problemCount) problem\(problemCount == 1 ? "" : "s")")
     }

@@ -1,5 +1,6 @@
 import HTTPTypes
 package import Logging
+import TandemAPI
 import TandemHTTPServer
 import TandemSecurity
 import TandemThreads
@@ -33,7 +34,11 @@ package final class StatelessGateway: Sendable {
             lifecycle: lifecycle,
             http: HTTPMetrics(server: watch, authorizer: authorizer)
         )
-        let health = HealthHandler(lifecycle: lifecycle) { [.init(name: "nats", failure: engine.status.unreadiness)] }
+        let health = HealthHandler(
+            lifecycle: lifecycle,
+            verdict: { reports.verdict(of: engine.status) },
+            checks: { [.init(name: "nats", failure: engine.status.unreadiness)] }
+        )
         let routes =
             Self.routes(of: messages, engine: engine)
             + engine.consumerRoutes(messages: messages, authorizer: authorizer) + [

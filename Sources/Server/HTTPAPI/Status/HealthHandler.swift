@@ -1,17 +1,25 @@
 import HTTPTypes
+package import TandemAPI
 import TandemCoding
 import TandemHTTPServer
 
-/// `/livez` and `/readyz`, in the text form that Kubernetes uses.
+/// The probes: `/livez` and `/readyz`, in the text form that Kubernetes uses, and `/health` for monitors.
 package struct HealthHandler: Sendable {
     static let parameters = ["verbose", "exclude"]
 
     let lifecycle: Lifecycle
     /// The conditions for readiness, other than that the process is not shutting down.
     let checks: @Sendable () -> [Check]
+    /// The verdict that `/status` reports.
+    let verdict: @Sendable () -> HealthVerdict
 
-    package init(lifecycle: Lifecycle, checks: @escaping @Sendable () -> [Check]) {
+    package init(
+        lifecycle: Lifecycle,
+        verdict: @escaping @Sendable () -> HealthVerdict,
+        checks: @escaping @Sendable () -> [Check]
+    ) {
         self.lifecycle = lifecycle
+        self.verdict = verdict
         self.checks = checks
     }
 
@@ -34,6 +42,14 @@ package struct HealthHandler: Sendable {
     /// Reports whether the node should receive traffic. Some load balancers probe with OPTIONS.
     func ready(_ call: RoutedRequest) throws(Problem) {
         try respond(to: call, with: readiness)
+    }
+
+    /// Reports whether writes succeed. It needs no token, so it omits the summary, which names members.
+    func health(_ call: RoutedRequest) throws(Problem) {
+        let isStrict = try call.query.flag("strict")
+        let level = verdict().health
+        let passes = isStrict ? level == .ok : level != .unavailable
+        call.exchange.respond(.json(["health": level], status: passes ? .ok : .serviceUnavailable))
     }
 
     /// Why the node should not get requests now; nil if it should.

@@ -32,8 +32,21 @@ struct ConsumerReport: RouteHandler {
         )
     }
 
-    /// The node's status, including the problems of consumers.
+    /// The node's status, including the problems and notices of consumers.
     func measuredStatus() -> ReplicaStatus {
+        var status = statusWithoutNotices()
+        status.consumerNotices += RecurringReport(replica.recentConsumers.state.recurring).notices
+        for detail in authorizer?.refusals ?? [] {
+            status.consumerNotices.append(.init(name: .subjectRefused, detail: detail))
+        }
+        if let detail = authorizer?.oldSecretNotice {
+            status.consumerNotices.append(.init(name: .oldSecretInUse, detail: detail))
+        }
+        return status
+    }
+
+    /// Enough for the verdict, which ignores notices. Finding those visits every recurring message.
+    func statusWithoutNotices() -> ReplicaStatus {
         var status = replica.measuredStatus()
         let snapshot = replica.recentConsumers
         var stuck = snapshot.heldBack.prefix(Self.namedMax).map(Self.explanation(ofHeldBack:))
@@ -54,13 +67,6 @@ struct ConsumerReport: RouteHandler {
         for hook in asymmetric.prefix(Self.namedMax) {
             let detail = "The hook \(hook.name.text) has an asymmetric key. Replace it with a shared secret."
             status.problems.append(.init(name: .hookKeyAsymmetric, detail: detail))
-        }
-        status.consumerNotices += RecurringReport(snapshot.state.recurring).notices
-        for detail in authorizer?.refusals ?? [] {
-            status.consumerNotices.append(.init(name: .subjectRefused, detail: detail))
-        }
-        if let detail = authorizer?.oldSecretNotice {
-            status.consumerNotices.append(.init(name: .oldSecretInUse, detail: detail))
         }
         let removals = status.metrics.unhandledRemovals.recent.sorted { $0.key < $1.key }
         for (name, count) in removals.prefix(Self.namedMax) {

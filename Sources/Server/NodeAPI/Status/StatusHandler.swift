@@ -16,11 +16,17 @@ struct StatusHandler: RouteHandler {
         var status = ClusterStatus(measured, credentials, version: configuration.version, uptime: node.lifecycle.uptime)
         status.setSchemes(for: call.exchange.request)
         let report = StatusReport(status: status, keyCount: measured.keyCount, consumers: consumers.summary)
-        let verdict = measured.verdict(
+        try call.respond(verdict(of: measured), details: report)
+    }
+
+    /// The verdict alone, for `/health`.
+    var verdict: HealthVerdict { verdict(of: ConsumerReport(node: node).statusWithoutNotices()) }
+
+    private func verdict(of measured: ReplicaStatus) -> HealthVerdict {
+        measured.verdict(
             reported: measured.leader.flatMap { reportedHealth[$0.id] },
             reachesPrimary: node.relay.probe.checkLink(knowing: measured)
         )
-        try call.respond(verdict, details: report)
     }
 }
 

@@ -12,7 +12,7 @@ class OperationTests: AcceptanceTestCase {
     }
 
     func testMonitorsMayAddACacheBuster() async throws {
-        for path in ["/status", "/livez", "/readyz"] {
+        for path in ["/status", "/health", "/livez", "/readyz"] {
             let reply = try await node.get(path + "?_=1&1700000000")
             XCTAssertEqual(reply.status, 200, reply.text)
             XCTAssertFalse(reply.text.contains("ignored"), reply.text)

@@ -17,7 +17,8 @@ final class ReadScopeTests: SecuredClusterTestCase {
     ])
     /// Any token gets these. The list has only what the token may see.
     private static let forAnyToken: Set<String> = [
-        "/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}", "/recurring",
+        "/", "/health", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
+        "/recurring",
     ]
 
     func testReadScopesShowTheirNamesAndChangeNothing() async throws {

@@ -11,7 +11,7 @@ import XCTest
 final class RouteAccessTests: SecuredClusterTestCase {
     /// Any other route must reject every caller in this test, so a new route is covered without a change here.
     private static let publicPaths = [
-        "/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
+        "/", "/health", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
     ]
     private static let peerPaths = [
         "/replicate", "/vote", "/read-index", "/take-over", "/snapshot", "/repair", "/delivered", "/form",

@@ -16,7 +16,7 @@ import XCTest
 
 final class AuthorizationTests: SecuredTestCase {
     private static let publicPaths = [
-        "/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
+        "/", "/health", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
     ]
 
     /// The router's decision based on the request's head alone.
