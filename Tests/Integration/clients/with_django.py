@@ -128,12 +128,27 @@ def test_a_task_can_use_a_pool_of_processes(sandbox, project):
     assert job.result()["value"] == "Group"
 
 
+@pytest.mark.parametrize("slots", ["--processes=1", "--processes=1 --preload", "--threads=1"])
+def test_a_forked_pool_has_its_own_connections(project, slots):
+    project.configure("DATABASES['pooled'] = DATABASES['default'] | {'OPTIONS': {'pool': {'min_size': 1}}}")
+    project.configure("DATABASES['pooled']['OPTIONS']['pool']['max_size'] = 1")
+    project.configure("DATABASES['memory'] = {'ENGINE': 'django.db.backends.sqlite3', 'NAME': ':memory:'}")
+    queue = project.client.queue("default")
+    queue.create(attempts=1)
+    job = queue.enqueue({"task": "shop.tasks.query_in_pool"}, result=True)
+    project.run("manage.py", "tandem_worker", "--queue=default", *slots.split(), "--timeout=20", "--until-empty")
+    before, forked, after = job.result()["value"]
+    assert before == after
+    assert [name for name in before if forked[name] == before[name]] == ["memory"]
+
+
 def test_an_abandoned_job_ends_with_the_command_but_not_with_call_command(project):
     queue = project.client.queue("default")
     queue.create(attempts=1)
-    queue.enqueue({"task": "shop.tasks.wait_in_executor"})
-    worker = project.start("manage.py", "tandem_worker", "--threads=1", "--timeout=0.1", "--until-empty")
-    assert worker.wait(TIMEOUT) == 0
+    for name in ("wait_in_executor", "await_executor"):
+        queue.enqueue({"task": f"shop.tasks.{name}"})
+        worker = project.start("manage.py", "tandem_worker", "--threads=1", "--timeout=0.5", "--until-empty")
+        assert worker.wait(TIMEOUT) == 0
     queue.enqueue({"task": "shop.tasks.wait_in_executor"})
     code = """
 import os, time
@@ -143,7 +158,7 @@ time.sleep(2)
 os._exit(7)
 """
     assert project.start("manage.py", "shell", "--command", code).wait(TIMEOUT) == 7
-    assert queue.status()["dead"] == 2
+    assert queue.status()["dead"] == 3
 
 
 def test_preloaded_children_get_their_own_rows_from_sqlalchemy(sandbox, project):

@@ -7,10 +7,11 @@ import signal
 import threading
 import time
 
+import django
 from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group
 from django.core.cache import caches
-from django.db import connection
+from django.db import connection, connections, transaction
 from django.dispatch import receiver
 from django.tasks import task
 from django.tasks.signals import task_enqueued, task_finished, task_started
@@ -100,6 +101,33 @@ def use_pool():
 
 def name_of_model():
     return Group.__name__
+
+
+@task
+def query_in_pool():
+    """What the task sees before and after its pool, and what the pool's process sees."""
+    connections["memory"].cursor().execute("CREATE TABLE IF NOT EXISTS kept AS SELECT 7")
+    caches["default"].opened_by = os.getpid()
+    with transaction.atomic():
+        before = sessions()
+        # The pool of connections now has the only one, and would hand it to both processes.
+        connections["pooled"].close()
+        with multiprocessing.get_context("fork").Pool(1, initializer=django.setup) as pool:
+            forked = pool.apply(sessions)
+        return [before, forked, sessions()]
+
+
+def sessions():
+    with transaction.atomic():
+        pooled = connections["pooled"].cursor().execute("SELECT pg_backend_pid()").fetchone()[0]
+        kept = connections["memory"].cursor().execute("SELECT * FROM kept").fetchone()[0]
+        cache = getattr(caches["default"], "opened_by", None)
+        return {"default": backend_pid.call(), "pooled": pooled, "cache": cache, "memory": kept}
+
+
+@task
+async def await_executor():
+    await asyncio.to_thread(time.sleep, 600)
 
 
 @task

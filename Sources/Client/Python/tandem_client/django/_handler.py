@@ -25,6 +25,7 @@ from .._leases import worker_name
 from .._options import TaskOptions
 from .._threads import DaemonThreads, WorkerLoop
 from .._values import JSON, encode
+from ._forks import isolate_forks
 from ._options import declared_options
 from ._results import message_record, task_result
 
@@ -92,6 +93,7 @@ class DjangoHandler(Handler):
         self._finish(task, job, record, TaskResultStatus.FAILED if is_final else TaskResultStatus.READY)
 
     def _call_task(self, job: Job) -> JSON:
+        isolate_forks()
         task = self._backend.find_task(job.content, self._queue_name)
         record = _attempt_record(job) | {"started": timezone.now().isoformat()}
         running = task_result(task, job.id, TaskResultStatus.RUNNING, record)
