@@ -1,12 +1,15 @@
 """Servers that all tests share. Each test uses names of its own."""
 
 import os
+import subprocess
 
 import pytest
 from harness import Sandbox
 from jetstream import Nats
 from secured import Secret
 from tandem_client import Tandem
+from worker_command import HEADER
+from workers import PYTHON
 
 # No test trusts the system's CAs, and loading them is a quarter of the cost of starting a worker.
 os.environ["SSL_CERT_FILE"] = os.devnull
@@ -54,3 +57,16 @@ def queue(client, request):
     queue = client.queue(f"ü/ +&%{request.node.name}")
     assert queue.create(attempts=1)
     return queue
+
+
+@pytest.fixture
+def start(sandbox, plain, queue):
+    """Starts the Python worker command for a module with this code."""
+
+    def start(code, options, path="tasks.py"):
+        sandbox.write(path, HEADER + code)
+        command = [PYTHON, "-m", "tandem_client", "work", "tasks", *options.split()]
+        environment = {"TANDEM_URL": plain.url, "QUEUE": queue.name}
+        return sandbox.start(*command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    return start

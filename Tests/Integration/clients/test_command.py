@@ -3,41 +3,14 @@
 import os
 import re
 import signal
-import subprocess
 
 import pytest
 from harness import TIMEOUT, wait_until
 from tandem_client import JobFailed
+from worker_command import call, output_of
 from workers import PYTHON, processes_in
 
-HEADER = """
-import asyncio, atexit, ctypes, decimal, os, resource, socket, time
-from tandem_client import Tandem, current_job
-queue = Tandem().queue(os.environ["QUEUE"])
-def say(text): os.write(1, f"{text}\\n".encode())
-"""
 PROCESSES = ["--processes=1", "--processes=1 --preload"]
-
-
-@pytest.fixture
-def start(sandbox, plain, queue):
-    def start(code, options, path="tasks.py"):
-        sandbox.write(path, HEADER + code)
-        command = [PYTHON, "-m", "tandem_client", "work", "tasks", *options.split()]
-        environment = {"TANDEM_URL": plain.url, "QUEUE": queue.name}
-        return sandbox.start(*command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-
-    return start
-
-
-def output_of(worker, status=0):
-    output = worker.communicate(timeout=TIMEOUT)[0]
-    assert worker.returncode == status, output
-    return output
-
-
-def call(queue, task, *args):
-    return queue.enqueue({"task": task, "args": args}, result=True)
 
 
 @pytest.mark.parametrize("options", [*PROCESSES, "--threads=1"])
@@ -221,62 +194,6 @@ _sessions._exchange, _worker.are_empty = exchange, are_empty
 """
     output = output_of(start(code, "--threads=1 --until-empty"))
     assert "Traceback" not in output and "Unclosed" not in output
-
-
-EXECUTORS = """
-import concurrent.futures, threading
-atexit.register(say, "the exit handler ran")
-
-def wait():
-    os.mkdir("waiting")
-    time.sleep(600)
-
-@queue.task
-def blocks():
-    concurrent.futures.ThreadPoolExecutor().submit(wait).result()
-
-@queue.task
-async def awaits():
-    await asyncio.to_thread(wait)
-
-@queue.task
-def pools():
-    global pool
-    pool = concurrent.futures.ProcessPoolExecutor(1)
-    pool.submit(abs, 1).result()
-    wait()
-
-def leave_thread():
-    def finish():
-        threading.main_thread().join()
-        time.sleep(1.5)
-        say("the thread finished")
-
-    threading.Thread(target=finish, daemon=False).start()
-    os.mkdir("waiting")
-
-@queue.task
-def obeys():
-    leave_thread()
-    current_job().cancelled.wait()
-
-@queue.task
-async def sleeps():
-    leave_thread()
-    await asyncio.sleep(600)
-"""
-
-
-@pytest.mark.parametrize("task", ["blocks", "awaits", "pools", "obeys", "sleeps"])
-def test_the_command_waits_for_threads_unless_it_has_abandoned_a_job(sandbox, queue, start, task):
-    call(queue, task)
-    worker = start(EXECUTORS, "--threads=1 --grace=0")
-    wait_until("the job", (sandbox.directory / "waiting").exists)
-    worker.terminate()
-    output = output_of(worker)
-    assert output.count("the exit handler ran") == 1
-    assert ("the thread finished" in output) == (task in ("obeys", "sleeps"))
-    assert {"leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
 
 
 PRELOADED = """

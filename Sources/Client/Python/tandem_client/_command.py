@@ -146,6 +146,5 @@ async def _work(
     await asyncio.wait(tasks)
     for worker in workers:
         await worker.close()
-    if any(worker.has_abandoned_jobs for worker in workers):
-        command_exit.force()
+    command_exit.force_if(lambda: any(worker.delays_exit for worker in workers))
     await asyncio.gather(*tasks)

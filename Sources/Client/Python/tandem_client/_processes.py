@@ -47,10 +47,10 @@ class _Call:
 
 
 class ProcessPool:
-    """A `Runner`. A job waits for a child only while one is being replaced."""
+    """A `Runner`. A job waits for a child only if it was leased before a child ended."""
 
-    # Such a job is killed with its child.
-    has_abandoned_jobs = False
+    # A cancelled job's executors end with its child.
+    delays_exit = False
 
     def __init__(self, handler: Handler, size: int, max_jobs: int | None, template: Template | None) -> None:
         try:
@@ -69,8 +69,12 @@ class ProcessPool:
         self._idle: list[_Child] = []
         self._busy: dict[_Child, _Call] = {}
 
-    async def start(self) -> None:
-        self._supervisors = [asyncio.ensure_future(self._supervise()) for _ in range(self._size)]
+    @property
+    def ready_slots(self) -> int:
+        return len(self._idle) + sum(not child.is_killed for child in self._busy)
+
+    async def start(self, on_ready: Callable[[], None]) -> None:
+        self._supervisors = [asyncio.ensure_future(self._supervise(on_ready)) for _ in range(self._size)]
         await self._has_started.wait()
 
     def run(self, job: Job, on_start: Callable[[], None]) -> asyncio.Future[Outcome]:
@@ -120,12 +124,12 @@ class ProcessPool:
         call.job._interrupt = None
         call.outcome.set_result(outcome)
 
-    async def _supervise(self) -> None:
+    async def _supervise(self, on_ready: Callable[[], None]) -> None:
         """Keeps one child running."""
         failed_starts = 0
         while self._replaces_children and not self.error:
             try:
-                await self._run_child()
+                await self._run_child(on_ready)
                 failed_starts = 0
             except Exception as error:
                 failed_starts += 1
@@ -138,10 +142,11 @@ class ProcessPool:
         self._has_started.set()
         self._dispatch()
 
-    async def _run_child(self) -> None:
+    async def _run_child(self, on_ready: Callable[[], None]) -> None:
         child = _Child(*await _open_channel(), self._start_process)
         try:
             await child.load(self._pickled_handler, "" if self._has_started.is_set() else _REMEDY)
+            asyncio.get_running_loop().call_soon(on_ready)
             await self._use(child)
         finally:
             if child in self._idle:

@@ -7,19 +7,23 @@ import os
 import sys
 import threading
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
-from typing import Any, Protocol
+from types import FrameType
+from typing import Any, Protocol, TypeVar
 
-from ._handlers import Handler, Job, Outcome
+from ._handlers import Handler, Job, Outcome, current_job
 from ._options import check_count
 from ._processes import ProcessPool
 from ._template import Template
-from ._threads import DaemonThreads, TrackingLoop
+from ._threads import DaemonThreads, ExecutorCall, TrackingLoop
 from ._values import Duration
 
+T = TypeVar("T")
 ABANDONED_MAX = 100
 _CLOSE_SECONDS = 3
+# A thread that is inside one of these modules waits for an executor. asgiref runs Django's async tasks in one.
+_EXECUTOR_MODULES = ("concurrent.futures.", "asgiref.current_thread_executor")
 
 
 @dataclass
@@ -54,10 +58,15 @@ class Runner(Protocol):
     error: Exception | None
 
     @property
-    def has_abandoned_jobs(self) -> bool:
-        """Whether a job that the worker has given up on may still run in this process."""
+    def ready_slots(self) -> int:
+        """How many slots run a job, or could start one at once."""
 
-    async def start(self) -> None: ...
+    @property
+    def delays_exit(self) -> bool:
+        """Whether an executor still runs a call that a cancelled job awaited. Any thread may ask."""
+
+    async def start(self, on_ready: Callable[[], None]) -> None:
+        """`on_ready` is called whenever `ready_slots` has grown."""
 
     def run(self, job: Job, on_start: Callable[[], None]) -> asyncio.Future[Outcome]: ...
 
@@ -78,19 +87,27 @@ class LocalRunner:
 
     def __init__(self, handler: Handler, concurrency: int) -> None:
         self.error: Exception | None = None
+        self.ready_slots = concurrency
         self._handler = handler
         self._threads = DaemonThreads("tandem-job")
         self._thread_ids: dict[Job, int] = {}
-        self._abandoned: set[asyncio.Future[Outcome]] = set()
+        self._abandoned: set[Job] = set()
         self._abandoned_max = max(ABANDONED_MAX, concurrency)
-        self._calls_after_grace: list[asyncio.Future[Any]] = []
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._calls_after_grace: set[asyncio.Future[Any]] = set()
 
     @property
-    def has_abandoned_jobs(self) -> bool:
-        return bool(self._abandoned) or any(call.cancelled() for call in self._calls_after_grace)
+    def delays_exit(self) -> bool:
+        for call in self._executor_calls():
+            was_cancelled_by_stop = call.future in self._calls_after_grace and call.future.cancelled()
+            if was_cancelled_by_stop or call.context.copy().run(current_job) in self._abandoned:
+                return True
+        # A job's own thread is a daemon, and delays nothing.
+        return any(_waits_for_executor(self._frame_of(job)) for job in self._abandoned.copy())
 
-    async def start(self) -> None:
+    async def start(self, on_ready: Callable[[], None]) -> None:
         """Threads start when jobs need them."""
+        self._loop = asyncio.get_running_loop()
 
     def run(self, job: Job, on_start: Callable[[], None]) -> asyncio.Future[Outcome]:
         on_start()
@@ -105,8 +122,8 @@ class LocalRunner:
     def abandon(self, job: Job, outcome: asyncio.Future[Outcome]) -> str:
         if self._handler.is_async:
             outcome.cancel()
-        self._abandoned.add(outcome)
-        outcome.add_done_callback(self._abandoned.discard)
+        self._abandoned.add(job)
+        outcome.add_done_callback(lambda _: self._abandoned.discard(job))
         if len(self._abandoned) > self._abandoned_max:
             self.error = RuntimeError(
                 f"More than {self._abandoned_max} handlers ignored their cancellation and still run. "
@@ -114,25 +131,46 @@ class LocalRunner:
             )
         if isinstance(outcome, asyncio.Task):
             return _coroutine_stack(outcome.get_coro())
-        frame = sys._current_frames().get(self._thread_ids.get(job, 0))
+        frame = self._frame_of(job)
         return "".join(traceback.format_stack(frame)) if frame else ""
 
     def end_grace(self) -> None:
         # A coroutine ends at its cancellation, but a call that it awaits in an executor does not.
-        loop = asyncio.get_running_loop()
-        if isinstance(loop, TrackingLoop):
-            self._calls_after_grace = list(loop.executor_calls)
+        self._calls_after_grace = {call.future for call in self._executor_calls() if not call.future.done()}
 
     async def close(self) -> None:
         if cleanups := self._threads.close(self._handler.close_thread):
             await asyncio.wait(cleanups, timeout=_CLOSE_SECONDS)
 
+    def _executor_calls(self) -> list[ExecutorCall]:
+        return list(self._loop.executor_calls.copy().values()) if isinstance(self._loop, TrackingLoop) else []
+
+    def _frame_of(self, job: Job) -> FrameType | None:
+        return sys._current_frames().get(self._thread_ids.get(job, 0))
+
     def _run_in_thread(self, job: Job, loop: asyncio.AbstractEventLoop) -> Outcome:
         self._thread_ids[job] = threading.get_ident()
         try:
-            return self._handler.run_blocking(job, lambda call: asyncio.run_coroutine_threadsafe(call, loop).result())
+            return self._handler.run_blocking(job, lambda call: _run_on_loop(call, loop))
         finally:
             del self._thread_ids[job]
+
+
+def _run_on_loop(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop) -> T:
+    future = asyncio.run_coroutine_threadsafe(call, loop)
+    # A thread that blocks in `result` would seem to wait for an executor.
+    has_ended = threading.Event()
+    future.add_done_callback(lambda _: has_ended.set())
+    has_ended.wait()
+    return future.result()
+
+
+def _waits_for_executor(frame: FrameType | None) -> bool:
+    while frame:
+        if frame.f_globals.get("__name__", "").startswith(_EXECUTOR_MODULES):
+            return True
+        frame = frame.f_back
+    return False
 
 
 def _coroutine_stack(coroutine: Any) -> str:

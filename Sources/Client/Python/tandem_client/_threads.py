@@ -85,21 +85,35 @@ class DaemonThreads:
             complete(value)
 
 
+class ExecutorCall(NamedTuple):
+    # What the caller awaits. Cancelling it does not stop a call that has started.
+    future: asyncio.Future[Any]
+    context: contextvars.Context
+
+
 class TrackingLoop(asyncio.SelectorEventLoop):
     """Knows its unfinished executor calls, which keep running if the task that awaits them is cancelled."""
 
     def __init__(self) -> None:
         # Unlike epoll, poll has no state in the kernel that a forked process would share.
         super().__init__(getattr(selectors, "PollSelector", selectors.SelectSelector)())
-        self.executor_calls: set[asyncio.Future[Any]] = set()
+        # The executors' threads remove entries, so iterate over a copy.
+        self.executor_calls: dict[concurrent.futures.Future[Any], ExecutorCall] = {}
+        self.set_default_executor(concurrent.futures.ThreadPoolExecutor(thread_name_prefix="asyncio"))
+
+    def set_default_executor(self, executor: Any) -> None:
+        super().set_default_executor(executor)
+        self._executor: concurrent.futures.Executor = executor
 
     def run_in_executor(
         self, executor: concurrent.futures.Executor | None, func: Callable[[Unpack[Ts]], T], *args: Unpack[Ts]
     ) -> asyncio.Future[T]:
-        call = super().run_in_executor(executor, func, *args)
-        self.executor_calls.add(call)
-        call.add_done_callback(self.executor_calls.discard)
-        return call
+        # The inherited method hides the executor's own future, which alone tells when the call ends.
+        submitted = (self._executor if executor is None else executor).submit(func, *args)
+        future = asyncio.wrap_future(submitted, loop=self)
+        self.executor_calls[submitted] = ExecutorCall(future, contextvars.copy_context())
+        submitted.add_done_callback(self.executor_calls.pop)
+        return future
 
 
 class WorkerLoop:

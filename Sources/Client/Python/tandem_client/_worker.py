@@ -67,8 +67,17 @@ class Worker:
         self._has_stopped = False
 
     @property
-    def has_abandoned_jobs(self) -> bool:
-        return self._runner.has_abandoned_jobs
+    def delays_exit(self) -> bool:
+        return self._runner.delays_exit
+
+    @property
+    def _ready_slots(self) -> int:
+        """The queue's timeout starts with the lease, so a slot leases nothing while its child process is replaced."""
+        if not self._options.processes:
+            return self._runner.ready_slots
+        # A job's next attempt can't take over the child of the previous one, which is about to end.
+        ending = sum(not run.previous.task.done() for run in self._runs.values() if run.previous)
+        return self._runner.ready_slots - ending
 
     @property
     def _is_stopping(self) -> bool:
@@ -149,7 +158,7 @@ class Worker:
     # Leasing
 
     async def _lease_through_outages(self) -> None:
-        await self._runner.start()
+        await self._runner.start(on_ready=self._slot_freed.set)
         while not self._is_stopping:
             try:
                 return await self._lease_until_done()
@@ -168,7 +177,7 @@ class Worker:
             if self._lookahead.releases:
                 await asyncio.wait(self._lookahead.releases)
                 continue
-            free = self._slots - len(self._runs)
+            free = self._ready_slots - len(self._runs)
             if free <= 0:
                 self._slot_freed.clear()
                 await self._slot_freed.wait()
@@ -188,7 +197,7 @@ class Worker:
                 worker.stop()
 
     def _wanted(self, acks: int) -> int:
-        free = min(acks, self._slots - len(self._unhandled) - self._consumer.requested)
+        free = min(acks, self._ready_slots - len(self._unhandled) - self._consumer.requested)
         if free <= 0 or self._is_stopping or self._lookahead.releases:
             return 0
         may_lease_ahead = not self._unhandled and self._consumer.has_recent_status
