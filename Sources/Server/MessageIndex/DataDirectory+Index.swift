@@ -4,10 +4,13 @@ package import TandemStorage
 extension DataDirectory {
     /// Opens the index of this log, or creates a new one. An index beyond the log's end marks the tail as lost.
     ///
-    /// - Parameter path: the file system path of the database.
-    package func openIndex(path: String) throws(StorageError) -> MessageIndexStore {
+    /// - Parameters:
+    ///   - path: the file system path of the database.
+    ///   - spareDescriptors: how many file descriptors are set aside for nothing else. A large index uses some of them.
+    package func openIndex(path: String, spareDescriptors: Int = 0) throws(StorageError) -> MessageIndexStore {
         var failure: StorageError?
-        let store = MessageIndexStore.open(path: path) { shouldKeepShard(at: $0, &failure) }
+        let files = IndexFiles(path: path, spareDescriptors: spareDescriptors)
+        let store = MessageIndexStore.open(files) { shouldKeepShard(at: $0, &failure) }
         if let failure { throw failure }
         return store
     }

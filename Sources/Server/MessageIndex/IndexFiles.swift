@@ -3,14 +3,15 @@ import TandemStorage
 
 /// The files of the shards: `view.db` starts at the first entry, `view-1234.db` after entry 1234.
 struct IndexFiles: Sendable {
-    let openReaders = OpenReaders()
+    let openReaders: OpenReaders
     private let directory: String
     private let stem: String
     private let disk: any IndexDisk
     private static let ending = ".db"
 
     /// - Parameter path: the first file.
-    init(path: String, disk: (any IndexDisk)? = nil) {
+    init(path: String, disk: (any IndexDisk)? = nil, spareDescriptors: Int = 0) {
+        openReaders = OpenReaders(spareDescriptors: spareDescriptors)
         let slash = path.lastIndex(of: "/")
         let name = slash.map { path[path.index(after: $0)...] } ?? path[...]
         directory = slash.map { String(path[..<$0]) } ?? "."

@@ -71,6 +71,8 @@ final class IndexReader {
         database = try SQLiteConnection(path: path, isWriter: false, isImmutable: isImmutable)
     }
 
+    func limitCache(toKiB size: Int) throws { try database.execute("PRAGMA cache_size = -\(size)") }
+
     /// Passes rows to `visit` until it returns false.
     func select(_ kind: Statement, _ arguments: [Int64], visit: (Columns) throws -> Bool) throws {
         try database.run(prepared(kind), arguments.lazy.map { .number($0) }, visit: visit)

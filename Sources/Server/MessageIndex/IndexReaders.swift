@@ -11,8 +11,8 @@ final class IndexReaders: Sendable {
         case closed
     }
 
-    fileprivate final class Slot: Sendable {
-        let reader = Mutex<IndexReader?>(nil)
+    final class Slot: Sendable {
+        fileprivate let reader = Mutex<IndexReader?>(nil)
 
         /// Waits for the read in progress.
         func close() { reader.withLock { $0 = nil } }
@@ -54,6 +54,7 @@ final class IndexReaders: Sendable {
         guard mode != .closed else { throw SQLiteError(code: SQLITE_MISUSE, message: "the file is closed") }
         guard try FileLookup.exists(path) else { throw IndexLoss.corruption("the file is missing") }
         let opened = try IndexReader(path: path, isImmutable: mode == .immutable)
+        try opened.limitCache(toKiB: openReaders.cacheKiB)
         reader = opened
         return opened
     }
@@ -61,22 +62,6 @@ final class IndexReaders: Sendable {
     /// Waits for the reads in progress. Later reads use the new mode.
     func change(to newMode: Mode) {
         mode.withLock { if $0 != .closed { $0 = newMode } }
-        for slot in slots { slot.close() }
-    }
-}
-
-/// Limits the readers of all shards together, so that open files and page caches don't grow with the index.
-final class OpenReaders: Sendable {
-    static let countMax = 32
-    /// Every open reader, oldest first. Some may have been closed since.
-    private let slots = Mutex<[IndexReaders.Slot]>([])
-
-    fileprivate func add(_ slot: IndexReaders.Slot) {
-        let oldest = slots.withLock { slots in
-            slots.removeAll { $0 === slot }
-            slots.append(slot)
-            return slots.count > Self.countMax ? slots.removeFirst() : nil
-        }
-        oldest?.close()
+        openReaders.close(slots)
     }
 }

@@ -42,15 +42,15 @@ final class IndexWriter {
     func storeNameFilter() throws -> NameFilter {
         let query = "SELECT name FROM party WHERE name < ? UNION ALL SELECT name FROM party WHERE name >= ? LIMIT ?"
         let (below, above) = (NameFilter.omitted.lowerBound.text, NameFilter.omitted.upperBound.text)
-        var names: [ExactText] = []
+        var hashes: [UInt32] = []
         try database.run(
             database.prepared(query),
             [.text(below), .text(above), .number(Int64(NameFilter.namesMax + 1))]
         ) {
-            names.append(ExactText(String(decoding: $0.bytes(0), as: UTF8.self)))
+            hashes.append(NameFilter.hash($0.bytes(0)))
             return true
         }
-        let filter = NameFilter(names: names)
+        let filter = NameFilter(hashes: hashes)
         try database.run(database.prepared("UPDATE position SET names = ?"), [.bytes(filter.bytes)])
         return filter
     }

@@ -15,4 +15,14 @@ final class DescriptorBudgetTests: XCTestCase {
         XCTAssertEqual([plenty.clients, plenty.waits], [1_048_576 - 1536 - 64, 1024])
         XCTAssertEqual(try XCTUnwrap(DescriptorBudget(of: 1500, peersMax: 64)).waits, 238)
     }
+
+    func testOnlyDescriptorsThatNoClientCanUseAreSpare() throws {
+        func spare(of limit: Int, usesTLS: Bool = false) throws -> Int {
+            try XCTUnwrap(DescriptorBudget(of: limit, peersMax: 64, usesTLS: usesTLS)).spare(clientsMax: 12_000)
+        }
+        XCTAssertEqual(try spare(of: 1024), 0)
+        XCTAssertEqual(try spare(of: 20_000), 20_000 - 1536 - 12_064)
+        XCTAssertEqual(try spare(of: 20_000, usesTLS: true), 0)
+        XCTAssertEqual(try spare(of: 60_000, usesTLS: true), 60_000 - 1536 - 3 * 12_064)
+    }
 }

@@ -82,7 +82,7 @@ struct Server {
                 )
             }
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
-            let store = try isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
+            let store = try isWitness ? nil : openIndex(in: directory)
             let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS, runsReceivers: true)
             var node = configuration.replica
             node.copiesMin = configuration.api.copiesMin
@@ -117,6 +117,13 @@ struct Server {
         } catch let error as HTTPServerError {
             throw CommandFailure(error)
         }
+    }
+
+    private func openIndex(in directory: DataDirectory) throws(StorageError) -> MessageIndexStore {
+        try directory.openIndex(
+            path: "\(configuration.directory)/view.db",
+            spareDescriptors: configuration.api.server.spareDescriptors
+        )
     }
 
     private func makeAPI(of replica: NodeRuntime) -> NodeServer {

@@ -6,6 +6,7 @@ struct DescriptorBudget: Equatable {
     var peers: Int
     /// The number of outgoing connections for long-running requests to other nodes.
     var waits: Int
+    private let descriptorsPerConnection: Int
 
     /// The minimum that a node needs to open its log, its index and its peer connections.
     static let limitMin = 128
@@ -18,8 +19,21 @@ struct DescriptorBudget: Equatable {
         guard limit >= Self.limitMin else { return nil }
         let others = min(Self.othersMax + Self.waitsMax, limit / 2)
         waits = max(others / 4, others - Self.othersMax)
-        let connections = (limit - others) / (usesTLS ? 3 : 1)
+        descriptorsPerConnection = usesTLS ? 3 : 1
+        let connections = (limit - others) / descriptorsPerConnection
         peers = min(peersMax, connections / 4)
         clients = connections - peers
+    }
+
+    /// The descriptors that are left over if the server accepts at most this many clients.
+    func spare(clientsMax: Int) -> Int { max(0, clients - clientsMax) * descriptorsPerConnection }
+}
+
+extension HTTPServerConfiguration {
+    /// How many of the process's file descriptors are set aside neither for connections nor for other uses.
+    package var spareDescriptors: Int {
+        let limit = DescriptorLimit.raise()
+        let budget = DescriptorBudget(of: limit, peersMax: connectionsReservedForPeers, usesTLS: usesTLS)
+        return budget?.spare(clientsMax: connectionsMax) ?? 0
     }
 }
