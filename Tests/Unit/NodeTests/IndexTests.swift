@@ -155,6 +155,28 @@ final class IndexTests: XCTestCase {
         XCTAssertEqual(counts.map(\.stoppedAt), [counts[0].emptyThrough, nil])
     }
 
+    func testFilteredReadsEndTheWaitForAFullBatch() throws {
+        let log = try makeLog(largeMessages: 1)
+        let last = log.summary.last.index
+        let indexer = BackgroundIndexer(
+            log: log,
+            store: MessageIndexStore.open(path: directory + "/view.db") { _ in true },
+            logger: LocalCluster.logger,
+            batchTimeout: .seconds(3600),
+            onCorruption: {}
+        )
+        let (cluster, reader) = (try XCTUnwrap(cluster), reader(log, indexer))
+        indexer.start()
+        defer { indexer.stop() }
+        indexer.advance(to: last)
+        let unfiltered = MessageQuery(after: 0, through: last.rawValue, limit: 10)
+        _ = try cluster.wait { reader.page(unfiltered, completion: $0) }.get()
+        _ = try page(reader, after: last.rawValue - 1, through: last).get()
+        XCTAssertEqual(indexer.position, .zero, "the index would not have made these reads faster")
+        XCTAssertEqual(try page(reader, through: last).get().messages.map(\.content), ["at last"])
+        try cluster.eventually("the batch is indexed") { indexer.position == last ? true : nil }
+    }
+
     func testLastShardIsSyncedOnceItStopsChanging() {
         var schedule = IndexSyncSchedule()
         let (start, quiet) = (Clocks.monotonic(), IndexSyncSchedule.quietTime)
@@ -167,8 +189,10 @@ final class IndexTests: XCTestCase {
         XCTAssertNil(schedule.deadline)
     }
 
-    /// Creates a log that exceeds one page's scan budget. Only the last message is for bob.
-    private func makeLog(beforeWrites: (SegmentedLog) -> Void = { _ in }) throws -> SegmentedLog {
+    /// Creates a log that by default exceeds one page's scan budget. Only the last message is for bob.
+    private func makeLog(largeMessages: Int? = nil, beforeWrites: (SegmentedLog) -> Void = { _ in }) throws
+        -> SegmentedLog
+    {
         directory = FileManager.default.temporaryDirectory.path + "/tandem-index-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         let cluster = try LocalCluster(1)
@@ -178,7 +202,7 @@ final class IndexTests: XCTestCase {
         let log = try XCTUnwrap(node.running?.directory.log)
         beforeWrites(log)
         let content = String(repeating: "x", count: 4 << 20)
-        for _ in 0...ScanBudget.bytesMax / content.utf8.count {
+        for _ in 0..<(largeMessages ?? ScanBudget.bytesMax / content.utf8.count + 1) {
             guard case .committed = try cluster.send(content, to: node, recipient: "carol") else {
                 throw LocalCluster.TimedOut(description: "a large message")
             }

@@ -37,12 +37,16 @@ final class BackgroundIndexer: Sendable {
     private let failure = Mutex<String?>(nil)
     private let syncSchedule = Mutex(IndexSyncSchedule())
     private let writeSchedule = Mutex(IndexWriteSchedule())
+    /// The bytes of unindexed entries that the searches since the last batch had in their ranges.
+    private let searchedBytes = Atomic<Int>(0)
+    private let batchTimeout: Duration
     private let thread = WorkerThread(name: "view")
 
-    /// A batch of this size is indexed immediately. A smaller one waits up to `timeout` for more entries.
+    /// A batch of this size is indexed immediately. A smaller one waits up to `batchTimeout` for more entries.
     private static let batchEntries = 8192
     private static let batchBytes = 16 << 20
-    private static let timeout = Duration.milliseconds(250)
+    /// A batch stops waiting at this many `searchedBytes`. Scanning them costs several times as much as an extra batch.
+    private static let searchedBytesMax = 256 << 10
     /// A shard covers at most this much of the log, which bounds the rebuild after a crash. The index's own limit
     /// counts entries, and one entry can hold a whole block of messages.
     private static let shardBytesMax = 128 << 20
@@ -50,7 +54,14 @@ final class BackgroundIndexer: Sendable {
     private static let pauseMin = Duration.milliseconds(250)
     private static let pauseMax = Duration.seconds(5)
 
-    init(log: SegmentedLog, store: MessageIndexStore, logger: Logger, onCorruption: @escaping @Sendable () -> Void) {
+    init(
+        log: SegmentedLog,
+        store: MessageIndexStore,
+        logger: Logger,
+        batchTimeout: Duration = .milliseconds(250),
+        onCorruption: @escaping @Sendable () -> Void
+    ) {
+        self.batchTimeout = batchTimeout
         self.log = log
         self.store = store
         self.logger = logger
@@ -113,6 +124,12 @@ final class BackgroundIndexer: Sendable {
         recheck()
     }
 
+    /// Reports that a search may have to scan these entries, because the index lacks them.
+    func reportSearch(ofUnindexed entries: ClosedRange<LogIndex>) {
+        let (before, after) = searchedBytes.wrappingAdd(log.bytes(of: entries), ordering: .relaxed)
+        if before < Self.searchedBytesMax, after >= Self.searchedBytesMax { wakeUp.signal() }
+    }
+
     /// Wakes the indexer to check the index, for example after a failed search. Never blocks.
     func recheck() {
         if !isAsked.exchange(true, ordering: .sequentiallyConsistent) { wakeUp.signal() }
@@ -165,10 +182,10 @@ final class BackgroundIndexer: Sendable {
         _ = wakeUp.wait(until: deadline.nanoseconds)
     }
 
-    /// Sleeps for the full duration, unless the node stops.
-    private func wait(_ time: Duration) {
+    /// Sleeps for the full duration, unless the node stops, or the thread is woken and the condition holds.
+    private func wait(_ time: Duration, until isOver: () -> Bool = { false }) {
         let end = Clocks.monotonic() + time
-        while !mustStop, wakeUp.wait(until: end.nanoseconds) {}
+        while !mustStop, !isOver(), wakeUp.wait(until: end.nanoseconds) {}
     }
 
     private func feed() throws {
@@ -192,6 +209,7 @@ final class BackgroundIndexer: Sendable {
             if batch.beginsErasure || followsSnapshot { try store.startShard() }
             let end = batch.end
             try store.feed(batch.messages, blocks: batch.blocks, through: end.index, chain: end.chain, isBurst: isBurst)
+            searchedBytes.store(0, ordering: .relaxed)
         }
     }
 
@@ -245,15 +263,18 @@ final class BackgroundIndexer: Sendable {
         beginRebuild()
     }
 
-    /// Waits for a full batch. It polls in short steps, so that a burst of writes does not build a backlog.
+    private var isWantedByReaders: Bool { searchedBytes.load(ordering: .relaxed) >= Self.searchedBytesMax }
+
+    /// Waits for a full batch, unless readers need it sooner. It polls in short steps, so that a burst of writes does
+    /// not build a backlog.
     private func waitForBatch(after position: LogIndex) {
         let steps = 5
-        for _ in 0..<steps {
+        for _ in 0..<steps where !isWantedByReaders {
             let target = appliedIndex
             guard (1..<Self.batchEntries).contains(position.distance(to: target)),
                 log.bytes(of: position.next...target) < Self.batchBytes
             else { break }
-            wait(Self.timeout / steps)
+            wait(batchTimeout / steps) { isWantedByReaders }
             isAsked.store(false, ordering: .sequentiallyConsistent)
         }
     }

@@ -60,6 +60,11 @@ extension MessageReader {
             isExact: filter.needsOnlyNames
         )
         let after = max(query.after, floor)
+        let covered = max(after, plan.indexed)
+        let usesIndex = plan.hasLists || filter.recipientPrefix != nil
+        if usesIndex, covered < query.through {
+            indexer.reportSearch(ofUnindexed: LogIndex(covered + 1)...LogIndex(query.through))
+        }
         let through = min(query.through, plan.indexed)
         guard after < through else { return plan }
         // The plain lane has no list, so it passes a long backlog of other lanes in the lists of all recipients.
