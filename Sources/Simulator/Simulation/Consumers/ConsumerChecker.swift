@@ -235,8 +235,8 @@ struct ConsumerChecker {
         consumers[name]?.attempts[id, default: AttemptLedger()].recordGrant(at: latestTime)
         let isNew = granted.insert(Lease(id: id, stamp: message.stamp)).inserted
         require(isNew && previous?.state != .leased, .leasedTwice, "\(id) has two valid leases")
-        require(previous != nil || consumer.isUnread(id), .leasedAfterAck, "\(id) was already handled")
-        consumers[name]?.delivered.insert(id)
+        require(previous != nil || consumer.mayStart(id), .leasedAfterAck, "\(id) was already handled")
+        consumers[name]?.recordLease(of: id)
         // Only a removal by prefix may race with a lease.
         require(id <= removedThrough || !isRemoved(id), .removedReappears, "\(id) is leased")
         let others = consumer.open.values.filter { $0.id != id && !isRemoved($0.id) }

@@ -12,6 +12,10 @@ struct ConsumerModel {
     var delivered: Set<UInt64> = []
     /// The messages that have matched only since a change of the filter. The consumer may skip them.
     private(set) var optional: Set<UInt64> = []
+    /// The delivered messages that the consumer stopped matching, although it kept their recipient.
+    private var narrowedOut: Set<UInt64> = []
+    /// Those of a removed queue. A successor that matches them again can't tell that they were handled.
+    private var repeatable: Set<UInt64> = []
     /// The next attempt of each open message of a removed queue. It takes place even if `attempts` is now lower.
     private(set) var inherited: [UInt64: Int] = [:]
     var cursors: [LaneKey: UInt64] = [:]
@@ -33,7 +37,12 @@ struct ConsumerModel {
         settings = new
         settings.filter.periods = old.periods
         guard settings.filter != old else { return }
-        optional.formUnion(stored.filter { !old.matches($0) }.map(\.id))
+        let recipients = new.filter.recipientsOnly
+        for message in stored {
+            if !old.matches(message) { optional.insert(message.id) }
+            let isNarrowedOut = recipients.matches(message) && !new.filter.matches(message)
+            if isNarrowedOut, delivered.contains(message.id) { narrowedOut.insert(message.id) }
+        }
     }
 
     /// The consumer must not lease a job again that a removed queue has handled.
@@ -42,6 +51,8 @@ struct ConsumerModel {
         cursors = removed.cursors
         delivered.formUnion(removed.delivered)
         optional.formUnion(removed.optional)
+        repeatable.formUnion(removed.narrowedOut.subtracting(removed.open.keys))
+        repeatable.formUnion(removed.repeatable)
     }
 
     mutating func takeOpen(of removed: ConsumerModel) {
@@ -61,6 +72,13 @@ struct ConsumerModel {
     func matches(_ message: Message) -> Bool { settings.filter.matches(message) }
 
     func isUnread(_ id: UInt64) -> Bool { id > after && !delivered.contains(id) }
+
+    func mayStart(_ id: UInt64) -> Bool { isUnread(id) || repeatable.contains(id) }
+
+    mutating func recordLease(of id: UInt64) {
+        delivered.insert(id)
+        repeatable.remove(id)
+    }
 
     /// Those of the ascending ids that follow the position, and that the consumer must lease if they match.
     func owed(among ids: [UInt64], through last: UInt64) -> [UInt64] {
