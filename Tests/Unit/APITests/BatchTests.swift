@@ -2,6 +2,7 @@ import APITestSupport
 import HTTPTypes
 import TandemBroker
 import TandemFormat
+import TandemMessageQueries
 import TandemRaft
 import TandemReplica
 import XCTest
@@ -119,6 +120,25 @@ class BatchTests: APITestCase {
         let empty = try await send("", [.idempotencyKey: "\"\""])
         try assertProblem(empty, 400, "invalid-key", outcome: "not-accepted")
         XCTAssertEqual(replica.read(\.messages).count, 3)
+    }
+
+    func testRetryIsRejectedOnlyIfAReadProvesThatAPartOfTheBatchIsLost() async throws {
+        let headers = Self.json + [.idempotencyKey: "all"]
+        let batch = "[\(Self.draft),\(Self.second),\(Self.second)]"
+        let stored = try await ask(.post, "/messages", headers, batch)
+        XCTAssertEqual(stored.status, 201)
+        replica.update { state in
+            state.messages.remove(at: 1)
+            state.readFailure = .overloaded
+        }
+        try assertProblem(try await ask(.post, "/messages", headers, batch), 504, "timed-out", outcome: "unknown")
+        replica.update { $0.readFailure = nil }
+        let partial = try await ask(.post, "/messages", headers, batch)
+        try assertProblem(partial, 422, "key-reused", outcome: "not-accepted")
+        XCTAssertTrue(partial.text.contains("a part of it was lost"), partial.text)
+        // Retention has removed the start of the batch since its key was checked.
+        replica.update { $0.messages.removeFirst(1) }
+        try assertProblem(try await ask(.post, "/messages", headers, batch), 504, "timed-out", outcome: "unknown")
     }
 
     func testKeyIsRejectedIfClusterDoesNotSupportKeys() async throws {

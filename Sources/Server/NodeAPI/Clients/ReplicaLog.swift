@@ -12,7 +12,7 @@ final class ReplicaLog: MessageLog {
     let replica: any ReplicaService
     let relay: Relay
     private let lifecycle: Lifecycle
-    /// Admits 8 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
+    /// Admits 16 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
     private let proposalWindow = MemoryBudget(limit: 16 << 20)
 
     init(relay: Relay, lifecycle: Lifecycle) {
@@ -110,17 +110,39 @@ final class ReplicaLog: MessageLog {
 
     /// Repeats the response to an earlier write with the same key.
     func replay(_ reply: SendResponse, ids: ClosedRange<UInt64>, copies: Int, to exchange: any Responder) {
-        reply.replay(ids, from: replica, .synced(copies: copies), to: exchange) { [replica] in
-            replica.schedules(ids) { result in
-                guard case .success(let scheduled) = result, !scheduled.isEmpty else {
-                    return replica.stub(at: ids.lowerBound) { result in
-                        guard case .success(let stub?) = result else { return exchange.refuse(.timedOut) }
-                        exchange.respond { reply.replay(from: stub, .synced(copies: copies), to: exchange.request) }
-                    }
+        reply.replay(ids, from: replica, .synced(copies: copies), to: exchange) { [self] isPartial in
+            replica.schedules(ids) { [self] result in
+                switch result {
+                case .success(let scheduled) where !scheduled.isEmpty:
+                    exchange.refuse(
+                        Problem(.keyReused, "This Idempotency-Key was already used with deliver. Use a new key.")
+                    )
+                case .success: replayStub(reply, ids: ids, copies: copies, isPartial: isPartial, to: exchange)
+                case .failure: replayStub(reply, ids: ids, copies: copies, isPartial: false, to: exchange)
                 }
-                exchange.refuse(
-                    Problem(.keyReused, "This Idempotency-Key was already used with deliver. Use a new key.")
-                )
+            }
+        }
+    }
+
+    /// - Parameter isPartial: whether all reads so far have succeeded, and found only a part of the write.
+    private func replayStub(
+        _ reply: SendResponse,
+        ids: ClosedRange<UInt64>,
+        copies: Int,
+        isPartial: Bool,
+        to exchange: any Responder
+    ) {
+        replica.stub(at: ids.lowerBound) { result in
+            switch result {
+            case .success(let stub?):
+                exchange.respond { reply.replay(from: stub, .synced(copies: copies), to: exchange.request) }
+            case .success(nil) where isPartial:
+                let detail =
+                    "The batch with this Idempotency-Key was stored with the ids \(ids.lowerBound) to "
+                    + "\(ids.upperBound), but a part of it was lost in a salvage. Sending it with a new key stores the "
+                    + "lost messages, and repeats the rest."
+                exchange.refuse(Problem(.keyReused, detail))
+            case .success(nil), .failure: exchange.refuse(.timedOut)
             }
         }
     }

@@ -7,20 +7,27 @@ package import TandemMessageQueries
 extension SendResponse {
     /// Reads the stored messages, and responds with `replay(of:)`.
     ///
-    /// - Parameter unreadable: responds if the read fails. It must not claim that the messages were not stored.
+    /// - Parameter unreadable: responds if the read fails or lacks messages. It must not claim that they were not
+    ///   stored. Its argument says whether the read found the first message and reached the end, but lacks others.
     package func replay(
         _ ids: ClosedRange<UInt64>,
         from source: any MessageSource,
         _ durability: Durability,
         to exchange: any Responder,
         after found: [Message] = [],
-        unreadable: @escaping @Sendable () -> Void
+        unreadable: @escaping @Sendable (_ isPartial: Bool) -> Void
     ) {
         let after = found.last?.id ?? ids.lowerBound - 1
         var query = MessageQuery(after: after, through: ids.upperBound, limit: ids.count)
         query.withExpired = true
         source.page(query) { result in
-            guard case .success(let page) = result, !page.messages.isEmpty else { return unreadable() }
+            guard case .success(let page) = result else { return unreadable(false) }
+            guard !page.messages.isEmpty else {
+                // Retention removes the first message first, and the key with it. A later retry is then stored.
+                let hasFirst = found.first?.id == ids.lowerBound
+                let hasEnded = !page.more && page.forgottenThrough == nil
+                return unreadable(hasFirst && hasEnded)
+            }
             let messages = found + page.messages
             guard messages.count >= ids.count else {
                 return replay(ids, from: source, durability, to: exchange, after: messages, unreadable: unreadable)
