@@ -200,7 +200,7 @@ final class ClusterBootstrap {
     /// Warns if the listed members are neither the first nor the current ones, unless only this node is listed.
     func warnIfListDiffers(from record: BootstrapRecord) throws {
         guard record.hasMembers, listed.count > 1, !record.membership.matches(listed) else { return }
-        let latest = try node.directory.latestMembership.map { try MembershipCoding.decode($0).membership }
+        let latest = try node.directory.readableMembership()
         let current = latest ?? record.membership
         guard !current.matches(listed) else { return }
         let members = current.members.map { "\($0.kind.name) \($0.id)=\($0.url)" }.joined(separator: " ")

@@ -18,6 +18,11 @@ package struct Checkpoint: Hashable, Sendable {
 }
 
 extension DataDirectory {
+    /// The checkpoint on disk, even if recovery has ignored it because the log is corrupt. Use it only for reports.
+    package func unverifiedCheckpoint() throws(StorageError) -> Checkpoint? {
+        try CheckpointFile.read(CheckpointFile.path, of: identity, on: disk)?.checkpoint
+    }
+
     /// Schedules a checkpoint write without blocking. The next startup resumes from this checkpoint or an earlier one.
     ///
     /// - Parameter state: encodes the state machine, in the background.

@@ -30,7 +30,9 @@ extension DataDirectory {
     /// The IDs of the older messages that the lost entries probably hold, as far as the directory shows them.
     package func carriedIDs(in loss: LogLoss) throws -> [ClosedRange<UInt64>] {
         guard !loss.possibleRecords.isEmpty else { return [] }
-        let saved = try ReplicatedState(directory: self).broker
+        // A checkpoint is derived data, so one that can't be decoded must not stop the salvage.
+        let checkpoint = try unverifiedCheckpoint().flatMap { try? ReplicatedState(checkpoint: $0.state) }
+        let saved = checkpoint?.broker ?? Broker()
         return try loss.possibleRecords.compactMap { lost -> ClosedRange<UInt64>? in
             guard lost.upperBound.rawValue <= saved.appliedIndex else { return try idsBetweenCarries(around: lost) }
             let entries = lost.lowerBound.rawValue...lost.upperBound.rawValue
