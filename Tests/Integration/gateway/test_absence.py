@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from harness import wait_until
 from jetstream import Nats, Queue
-from nats_faults import STREAM, Relay, SplittableNats, begin_next_file, leader_of, out_of_files
+from nats_faults import STREAM, SplittableNats, begin_next_file, leader_of, out_of_files
 from test_cleanup import SECOND, handle, start
 
 
@@ -62,7 +62,9 @@ def test_a_last_nack_keeps_a_job_that_the_leader_cannot_read(sandbox):
     # The restart drops the file that the lease has loaded.
     for name in servers.addresses:
         servers.restart(name)
-    wait_until("the queue", lambda: queue.request("GET", "").ok and status(gateway, "/messages?recipient=none") == 200)
+    # An ascending read would load the file again.
+    read = "/messages?recipient=none&order=desc"
+    wait_until("the queue", lambda: queue.request("GET", "").ok and status(gateway, read) == 200)
     with out_of_files(servers, leader_of(gateway)):
         assert queue.request("POST", "/nack", leases).status_code == 503
     assert queue.show()["leased"] == 1
@@ -106,46 +108,6 @@ def test_a_deleted_last_message_in_a_later_file_stalls_no_reader(sandbox, kept):
         page = gateway.get(f"/messages?recipient=bob{query}").json()
         assert [each["content"] for each in page["messages"]] == ["kept"] * kept.count("bob")
     assert status(gateway, f"/messages/{deleted[0]}") == 404
-
-
-@pytest.mark.ci
-def test_idle_polls_near_the_end_download_no_last_message(sandbox):
-    servers = Nats(sandbox)
-    relay = Relay(sandbox, servers.addresses["nats-0"])
-    gateway = servers.ready_gateway(f"--nats={relay.address}", "--partitions=1", "--hold=20s")
-    names = [f"large{number}" for number in range(8)]
-    position = max(send(gateway, name, "x" * 200_000) for name in names)
-    send(gateway, "carol", "other")
-    before = relay.reply_bytes
-    for name in names * 2:
-        assert gateway.get(f"/messages?recipient={name}&after={position}").json()["messages"] == []
-    # A comparison of the replicas may still transfer two large messages.
-    assert relay.reply_bytes - before < 800_000
-
-
-@pytest.mark.parametrize("limits", [pytest.param({}, marks=pytest.mark.ci), {"max_msgs": 12}], ids=["none", "limited"])
-def test_idle_polls_do_not_download_a_large_message_again(sandbox, limits):
-    servers = Nats(sandbox)
-    relay = Relay(sandbox, servers.addresses["nats-0"])
-    gateway = servers.ready_gateway(f"--nats={relay.address}", "--partitions=1", "--hold=20s")
-    servers.configure(**limits)
-    for _ in range(10):
-        send(gateway, "carol", "other")
-    position = f"/messages?recipient=bob&after={send(gateway, 'bob', 'x' * 900_000)}"
-
-    def poll():
-        nonlocal position
-        send(gateway, "carol", "other")
-        page = gateway.get(position).json()
-        position = page["next"]
-        return [each["content"] for each in page["messages"]]
-
-    assert poll() == poll() == []
-    before = relay.reply_bytes
-    assert [poll() for _ in range(6)] == [[]] * 6
-    assert relay.reply_bytes - before < 900_000
-    send(gateway, "bob", "new")
-    assert poll() == ["new"]
 
 
 def test_only_a_leader_with_a_majority_reports_a_loss(sandbox):

@@ -59,11 +59,27 @@ final class StreamStateTests: XCTestCase {
         XCTAssertFalse(tally.isCurrent(count: 3, in: try info(first: 10)))
         XCTAssertFalse(tally.isCurrent(count: 2, in: try info(first: 11)))
         let mailboxes = QuietMailboxes()
-        mailboxes.record(.costly(tally), for: "bob")
-        guard case .costly(let recorded)? = mailboxes.entry(for: "bob") else { return XCTFail("the entry is lost") }
-        XCTAssertEqual(recorded?.last, 30)
+        mailboxes.record(.counted(tally), for: "bob")
+        XCTAssertEqual(mailboxes.entry(for: "bob")?.ends(before: 31), true)
+        XCTAssertEqual(mailboxes.entry(for: "bob")?.ends(before: 30), false)
         mailboxes.discardTally(of: "bob")
-        guard case .costly(let remaining)? = mailboxes.entry(for: "bob") else { return XCTFail("the entry is lost") }
-        XCTAssertNil(remaining)
+        XCTAssertNil(mailboxes.entry(for: "bob"))
+    }
+
+    func testTheEndIsNearWithinTwoFilesOfMessagesOfTheMeanSize() {
+        func state(messages: UInt64) -> StreamInfo.State {
+            StreamInfo.State(
+                messages: messages,
+                bytes: messages << 20,
+                firstSeq: 1,
+                lastSeq: 100,
+                numDeleted: 100 - messages,
+                consumerCount: nil,
+                subjects: nil
+            )
+        }
+        XCTAssertEqual([1, 84, 85, 100, 200].map(state(messages: 100).isNearEnd), [false, false, true, true, true])
+        XCTAssertTrue(state(messages: 16).isNearEnd(1))
+        XCTAssertFalse(state(messages: 0).isNearEnd(100))
     }
 }

@@ -86,10 +86,13 @@ final class MailboxScanner: Sendable {
         }
         let last = partition.sequence(through: ids.upperBound)
         guard scan.query.order == .ascending else { return beginBackward(scan, in: next...last) }
+        let before = scan.stream.knownInfo
+        if scan.stream.isQuietNearEnd(scan.mailbox.subject, from: next) {
+            return confirm(from: next, isNearEnd: true, through: ids.upperBound, in: scan, before: before)
+        }
         // One message beyond the limit tells whether there are more.
         let wanted = scan.query.limit - scan.page.withLock { $0.builder.ids.count }
         let count = Int(min(UInt64(min(width - 1, wanted)), last - next)) + 1
-        let before = scan.stream.knownInfo
         let replies = Collector<Reply>(count: count) { [self] replies in
             add((0..<count).compactMap { replies[$0] }, from: next, to: scan, before: before)
         }
@@ -110,12 +113,8 @@ final class MailboxScanner: Sendable {
             switch reply {
             case .failure(let failure): return finish(scan, .failure(failure))
             case .success(nil):
-                return scan.stream.confirmNone(from: sequence, of: scan.mailbox.subject) { [self] reply in
-                    guard case .success(nil) = reply else {
-                        return add([reply], from: sequence, to: scan, before: before)
-                    }
-                    confirmEnd(of: scan, at: ids.upperBound, before: before)
-                }
+                let isNearEnd = scan.stream.isNearEnd(sequence)
+                return confirm(from: sequence, isNearEnd: isNearEnd, through: ids.upperBound, in: scan, before: before)
             case .success(let stored?):
                 add(stored, within: ids, to: scan)
                 next = max(sequence, stored.sequence) + 1
@@ -124,6 +123,20 @@ final class MailboxScanner: Sendable {
         }
         let isDense = 3 * UInt64(smallMessages) >= next - first
         proceed(scan, width: isDense ? min(4 * replies.count, Self.widthMax) : 1)
+    }
+
+    /// Ends the page at `id` if the mailbox has no message from this sequence number on. Otherwise, the page continues.
+    private func confirm(from sequence: UInt64, isNearEnd: Bool, through id: UInt64, in scan: Scan, before: StreamInfo?)
+    {
+        let receive: @Sendable (Reply) -> Void = { [self] reply in
+            guard case .success(nil) = reply else { return add([reply], from: sequence, to: scan, before: before) }
+            confirmEnd(of: scan, at: id, before: before)
+        }
+        if isNearEnd {
+            scan.stream.messageNearEnd(from: sequence, of: scan.mailbox.subject, completion: receive)
+        } else {
+            scan.stream.confirmNone(from: sequence, of: scan.mailbox.subject, completion: receive)
+        }
     }
 
     private func proceed(_ scan: Scan, width: Int = 1) {

@@ -1,11 +1,11 @@
 import Synchronization
 import TandemBroker
 
-/// Remembers the mailboxes whose last message is too costly to read for each idle poll. While the number of their
-/// messages stays the same, they have no later one.
+/// Remembers the mailboxes for which each idle poll would read a costly message: their own last one, or that of a
+/// probe. While the number of their messages stays the same, they have no later one.
 ///
-/// A removal can offset a new message. The tally notices that if a limit of the stream removed it, and an announcement
-/// of the new message discards the tally.
+/// A removal can offset a new message. `isCurrent` notices that if a limit of the stream removed it, and an
+/// announcement of the new message discards the tally.
 final class QuietMailboxes: Sendable {
     struct Tally {
         let count: UInt64
@@ -22,8 +22,18 @@ final class QuietMailboxes: Sendable {
     enum Entry {
         /// The last message is cheap to read, or there is none.
         case cheap
-        /// The last message may be costly to read. The tally is nil until the mailbox has been counted.
-        case costly(Tally?)
+        /// The next poll should count the messages. The previous one found none after this sequence number.
+        case uncounted(last: UInt64)
+        case counted(Tally)
+
+        /// Whether the mailbox had no message from this sequence number on, when it was last read.
+        func ends(before sequence: UInt64) -> Bool {
+            switch self {
+            case .cheap: false
+            case .uncounted(let last): last < sequence
+            case .counted(let tally): tally.last < sequence
+            }
+        }
     }
 
     /// Keyed by subject. Once `recent` is full, it replaces `older`, which drops the entries that were not used.
@@ -69,8 +79,7 @@ final class QuietMailboxes: Sendable {
 
     func discardTally(of subject: String) {
         state.withLock { state in
-            guard let entry = state.take(subject) else { return }
-            if case .costly = entry { state.add(.costly(nil), for: subject) } else { state.add(entry, for: subject) }
+            if case .cheap? = state.take(subject) { state.add(.cheap, for: subject) }
         }
     }
 }

@@ -1,4 +1,3 @@
-import Synchronization
 import TandemBroker
 import TandemMessageQueries
 import TandemThreads
@@ -8,12 +7,10 @@ import TandemThreads
 /// NATS replies "no message found" to every error of its store, such as a lack of file descriptors. These reads report
 /// absence only with evidence: a later message, an earlier last message, or a count, which NATS keeps in memory.
 extension StreamReader {
-    /// With any narrower filter, NATS 2.10 can skip a file that it failed to load.
+    /// With any narrower filter, an older NATS can skip a file that it failed to load.
     static let anySubject: String = ">"
-    /// The longest end of a stream that is read instead of a mailbox's last message.
-    private static let probesMax: UInt64 = 16
 
-    private enum Finding {
+    enum Finding {
         case message(StoredMessage)
         case absent
         case unreadable
@@ -49,10 +46,7 @@ extension StreamReader {
     /// Completes with nil if the subject has no message from this sequence number on, or else with the first one.
     func confirmNone(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>) {
         retry(completion) { [self] deadline throws(ReadFailure) in
-            if try await hasNone(from: sequence, of: subject, until: deadline) { return .absent }
-            // The message may have arrived after the first request.
-            let next = try await get(.next(from: sequence, subject: subject), until: deadline)
-            return next.map(Finding.message) ?? .unreadable
+            try await findWithProof(from: sequence, of: subject, until: deadline)
         }
     }
 
@@ -60,7 +54,17 @@ extension StreamReader {
         retry(completion) { [self] deadline throws(ReadFailure) in try await last(of: subject, until: deadline) }
     }
 
-    private func retry(
+    func findWithProof(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
+        async throws(ReadFailure) -> Finding
+    {
+        if try await hasNone(from: sequence, of: subject, until: deadline) { return .absent }
+        // The message may have arrived after the first request.
+        let next = try await get(.next(from: sequence, subject: subject), until: deadline)
+        return next.map(Finding.message) ?? .unreadable
+    }
+
+    /// Repeats the read while it finds a file unreadable, for up to `hold`.
+    func retry(
         _ completion: @escaping Completion<StoredMessage?>,
         _ read: @escaping @Sendable (MonotonicInstant) async throws(ReadFailure) -> Finding
     ) {
@@ -90,19 +94,13 @@ extension StreamReader {
         var counted: (count: UInt64, info: StreamInfo)?
         switch entry {
         case .cheap?: break
-        case .costly(let tally)?:
+        case .counted(let tally)?:
             let (count, info) = try await count(of: subject, until: deadline)
-            if let tally, tally.last < sequence, tally.isCurrent(count: count, in: info) { return true }
+            if tally.last < sequence, tally.isCurrent(count: count, in: info) { return true }
             counted = (count, info)
-        case nil:
+        case .uncounted?, nil:
             let (count, info) = try await count(of: subject, until: deadline)
             guard count > 0 else { return true }
-            if await endLacks(subject, from: sequence, through: info.state.lastSeq, until: deadline) {
-                let last = min(max(sequence, 1) - 1, info.state.lastSeq)
-                let tally = QuietMailboxes.Tally(count: count, last: last, watched: info.state.firstSeq)
-                quietMailboxes.record(.costly(tally), for: subject)
-                return true
-            }
             counted = (count, info)
         }
         switch try await last(of: subject, until: deadline) {
@@ -114,34 +112,6 @@ extension StreamReader {
         }
     }
 
-    /// Whether the stream's end is short, readable, and has only other subjects. It gives up after a large message.
-    private func endLacks(_ subject: String, from first: UInt64, through last: UInt64, until deadline: MonotonicInstant)
-        async -> Bool
-    {
-        guard last < first + Self.probesMax else { return false }
-        var next = first
-        while next <= last {
-            guard let stored = await probe(from: next, until: deadline), stored.subject != subject else { return false }
-            if stored.sequence < last, stored.data.count >= LargeReplyLimit.largeBytes { return false }
-            next = max(next, stored.sequence) + 1
-        }
-        return true
-    }
-
-    /// The stream's next message, or nil after any failure. Concurrent polls share the request, as it may be large.
-    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> StoredMessage? {
-        let request = probes.withLock { requests in
-            if let request = requests[sequence] { return request }
-            let request = Task<StoredMessage?, Never> { [self] in
-                defer { probes.withLock { $0[sequence] = nil } }
-                return try? await get(.next(from: sequence, subject: Self.anySubject), until: deadline)
-            }
-            requests[sequence] = request
-            return request
-        }
-        return await request.value
-    }
-
     private func remember(
         _ last: StoredMessage,
         of subject: String,
@@ -149,13 +119,14 @@ extension StreamReader {
         until deadline: MonotonicInstant
     ) async throws(ReadFailure) {
         guard QuietMailboxes.isCostlyToRead(last) else { return quietMailboxes.record(.cheap, for: subject) }
-        guard let (count, info) = counted else { return quietMailboxes.record(.costly(nil), for: subject) }
+        let uncounted = QuietMailboxes.Entry.uncounted(last: last.sequence)
+        guard let (count, info) = counted else { return quietMailboxes.record(uncounted, for: subject) }
         var watched: StoredMessage? = last
         if info.config.hasLimits, count > 1 {
             watched = try await get(.next(from: 1, subject: subject), until: deadline)
         }
         let tally = watched.map { QuietMailboxes.Tally(count: count, last: last.sequence, watched: $0.sequence) }
-        quietMailboxes.record(.costly(tally), for: subject)
+        quietMailboxes.record(tally.map(QuietMailboxes.Entry.counted) ?? uncounted, for: subject)
     }
 
     private func last(of subject: String, until deadline: MonotonicInstant) async throws(ReadFailure) -> Finding {
@@ -189,8 +160,7 @@ extension StreamReader {
         return (isAll ? info.state.messages : info.state.subjects?.values.first ?? 0, info)
     }
 
-    private func get(_ selector: Selector, until deadline: MonotonicInstant) async throws(ReadFailure) -> StoredMessage?
-    {
+    func get(_ selector: Selector, until deadline: MonotonicInstant) async throws(ReadFailure) -> StoredMessage? {
         try await result { get(selector, until: deadline, completion: $0) }.get()
     }
 }

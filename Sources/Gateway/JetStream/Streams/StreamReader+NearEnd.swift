@@ -1,0 +1,83 @@
+import Synchronization
+import TandemMessageQueries
+import TandemThreads
+
+/// Reads for the pages near the end of a stream, where most polls are idle.
+///
+/// The proof of `confirmNone` would make NATS load the old file with each quiet mailbox's last message. These reads
+/// only show that NATS can load the file at the reader's position, so they don't notice a later one that it can't load.
+extension StreamReader {
+    func isNearEnd(_ sequence: UInt64) -> Bool { latestInfo?.state.isNearEnd(sequence) ?? false }
+
+    /// Whether a page should begin with `messageNearEnd`, because an unconfirmed request would probably find nothing.
+    func isQuietNearEnd(_ subject: String, from sequence: UInt64) -> Bool {
+        quietMailboxes.entry(for: subject)?.ends(before: sequence) == true && isNearEnd(sequence)
+    }
+
+    /// Gets the subject's first message from this sequence number on.
+    func messageNearEnd(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>) {
+        retry(completion) { [self] deadline throws(ReadFailure) in
+            var renewed = QuietMailboxes.Entry.uncounted(last: sequence - 1)
+            if let entry = quietMailboxes.entry(for: subject), entry.ends(before: sequence) {
+                let (count, info) = try await count(of: subject, until: deadline)
+                // `isCurrent` would repeat the probe for every poll of a stream whose limits keep moving its start.
+                if case .counted(let tally) = entry, tally.count == count {
+                    let next = try await get(.next(from: sequence, subject: subject), until: deadline)
+                    guard let next else { return .absent }
+                    quietMailboxes.discardTally(of: subject)
+                    return .message(next)
+                }
+                quietMailboxes.discardTally(of: subject)
+                renewed = .counted(QuietMailboxes.Tally(count: count, last: sequence - 1, watched: info.state.firstSeq))
+            }
+            let (finding, wasCostly) = try await findAfterProbe(from: sequence, of: subject, until: deadline)
+            if case .absent = finding, wasCostly { quietMailboxes.record(renewed, for: subject) }
+            return finding
+        }
+    }
+
+    // Add no parameter: on x86-64, Swift 6.3.1 can corrupt the stack if an async call passes the deadline on it.
+    private func findAfterProbe(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
+        async throws(ReadFailure) -> (finding: Finding, wasCostly: Bool)
+    {
+        guard let probed = await probe(from: sequence, until: deadline) else {
+            // Either the file is unreadable, or the rest of the stream was deleted.
+            let last = try await get(.last(subject: partition.subjects), until: deadline)
+            if let last, last.sequence < sequence { return (.absent, true) }
+            return (try await findWithProof(from: sequence, of: subject, until: deadline), false)
+        }
+        if probed.subject == subject { return (.message(probed), false) }
+        // Only a request that follows the probe counts, because a fault may have ended just before the probe.
+        let next = try await get(.next(from: sequence, subject: subject), until: deadline)
+        return (next.map(Finding.message) ?? .absent, probed.data.count >= LargeReplyLimit.largeBytes)
+    }
+
+    /// The stream's next message, or nil after any failure. Concurrent polls share the request, as it may be large.
+    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> StoredMessage? {
+        // NATS 2.10 drops a file from memory whenever a search ends at its last message, and would load it each time.
+        let isLast = sequence == latestInfo?.state.lastSeq
+        let selector: Selector = isLast ? .sequence(sequence) : .next(from: sequence, subject: Self.anySubject)
+        let request = probes.withLock { requests in
+            if let request = requests[sequence] { return request }
+            let request = Task<StoredMessage?, Never> { [self] in
+                defer { probes.withLock { $0[sequence] = nil } }
+                return try? await get(selector, until: deadline)
+            }
+            requests[sequence] = request
+            return request
+        }
+        return await request.value
+    }
+}
+
+extension StreamInfo.State {
+    /// Two of NATS's files.
+    private static let nearBytesMax: UInt64 = 16 << 20
+
+    /// Estimates the distance to the end from the mean size of a message.
+    func isNearEnd(_ sequence: UInt64) -> Bool {
+        guard messages > 0 else { return false }
+        let following = min(messages, max(lastSeq + 1, sequence) - sequence)
+        return following * (bytes / messages) <= Self.nearBytesMax
+    }
+}
