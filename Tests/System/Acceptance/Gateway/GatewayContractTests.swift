@@ -57,7 +57,8 @@ final class GatewayContractTests: CommandTestCase {
             let reply = try await node.send(XCTUnwrap(.init(operation.method)), path + "?recipient=b", body: [])
             if reply.status != 422 || !reply.text.contains("not-on-this-engine") { served.append(operation.name) }
         }
-        let reads = "/ /livez /messages /messages/{id} /metrics /openapi.yaml /problems/{name} /readyz /status /version"
+        let reads =
+            "/ /health /livez /messages /messages/{id} /metrics /openapi.yaml /problems/{name} /readyz /status /version"
         let actions: [String] = ["lease", "ack", "nack", "release", "extend", "cancel"].map {
             "POST /consumers/{name}/\($0)"
         }
