@@ -2909,6 +2909,8 @@ paths:
                 lastIndex: 1050
                 lastTerm: 3
                 commitIndex: 1050
+                mayLackAfter: 1050
+                snapshotIncomplete: false
                 appliedIndex: 1050
                 catchUp: null
                 firstId: 3
@@ -5068,6 +5070,15 @@ components:
         lastIndex: { type: integer, format: int64, minimum: 0, description: The last entry on this node's disk. }
         lastTerm: { type: integer, format: int64, minimum: 0, description: The term of the last entry. }
         commitIndex: { type: integer, format: int64, minimum: 0, description: The last entry known to be committed. }
+        mayLackAfter:
+          type: [integer, 'null']
+          format: int64
+          description: >-
+            The ID after which a promotion of this node can lose acknowledged messages. Null if every commit needed this
+            node, as in a pair without a witness.
+        snapshotIncomplete:
+          type: boolean
+          description: Whether the node is catching up from a snapshot, so that it may lack messages with any ID.
         appliedIndex: { type: integer, format: int64, minimum: 0, description: The last entry visible to local reads. }
         catchUp:
           description: The progress of a node that has joined, restarted or been away. Null if it is up to date.
@@ -5172,6 +5183,7 @@ components:
         id: { type: string }
         url: { type: string, format: uri }
         kind: { type: string, x-extensible-enum: [voter, learner, witness] }
+        incarnation: { type: string, description: The random ID of the member's data directory. }
         matchIndex:
           type: [integer, 'null']
           format: int64

@@ -24,6 +24,11 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public package(set) var lastTerm: UInt64?
     /// The last entry that is known to be committed.
     public package(set) var commitIndex: UInt64 = 0
+    /// The id after which a promotion of this node can lose acknowledged messages. Nil if every commit needed this
+    /// node, and from older nodes.
+    public package(set) var mayLackAfter: UInt64?
+    /// Whether the node is catching up from a snapshot, so that it may lack messages with any id. Nil from older nodes.
+    public package(set) var snapshotIncomplete: Bool?
     /// The last entry that is visible to reads on this node.
     public package(set) var appliedIndex: UInt64 = 0
     /// The progress of a node that has joined, restarted or been away. Nil if it is up to date, and from older nodes.
@@ -117,6 +122,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var url: String = ""
         /// `voter`, `learner` or `witness`.
         public package(set) var kind: String = ""
+        /// The random id of its data directory, or nil from older nodes.
+        public package(set) var incarnation: String?
         /// The last entry known to be on its disk.
         public package(set) var matchIndex: UInt64?
         /// The replication lag, in log entries.

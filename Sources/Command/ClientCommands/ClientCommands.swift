@@ -5,7 +5,9 @@ package enum ClientCommands {
     package static let messaging: [any ParsableCommand.Type] = [
         Send.self, Receive.self, Delete.self, ScheduledCommand.self, RecurringCommand.self, HookCommand.self,
     ]
-    package static let cluster: [any ParsableCommand.Type] = [Status.self, Member.self, Transfer.self, Promote.self]
+    package static let cluster: [any ParsableCommand.Type] = [
+        Status.self, Doctor.self, Member.self, Transfer.self, Promote.self,
+    ]
     package static let queues: [any ParsableCommand.Type] = [ConsumerCommand.self, Work.self]
     package static let access: [any ParsableCommand.Type] = [SecretCommand.self, TokenCommand.self, UsageCommand.self]
     package static let retention: any ParsableCommand.Type = Retention.self
@@ -26,6 +28,8 @@ package enum ClientCommands {
             Set(ConsumerCommand.SearchOptions.commandLineOnly)
         // TANDEM_CHECK belongs to restore, and must not change the exit status that a released script sees.
         case is Status.Type: ["check"]
+        // Only a person may declare a node lost, and only for one run.
+        case is Doctor.Type: Doctor.commandLineOnly
         case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
         case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
         case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)

@@ -30,6 +30,8 @@ package struct StorageError: Error, Hashable, Sendable {
     package var cause: Int32?
     /// Whether a `.diskFull` error means that the file system has free space, but can't create another file.
     var lacksInodes = false
+    /// What could be read, if a read error at the end of the log or in the vote kept a directory from opening.
+    package var directory: DirectoryReport?
 
     package init(_ code: Code, _ message: String, cause: Int32? = nil) {
         self.code = code
@@ -53,7 +55,7 @@ package struct StorageError: Error, Hashable, Sendable {
     }
 
     /// Whether the disk failed to provide data. For a read, this affects only the requested bytes.
-    var isLostData: Bool { code == .ioError && Self.lostDataCauses.contains { $0 == cause } }
+    package var isLostData: Bool { code == .ioError && Self.lostDataCauses.contains { $0 == cause } }
 
     /// EIO, ENODATA and EILSEQ. A direct read reports a medium error and a failed integrity check as the last two.
     private static let lostDataCauses: [Int32] = [5, 61, 84]

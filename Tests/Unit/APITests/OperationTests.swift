@@ -49,10 +49,12 @@ class OperationTests: APITestCase {
                 + #""degraded":false,"#
                 + #""firstId":1,"idempotencyKeys":{"known":0,"limit":1000000},"#
                 + #""lastId":1,"lastIndex":9,"lastTerm":2,"leader":{"id":"a","url":"http://127.0.0.1:12345"},"#
-                + #""members":["#
-                + #"{"clockOffsetMs":null,"id":"a","kind":"voter","lagEntries":null,"lastContactMs":null,"#
+                + #""mayLackAfter":0,"members":["#
+                + #"{"clockOffsetMs":null,"id":"a","incarnation":"0000000000000007","kind":"voter","#
+                + #""lagEntries":null,"lastContactMs":null,"#
                 + #""matchIndex":null,"reachable":null,"roundTripMs":null,"stalled":null,"url":"http://a:1"},"#
-                + #"{"clockOffsetMs":-1.5,"id":"b","kind":"voter","lagEntries":1,"lastContactMs":20,"#
+                + #"{"clockOffsetMs":-1.5,"id":"b","incarnation":"0000000000000007","kind":"voter","#
+                + #""lagEntries":1,"lastContactMs":20,"#
                 + #""matchIndex":8,"reachable":true,"roundTripMs":null,"#
                 + #""stalled":null,"url":"http://b:1"}],"messages":1,"#
                 + #""node":{"id":"a","incarnation":"0000000000000000","kind":"voter","uptimeSeconds":0,"#
@@ -60,7 +62,7 @@ class OperationTests: APITestCase {
                 + #""notices":[{"detail":"A write needs both voters, a and b, so writes stop if either fails. Add a "#
                 + #"third voter or a witness with tandem serve --join.","name":"no-fault-tolerance"}],"#
                 + #""problems":[{"detail":"Make room.","name":"disk-full"}],"role":"primary","#
-                + #""security":{"generations":[],"mode":"off"},"state":"leader","#
+                + #""security":{"generations":[],"mode":"off"},"snapshotIncomplete":false,"state":"leader","#
                 + #""storage":{"bytes":100,"cleaning":false,"damagedEntries":2,"freeBytes":200,"fsyncMsP99":0.5,"#
                 + #""liveBytes":null,"oldestIndex":1,"repairedEntries":4,"scrubs":3},"term":3}"#
         )

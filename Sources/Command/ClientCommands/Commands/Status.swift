@@ -83,7 +83,8 @@ struct Status: AsyncParsableCommand {
         if let failure = unreachability(in: reports) { return failure }
         let statuses = reports.compactMap(\.status)
         if statuses.allSatisfy({ $0.leader == nil }) {
-            return CommandFailure(status: .tryAgain, message: "no node reports a primary")
+            let message = "no node reports a primary. For the next step, run tandem doctor."
+            return CommandFailure(status: .tryAgain, message: message)
         }
         return nil
     }

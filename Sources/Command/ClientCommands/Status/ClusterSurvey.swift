@@ -25,8 +25,8 @@ struct ClusterSurvey {
     /// - Parameter timeout: the timeout for each node.
     func reports(within timeout: Duration) async -> [NodeReport] {
         let answers = await ask(within: timeout)
-        let known = Self.unique(urls)
-        let named = Self.unique(known.flatMap { answers[$0]?.membersURLs ?? [] })
+        let known = urls.withoutRepeats
+        let named = known.flatMap { answers[$0]?.membersURLs ?? [] }.withoutRepeats
         // Remove duplicates: a node may be queried under both a given URL and its advertised one.
         var seen: Set<String> = []
         var silent: Set<String> = []
@@ -36,6 +36,12 @@ struct ClusterSurvey {
             guard !isWrongGuess else { return false }
             return report.error == nil || silent.insert(Self.normalized(report.url)).inserted
         }
+    }
+
+    /// The report of every URL that was asked, with the given ones first. A node can appear more than once.
+    func everyReport(within timeout: Duration) async -> [NodeReport] {
+        let answers = await ask(within: timeout)
+        return (urls + answers.keys.sorted()).withoutRepeats.compactMap { answers[$0] }
     }
 
     /// The form in which to compare URLs. A node that does not respond can be identified only by its URL.
@@ -79,11 +85,6 @@ struct ClusterSurvey {
             }
             return NodeReport(url: url, error: error.message, denial: error.isAccessFailure ? error : nil)
         }
-    }
-
-    private static func unique(_ urls: [String]) -> [String] {
-        var seen: Set<String> = []
-        return urls.filter { seen.insert($0).inserted }
     }
 }
 

@@ -49,14 +49,15 @@ struct Salvage: ParsableCommand {
             try StandardOutput.print(outcome.get())
             try closed.get()
         } catch let error as StorageError {
-            throw CommandFailure(status: .refused, message: "\(error)")
+            let message = "\(error)".referringToDoctor(about: error.report(ofDirectoryAt: data))
+            throw CommandFailure(status: .refused, message: message)
         }
     }
 
     /// - Returns: what was done.
     private func salvage(_ directory: DataDirectory) throws -> String {
         try directory.checkIndex(path: "\(data)/view.db")
-        let loss = try directory.findLoss()
+        let loss = try findLoss(in: directory)
         guard !loss.isEmpty else {
             let repairs = directory.recovered.corruption.map { "Repaired the file \($0.file).\n" }
             return repairs.joined() + "The log is intact: there is nothing to discard."
@@ -68,11 +69,9 @@ struct Salvage: ParsableCommand {
                 loss.end.map { RecoveryAdvice.forMember(missing: $0, after: directory.log.summary.last.term) }
                 ?? "Start this node while they are running, and it repairs its log from them. If they are permanently "
                 + "lost, add --alone."
-            throw CommandFailure(
-                status: .refused,
-                message: "\(description)\nNothing was changed, because the log lists other members: \(others). "
-                    + remedy
-            )
+            let message =
+                "\(description)\nNothing was changed, because the log lists other members: \(others). " + remedy
+            throw CommandFailure(status: .refused, message: message.referringToDoctor(about: try directory.report()))
         }
         guard acceptLoss else {
             throw CommandFailure(
@@ -97,6 +96,15 @@ struct Salvage: ParsableCommand {
         let next = isSoleVoter ? "" : " If it finds no primary, run tandem promote."
         lines.append("Discarded the lost entries. Restart the node.\(next)")
         return lines.joined(separator: "\n")
+    }
+
+    private func findLoss(in directory: DataDirectory) throws -> LogLoss {
+        do throws(StorageError) {
+            return try directory.findLoss()
+        } catch {
+            let message = "\(error)".referringToDoctor(about: try directory.report())
+            throw CommandFailure(status: .refused, message: message)
+        }
     }
 
     private static func skipIDs(from firstLost: LogIndex, in directory: DataDirectory) throws -> UInt64? {

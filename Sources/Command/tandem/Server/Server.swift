@@ -47,10 +47,16 @@ struct Server {
                 return stop(parts)
             // The disk or the log can't be trusted any more, so exit without draining or writing.
             case .failure(let message):
-                let shown = configuration.replica.credentials.showingScheme(in: message)
-                throw CommandFailure(status: .refused, message: shown)
+                // A second error must not hide the one that stopped the node.
+                throw failure(message, in: try? parts.directory.report())
             }
         }
+    }
+
+    private func failure(_ message: String, in directory: DirectoryReport?) -> CommandFailure {
+        let node = configuration.replica
+        let text = message.referringToDoctor(about: directory, name: node.id, url: node.url)
+        return CommandFailure(status: .refused, message: node.credentials.showingScheme(in: text))
     }
 
     /// The running components of a node, from the lowest layer up.
@@ -113,7 +119,7 @@ struct Server {
                 refreshers: refreshers
             )
         } catch let error as StorageError {
-            throw CommandFailure(status: .refused, message: "\(error)")
+            throw failure("\(error)", in: error.report(ofDirectoryAt: configuration.directory))
         } catch let error as HTTPServerError {
             throw CommandFailure(error)
         }

@@ -12,9 +12,11 @@ package enum LossConsent: Sendable {
     ///
     /// - Parameters:
     ///   - readError: a sentence that says what can't be read.
-    ///   - advice: what to do if there are other members.
-    ///   - others: the other known members.
-    func require(despite readError: String, advice: String, others: [Membership.Member]) throws(StorageError) {
+    ///   - directory: what can be read.
+    func require(despite readError: String, in directory: DirectoryReport) throws(StorageError) {
+        let others = directory.members.filter { $0.incarnation != directory.identity?.incarnation }
+        let last = directory.lastEntry ?? .zero
+        let advice = RecoveryAdvice.forMember(missing: last.index.next, after: last.term)
         let isGiven = self == .accepted || (self == .acceptedIfAlone && others.isEmpty)
         guard !isGiven else { return }
         let names = others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
@@ -22,10 +24,12 @@ package enum LossConsent: Sendable {
             others.isEmpty
             ? "replace the node with tandem restore, or give up the unreadable data with tandem salvage --accept-loss."
             : "check the other members (\(names)). " + advice
-        throw StorageError(
+        var error = StorageError(
             .ioError,
             "\(readError) Nothing was changed. Check the disk, and start the node again. If the error persists, "
                 + remedy
         )
+        error.directory = directory
+        throw error
     }
 }

@@ -43,9 +43,9 @@ struct OpenedDirectory: Sendable {
         let derived = DerivedFiles(disk: disk, settings: settings)
         var recovery = try readLog(identity, base: base, checkpoint: &checkpoint, segments, on: disk, settings)
         if let readError = recovery?.readErrorAtEnd ?? vote.readError {
-            let others = try otherMembers(of: identity, base, peers, recovery?.makeLog(latencies, derived))
-            let advice = RecoveryAdvice.forMember(missing: recovery?.firstLost ?? 1, after: recovery?.lastTerm ?? .zero)
-            try consent.require(despite: readError, advice: advice, others: others)
+            var found = try report(of: identity, base, peers, recovery, log: recovery?.makeLog(latencies, derived))
+            found.isOutdated = vote.record.isOutdated
+            try consent.require(despite: readError, in: found)
         }
         if vote.readError != nil {
             try vote.recreate(on: disk, reaching: recovery?.lastTerm ?? .zero)
@@ -179,21 +179,25 @@ struct OpenedDirectory: Sendable {
         return file
     }
 
-    private static func otherMembers(
+    /// Describes a directory in which a read error hides the end of the log or the latest vote.
+    private static func report(
         of identity: DirectoryIdentity,
         _ base: SnapshotFile?,
         _ peers: PeersFile,
-        _ log: SegmentedLog?
-    ) throws(StorageError) -> [Membership.Member] {
-        guard let log else { return [] }
-        let logged = try LoggedMemberships(log)
-        let known = try DataDirectory.everyKnownMember(
-            of: identity,
+        _ recovery: LogRecovery?,
+        log: SegmentedLog?
+    ) throws(StorageError) -> DirectoryReport {
+        var logged = LoggedMemberships()
+        if let log { logged = try LoggedMemberships(log) }
+        var report = try DirectoryReport(
+            identity: identity,
             base: base?.base,
             notes: peers.boots,
-            logged: logged
+            logged: logged,
+            lastEntry: EntryID(term: recovery?.lastTerm ?? .zero, index: recovery?.firstLost.previous ?? .zero)
         )
-        return known.filter { $0.incarnation != identity.incarnation }
+        report.hasLostEnd = true
+        return report
     }
 
     private static func emptyLog(

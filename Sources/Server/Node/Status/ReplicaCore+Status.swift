@@ -36,6 +36,7 @@ extension ReplicaCore {
         published.fork = status.epoch.fork.rawValue
         published.lastRecoverable = context.node.lastRecoverable.rawValue
         published.lacksCarries = applier.lacksCarries
+        published.mayLackAfter = mayLackAfter?.rawValue
         published.format = context.node.membership.format
         published.term = status.term.rawValue
         published.leader = status.leader.flatMap { leader in
@@ -69,6 +70,13 @@ extension ReplicaCore {
         if let soleMemberNotice { published.memberNotices.append(soleMemberNotice) }
         published.formatNotice = formatReport.holdNotice
         return published
+    }
+
+    /// What `tandem promote` would report now. See `RaftNode.mayLackAfter`.
+    var mayLackAfter: LogIndex? {
+        var promotion = Promotion(epoch: context.node.epoch.number, id: 0, acceptsLoss: false)
+        promotion.lacksCarries = applier.lacksCarries
+        return context.node.mayLackAfter(promotion)
     }
 
     /// The committed membership, if this primary has a newer one. The other members may know only the committed one, so

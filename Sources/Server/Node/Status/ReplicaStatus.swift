@@ -90,6 +90,8 @@ package struct ReplicaStatus: Sendable {
     package var lastTerm: UInt64 = 0
     /// See `LogApplier.lacksCarries`.
     package var lacksCarries = false
+    /// See `RaftNode.mayLackAfter`. Until the replica has started, no entry is known to be committed.
+    package var mayLackAfter: UInt64? = 0
     /// See `RaftNode.lastRecoverable`.
     package var lastRecoverable: UInt64 = 0
     package var commitIndex: UInt64 = 0

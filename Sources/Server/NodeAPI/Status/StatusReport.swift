@@ -66,6 +66,8 @@ extension ClusterStatus {
         lastIndex = status.lastIndex
         lastTerm = status.lastTerm
         commitIndex = status.commitIndex
+        mayLackAfter = status.mayLackAfter
+        snapshotIncomplete = status.lacksCarries
         appliedIndex = status.appliedIndex
         catchUp = status.catchUp
         firstId = status.firstID
@@ -119,6 +121,7 @@ extension ClusterStatus.Member {
         id = member.id.rawValue
         url = member.url
         kind = member.kind.name
+        incarnation = member.incarnation.rawValue.hexadecimal
         matchIndex = member.matchIndex
         lagEntries = member.lagEntries
         lastContactMs = member.lastContactMilliseconds.map { Int64($0) }

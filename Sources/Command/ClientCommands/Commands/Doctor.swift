@@ -1,0 +1,87 @@
+import ArgumentParser
+import TandemClient
+import TandemCommandSupport
+
+/// `tandem doctor`
+struct Doctor: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Show the next step of a recovery, and what it can lose.",
+        discussion: """
+            Use this when a cluster has no primary, or a node has lost data. The command compares the nodes, and \
+            changes nothing. Run it again after each step. It suggests no step that can lose a message until every \
+            member responds, or is named in --lost or --stopped.
+
+            Exit status 0: there is nothing to recover. 75: wait, and run it again. 1: follow the step.
+            """
+    )
+
+    static let commandLineOnly: Set<String> = ["lost", "stopped"]
+
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+    @Option("A member that is gone for good, and that no client reaches; repeatable.")
+    var lost: [NodeName] = []
+
+    @Option("What a node printed when it exited, or what tandem salvage printed; repeatable.")
+    var stopped: [StoppedNode] = []
+
+    @Flag(help: "Print a JSON object with action, nodes, mayLose, commands and summary.")
+    var json = false
+
+    /// The time between two surveys, in which an election usually ends.
+    private static let pause = Duration.seconds(2)
+
+    func validate() throws {
+        let names = lost.map(\.text).withoutRepeats + stopped.map(\.name)
+        if let repeated = names.first(where: { name in names.count { $0 == name } > 1 }) {
+            throw ValidationError("Name \(repeated) only once in --lost and --stopped.")
+        }
+    }
+
+    func run() async throws {
+        let given = try cluster.urls()
+        // A data directory stores its members' URLs without the scheme that the cluster uses.
+        let isSecure = given.contains { $0.hasPrefix("https://") }
+        let found = stopped.flatMap(\.urls).map { isSecure ? $0.replacing("http://", with: "https://") : $0 }
+        let survey = ClusterSurvey(
+            urls: given + found,
+            areGuesses: cluster.url.isEmpty,
+            configuration: try cluster.credentials.configuration(timeout: cluster.timeout)
+        )
+        let timeout = cluster.givenTimeout ?? .seconds(2)
+        let first = await survey.everyReport(within: timeout)
+        let urls = survey.areGuesses ? first.filter { $0.status != nil }.map(\.url).filter(given.contains) : given
+        let call = DoctorCall(urls: urls, credentials: credentialFiles, lost: lost.map(\.text), stopped: stopped)
+        var planner = RecoveryPlanner(reports: first, earlier: first, call: call)
+        if planner.nextStep.action != .nothing {
+            try await Task.sleep(for: Self.pause)
+            planner = RecoveryPlanner(reports: await survey.everyReport(within: timeout), earlier: first, call: call)
+        }
+        try requireKnownNames(in: planner.evidence)
+        try report(planner.nextStep)
+    }
+
+    private var credentialFiles: [String] {
+        let options = cluster.credentials
+        let files = [("--token-file", options.tokenFile), ("--ca", options.ca), ("--secret", options.secret)]
+        return files.flatMap { option, path in path.map { [option, $0] } ?? [] }
+    }
+
+    private func requireKnownNames(in evidence: ClusterEvidence) throws {
+        guard let known = evidence.knownNames, let unknown = lost.first(where: { !known.contains($0.text) }) else {
+            return
+        }
+        let members = PlainText.line(evidence.members.map(\.name).inWords)
+        throw CommandFailure(status: .usage, message: "--lost \(unknown.text) is not a member. They are \(members).")
+    }
+
+    private func report(_ step: RecoveryStep) throws {
+        try StandardOutput.print(json ? try JSONLine.text(of: step) : step.text)
+        guard step.action != .nothing else { return }
+        let token = cluster.credentials.token == nil ? "" : ". Its commands need your token, with the scope admin"
+        throw CommandFailure(
+            status: step.action == .wait ? .tryAgain : .refused,
+            message: "the next step is: \(step.action.rawValue)\(token)"
+        )
+    }
+}

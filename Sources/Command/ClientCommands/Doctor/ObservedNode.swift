@@ -1,0 +1,108 @@
+import TandemAPI
+import TandemRaft
+
+/// What the doctor knows about one node, from its `/status` or from `--stopped`.
+struct ObservedNode: Sendable {
+    var name: String
+    /// The address at which the node responded, or that its line names.
+    var url: String?
+    var kind: Membership.Member.Kind?
+    var incarnation: String?
+    var cluster: String?
+    var epoch: UInt64?
+    var lastEntry: EntryID?
+    var members: [ListedNode]
+    /// Exactly one of `status` and `line` is set.
+    var status: ClusterStatus?
+    var line: StoppedNode?
+
+    init(_ status: ClusterStatus, at url: String) {
+        self.status = status
+        self.url = url
+        name = status.node.id
+        kind = Membership.Member.Kind(name: status.node.kind)
+        incarnation = status.node.incarnation
+        cluster = status.cluster.id
+        members = status.members.map { member in
+            let kind = Membership.Member.Kind(name: member.kind) ?? .voter
+            return ListedNode(name: member.id, kind: kind, url: member.url, incarnation: member.incarnation)
+        }
+        // Until 0.12.0, a node that repairs its log at startup reports zeros.
+        let hidesPosition = isDamaged && status.lastIndex == 0
+        guard cluster != nil, !hidesPosition else { return }
+        epoch = status.cluster.epoch
+        lastEntry = EntryID(term: Term(status.lastTerm ?? 0), index: LogIndex(status.lastIndex))
+    }
+
+    init(_ line: StoppedNode) {
+        self.line = line
+        name = line.name
+        url = line.url
+        kind = line.kind
+        incarnation = line.incarnation
+        cluster = line.cluster
+        epoch = line.epoch
+        lastEntry = line.lastEntry
+        members = line.members
+    }
+
+    func reports(_ problem: StatusProblemName) -> Bool {
+        status?.problems.contains { $0.name == problem.rawValue } ?? false
+    }
+
+    var runsWithData: Bool { status != nil && cluster != nil }
+    var isDamaged: Bool { line != nil || reports(.repairing) }
+    var runsUndamaged: Bool { runsWithData && !isDamaged }
+    var isPrimary: Bool { status?.state == "leader" }
+    var uptimeSeconds: UInt64 { status?.node.uptimeSeconds ?? 0 }
+    var lastIndex: UInt64 { lastEntry?.index.rawValue ?? 0 }
+    var commitIndex: UInt64 { status?.commitIndex ?? 0 }
+    var voters: [ListedNode] { members.filter { $0.kind != .learner } }
+
+    /// Whether the node has yet to show if it has data. One without data soon reports why it has no cluster.
+    var isStarting: Bool {
+        let reasons: [StatusProblemName] = [.forming, .joining, .notAMember, .differentMembers, .diskFull]
+        return status?.state == "forming" && !reasons.contains { reports($0) }
+    }
+
+    /// Whether the node has discarded its log for a snapshot, and does not have all older messages again.
+    var isInSnapshot: Bool {
+        guard let status else { return false }
+        // Until 0.12.0, only a sentence says so.
+        return status.snapshotIncomplete
+            ?? status.problems.contains { $0.detail.contains("has not finished catching up from a snapshot") }
+    }
+
+    /// Whether the node is too old to report `mayLackAfter`.
+    var isOlderVersion: Bool { status != nil && status?.snapshotIncomplete == nil }
+
+    /// Whether every commit needed this node, according to its own log.
+    var hasEveryCommit: Bool {
+        guard let status, kind == .voter, !isInSnapshot else { return false }
+        return isOlderVersion ? voters.count <= 2 : status.mayLackAfter == nil
+    }
+
+    /// The order of logs within one epoch.
+    var position: (UInt64, UInt64) { (lastEntry?.term.rawValue ?? 0, lastIndex) }
+
+    /// Whether `listed` means this directory, as far as both are known.
+    func matches(_ listed: ListedNode) -> Bool {
+        let isUnknown = incarnation == nil || listed.incarnation == nil
+        return name == listed.name && (isUnknown || incarnation == listed.incarnation)
+    }
+
+    /// Whether the two answers agree in all that a step depends on. Terms and candidacies change without any progress.
+    func isUnchanged(since earlier: ObservedNode) -> Bool {
+        name == earlier.name && incarnation == earlier.incarnation && epoch == earlier.epoch
+            && lastEntry == earlier.lastEntry && status?.leader == earlier.status?.leader
+            && isDamaged == earlier.isDamaged
+    }
+}
+
+extension Sequence where Element: Hashable {
+    /// The elements in order, each only once.
+    var withoutRepeats: [Element] {
+        var seen: Set<Element> = []
+        return filter { seen.insert($0).inserted }
+    }
+}

@@ -1,0 +1,119 @@
+import TandemAPI
+import TandemRaft
+
+// The steps that can lose acknowledged messages.
+extension RecoveryPlanner {
+    func forcedPromotion(of node: ObservedNode) -> RecoveryStep {
+        guard !node.hasEveryCommit else {
+            // Such a node skips no ids, because it believes that it lacks nothing.
+            return restore(because: "The directory of \(node.name) is old, so a promotion would assign ids again.")
+        }
+        // Before 0.11.0, nothing tells a catch-up from a snapshot from any other.
+        let mayBeInSnapshot =
+            node.isOlderVersion && node.status?.catchUp != nil && node.status?.storage.oldestIndex != 1
+        let safe = node.isInSnapshot || mayBeInSnapshot ? 0 : node.status?.mayLackAfter ?? node.commitIndex
+        let loss = RecoveryStep.Loss(after: safe)
+        var lines = warnings
+        lines.append(.text("Next: promote \(node.name), which has the most messages. \(Self.sentence(for: loss))"))
+        lines.append(.text("Save the survivors first. The promotion needs free space for a copy of the log:"))
+        lines += backups(of: evidence.sources)
+        lines.append(.command(promoteCommand(for: node) + ["--accept-loss"]))
+        return step(.promote, [node.name], lines, mayLose: loss, next: callAfterPromotion(of: node))
+    }
+
+    /// The step for a damaged node that has the most messages.
+    func stepFor(damaged node: ObservedNode) -> RecoveryStep {
+        guard let line = node.line else {
+            // The scan of a single node prints no line, because there is nothing to compare.
+            let isSingle = evidence.members.allSatisfy { $0.name == node.name }
+            return isSingle ? salvage(node) : inspect(node)
+        }
+        let helper = evidence.sources.first { other in
+            guard line.fault == .corrupt, other.runsUndamaged, let needed = line.lastCorrupt else { return false }
+            let isPrefix = other.lastEntry?.term == node.lastEntry?.term
+            return needed <= (isPrefix ? other.lastIndex : other.commitIndex)
+        }
+        guard let helper else { return salvage(node) }
+        let instruction =
+            "start \(node.name), which repairs its log from \(helper.name). If it doesn't, check its free space and "
+            + "the link between them."
+        return start([node.name], instruction)
+    }
+
+    private func salvage(_ node: ObservedNode) -> RecoveryStep {
+        let present = (evidence.answers + evidence.stopped).filter { $0.line?.fault != .lost }
+        let others = present.map(\.name).withoutRepeats.filter { $0 != node.name }.sorted()
+        let loss = RecoveryStep.Loss(after: lastSafeID(afterSalvageOf: node), unreadableEntries: true)
+        var lines = warnings
+        lines.append(.text("Check the disk of \(node.name), and restart it once, because the error may be temporary."))
+        lines.append(.text("Next: salvage \(node.name), which has the most messages. \(Self.sentence(for: loss))"))
+        let saves = backups(of: evidence.answers)
+        if !saves.isEmpty { lines += [.text("Save the other nodes, which may have some of those messages:")] + saves }
+        if !others.isEmpty {
+            // A salvage need not begin an epoch, so an old member could form a majority with a log that differs.
+            lines.append(.text("Stop \(others.inWords), move each data directory aside, and leave them stopped."))
+        }
+        lines += [
+            .text("Stop \(node.name), salvage its data directory, and start it as usual:"),
+            .command(["tandem", "salvage", "--data", "DIR", "--accept-loss", "--alone"]),
+            .command(["tandem", "serve", "--id", node.name]),
+        ]
+        var next = call.asking([node.url])
+        next.lost = []
+        next.stopped = (others + evidence.lost).withoutRepeats.map { lostLine(for: $0) }
+        return step(.salvage, [node.name] + others, lines, mayLose: loss, next: next)
+    }
+
+    /// Nil if no member can have had an acknowledged entry beyond the node's log.
+    private func lastSafeID(afterSalvageOf node: ObservedNode) -> UInt64? {
+        // The end of a running node's damaged log is not verified.
+        let complete = evidence.sources.filter { $0.runsUndamaged || $0.line?.fault == .corrupt }
+        let unknown = evidence.members.filter { member in !complete.contains { $0.name == member.name } }
+        let hasWholeEnd = node.line?.fault == .corrupt
+        let isBehindSnapshot = evidence.sources.contains { $0.position > node.position }
+        if hasWholeEnd, !isBehindSnapshot, unknown.allSatisfy({ $0.kind == .witness }) { return nil }
+        // Compaction moves old messages to the end of the log.
+        let oldestIndex = node.line?.oldestIndex ?? node.status?.storage.oldestIndex ?? 1
+        guard oldestIndex <= 1, !isBehindSnapshot else { return 0 }
+        // A majority of other voters may have replaced the node's last entries.
+        let voters = evidence.members.count { $0.kind != .learner }
+        let mayBeOverruled = unknown.count { $0.name != node.name && $0.kind != .learner } > voters / 2
+        return mayBeOverruled ? min(node.lastIndex, complete.map(\.commitIndex).max() ?? 0) : node.lastIndex
+    }
+
+    func restore(because reason: String) -> RecoveryStep {
+        var lines = warnings
+        lines.append(.text("\(reason) Look for a data directory on a detached volume, and start a node on it."))
+        let saves = backups(of: evidence.answers)
+        if !saves.isEmpty { lines += [.text("Save the running nodes, which may be newer than your files:")] + saves }
+        lines += [
+            .text("Next: otherwise restore the newest backup file. That loses everything since that file."),
+            .text("Keep all data directories, and follow \"Restore a cluster\" in \(Self.manual):"),
+            .command(["tandem", "restore", "FILE", "--id", "NAME", "--data", "DIR"]),
+        ]
+        let next = DoctorCall(urls: call.urls, credentials: call.credentials)
+        return step(.restore, [], lines, mayLose: RecoveryStep.Loss(after: 0), next: next)
+    }
+
+    /// Names the directories that may have the messages that a step loses.
+    private var warnings: [RecoveryStep.Line] {
+        evidence.stopped.filter { !evidence.isWitness($0) }.compactMap { node in
+            switch node.line?.fault {
+            case .unreadable:
+                .text(
+                    "No command can open the data directory of \(node.name), but it may have the only copy of the "
+                        + "latest messages. Keep that directory."
+                )
+            case .stale: .text("The directory of \(node.name) is an old copy. If you have the newest, start that.")
+            default: nil
+            }
+        }
+    }
+
+    private static func sentence(for loss: RecoveryStep.Loss) -> String {
+        let entries = "That loses the entries that tandem salvage lists as unreadable"
+        guard let after = loss.after else { return entries + "." }
+        let ids = "can lose acknowledged messages with " + (after == 0 ? "any id." : "ids above \(after).")
+        return loss.unreadableEntries ? "\(entries), and \(ids)" : "That \(ids)"
+    }
+}

@@ -1,0 +1,104 @@
+import TandemAPI
+import TandemRaft
+
+// The steps for a cluster without a primary that lose nothing. `RecoveryPlanner+Loss.swift` has the others.
+extension RecoveryPlanner {
+    var stepWithoutPrimary: RecoveryStep {
+        let isSteady =
+            earlier.count == evidence.answers.count
+            && evidence.answers.allSatisfy { node in earlier.contains { node.isUnchanged(since: $0) } }
+        guard isSteady else { return wait(for: [], because: "the nodes are still changing") }
+        if let step = startOfSilentMembers ?? startOfFailedMembers { return step }
+        if evidence.answers.contains(where: { $0.reports(.historyDiffers) }) {
+            return choose("The nodes have different entries under the same id.")
+        }
+        if let step = election ?? awaitedRepair ?? losslessPromotion { return step }
+        let hidden = evidence.answers.first { $0.runsWithData && $0.lastEntry == nil && !evidence.isWitness($0) }
+        if let hidden { return inspect(hidden) }
+        if let step = searchForMembers { return step }
+        precondition(evidence.silent.isEmpty, "a step that can lose messages, although \(evidence.silent) are silent")
+        guard let best = evidence.best else { return restore(because: "No node can continue the cluster.") }
+        return best.isDamaged ? stepFor(damaged: best) : forcedPromotion(of: best)
+    }
+
+    /// Their directories show no damage, so they may complete a majority.
+    private var startOfFailedMembers: RecoveryStep? {
+        let failed = evidence.stopped.filter { $0.line?.fault == .failed && evidence.isMember($0) }.map(\.name)
+        guard !failed.isEmpty else { return nil }
+        return start(failed, "start \(failed.inWords) again. If a disk fails, copy the data directory to another.")
+    }
+
+    /// Without a member list, each URL stands for a member.
+    private var searchForMembers: RecoveryStep? {
+        guard evidence.members.isEmpty else { return nil }
+        let named = Set(evidence.lost + (evidence.stopped + evidence.answers.filter(\.runsWithData)).map(\.name))
+        guard named.count < max(1, call.urls.withoutRepeats.count) else { return nil }
+        let lines: [RecoveryStep.Line] = [
+            .text("Next: start the nodes with their data directories, or correct --url. That loses nothing."),
+            .text("If a node exits, follow its message. If all are gone for good, name each of them in --lost."),
+        ]
+        return step(.start, [], lines)
+    }
+
+    /// Applies the rule of an election: a majority of the candidate's voters runs, and none of them has a longer log.
+    private var election: RecoveryStep? {
+        for candidate in evidence.sources where candidate.runsUndamaged && candidate.kind == .voter {
+            let supporters = evidence.running.filter { node in
+                node.runsUndamaged && node.epoch == candidate.epoch && node.position <= candidate.position
+                    && candidate.voters.contains { node.matches($0) }
+            }
+            guard supporters.count > candidate.voters.count / 2 else { continue }
+            return connect(supporters.map(\.name).sorted(), because: "an election should succeed")
+        }
+        return nil
+    }
+
+    /// This precedes the comparison of logs: another log can be longer only by entries that were never acknowledged.
+    private var losslessPromotion: RecoveryStep? {
+        let candidates = evidence.sources.filter { $0.runsUndamaged && $0.hasEveryCommit && !isOutdated($0) }
+        guard let node = candidates.max(by: { $0.position < $1.position }) else { return nil }
+        var lines: [RecoveryStep.Line] = [
+            .text("Next: promote \(node.name). Every write needed it, so that loses nothing:"),
+            .command(promoteCommand(for: node)),
+            .text("Don't do so if its data directory is old, because the cluster has since continued without it."),
+        ]
+        if node.isOlderVersion {
+            lines.append(.text("If it refuses because of a change of members, it names the possible loss. Then run:"))
+            lines.append(.declaration(promoteCommand(for: node) + ["--accept-loss"]))
+        }
+        return step(.promote, [node.name], lines, next: callAfterPromotion(of: node))
+    }
+
+    /// Whether another node proves that the cluster has committed entries without this one, or could have.
+    private func isOutdated(_ node: ObservedNode) -> Bool {
+        let voters = Set(node.voters.map(\.name))
+        return (evidence.running + evidence.sources).contains { other in
+            guard other.epoch == node.epoch else { return false }
+            let hasOtherVoters = !Set(other.voters.map(\.name)).isSubset(of: voters)
+            return other.commitIndex > node.lastIndex || (other.position > node.position && hasOtherVoters)
+        }
+    }
+
+    func promoteCommand(for node: ObservedNode) -> [String] {
+        ["tandem", "promote", "--url", node.url ?? ""] + call.credentials
+    }
+
+    /// The promoted node will list neither the witness, nor members that it has never heard of.
+    func callAfterPromotion(of node: ObservedNode) -> DoctorCall {
+        let witnesses = evidence.running.filter { evidence.isWitness($0) }
+        var next = call.asking([node.url] + witnesses.map(\.url))
+        let unlisted = call.lost.filter { name in !node.members.contains { $0.name == name && $0.kind != .witness } }
+        next = next.forgetting(unlisted)
+        next.stopped += unlisted.map { lostLine(for: $0) }
+        return next
+    }
+
+    func lostLine(for name: String) -> StoppedNode {
+        let listed = evidence.member(named: name)
+        let node = (evidence.answers + evidence.stopped).first { $0.name == name }
+        var line = StoppedNode(name: name, fault: .lost)
+        line.url = listed?.url ?? node?.url
+        line.kind = listed?.kind ?? node?.kind
+        return line
+    }
+}
