@@ -110,8 +110,8 @@ struct Send: AsyncParsableCommand {
     }
 
     func run() async throws {
-        // A comma is valid in a name, so this is not an error.
-        if let to, FilterOptions.isList(to) {
+        // A comma is valid in a name, so this is not an error. A bar is usual in one, as in Auth0's `auth0|17`.
+        if let to, to.contains(",") {
             StandardError.write("Warning: '\(PlainText.line(to))' is one recipient. For several, send to each in turn.")
         }
         try await cluster.withClient { client in

@@ -46,6 +46,12 @@ final class CommandTextTests: CommandTestCase {
         XCTAssertEqual(try contents(try tandem("receive", "--to", list, "--json").output), ["hello"])
     }
 
+    func testSendDoesNotWarnOfAnIdentityProvidersSubject() throws {
+        let sent = try tandem("send", "--from", "a", "--to", "auth0|\(party)", "hello")
+        XCTAssertEqual(sent.status, 0, sent.errors)
+        XCTAssertFalse(sent.errors.contains("is one recipient"), sent.errors)
+    }
+
     func testSendAcceptsTextThatBeginsWithADash() throws {
         for text in ["-hello", "-5 degrees", "--help me"] {
             let sent = try tandem("send", "--from", "a", "--to", party, text)
