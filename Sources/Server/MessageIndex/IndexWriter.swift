@@ -58,10 +58,9 @@ final class IndexWriter {
     func checkpoint() throws { try database.checkpoint() }
 
     private func insertRows(of messages: RecentMessages) throws {
-        let parties = try isEmpty ? addFirstParties(messages.names) : PartyIDs(messages.names.map(party))
-        isEmpty = false
+        let parties = try partyIDs(of: messages.names)
         for table in [IndexTable.received, .sent] { try messages.insert(into: table, of: database, parties: parties) }
-        try messages.blocks.insert(into: database, party: party)
+        try messages.blocks.insert(into: database, parties: partyIDs(of: messages.blocks.names))
         let insertion = try database.prepared("INSERT INTO lanes VALUES (?, ?)")
         for summary in messages.laneSummaries {
             try database.run(insertion, [.number(Int64(summary.last)), .bytes(summary.bytes)])
@@ -73,6 +72,13 @@ final class IndexWriter {
         let (applied, chain) = (Int64(bitPattern: position.index.rawValue), Int64(position.chain.rawValue))
         let replacement = try database.prepared("REPLACE INTO position VALUES (1, ?, ?, NULL)")
         try database.run(replacement, [.number(applied), .number(chain)])
+    }
+
+    /// Adds the names that the file lacks.
+    private func partyIDs(of names: [ExactText]) throws -> PartyIDs {
+        guard isEmpty, !names.isEmpty else { return try PartyIDs(names.map(party)) }
+        isEmpty = false
+        return try addFirstParties(names)
     }
 
     private func addFirstParties(_ names: [ExactText]) throws -> PartyIDs {

@@ -93,13 +93,6 @@ struct RecentBlocks: Sendable {
 
     /// Adds the rows to a shard.
     ///
-    /// - Parameter party: returns the database id of a list's name.
-    func insert(into database: SQLiteConnection, party: (ExactText) throws -> Int64) throws {
-        try insert(into: database, parties: PartyIDs(names.map(party)))
-    }
-
-    /// Adds the rows to a shard.
-    ///
     /// - Parameter parties: the database ids of `names`.
     func insert(into database: SQLiteConnection, parties: PartyIDs) throws {
         guard !lists.isEmpty else { return }
