@@ -21,6 +21,37 @@ final class CompactingPageTests: XCTestCase {
 
     override func tearDownWithError() throws { try cluster?.tearDown() }
 
+    private func send(_ drafts: [Draft]) throws {
+        let replica = try XCTUnwrap(cluster.primary().running?.replica)
+        for start in stride(from: 0, to: drafts.count, by: 20) {
+            let payloads = Command.unstampedPayloads(of: Array(drafts[start...].prefix(20)))
+            let outcome = try cluster.wait { replica.propose(payloads, copies: 1, hold: .seconds(5), completion: $0) }
+            guard case .committed = outcome else { return XCTFail("\(outcome)") }
+        }
+    }
+
+    /// While the index works through blocks, a queue's jobs pile up in the unindexed part of the log.
+    func testFirstPagePassesUnindexedJobsThatFitItsBudget() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let replica = try XCTUnwrap(cluster.primary().running?.replica)
+        try XCTUnwrap(replica.reader.indexer).stop()
+        let job = Draft(sender: "sender", recipient: "jobs", content: String(repeating: "x", count: 40_000))
+        let jobs = [Draft](repeating: job, count: ScanBudget.bytesMax * 3 / 4 / 40_000)
+        try send([Draft(sender: "sender", recipient: "user", content: "hello")] + jobs)
+        try cluster.eventually("the jobs are applied") { replica.status.messageCount > jobs.count ? true : nil }
+
+        let last = replica.status.appliedIndex
+        let query = MessageQuery(
+            MessageFilter(recipient: "user"),
+            after: 0,
+            through: last,
+            order: .descending,
+            limit: 10
+        )
+        XCTAssertEqual(try replica.reader.page(query).messages.map(\.content), ["hello"])
+    }
+
     func testFirstPagesStayFullWhileCompactionOutrunsTheIndex() throws {
         cluster = try LocalCluster(1)
         try cluster.startAll()
@@ -30,11 +61,7 @@ final class CompactingPageTests: XCTestCase {
             let recipient = number % 3 > 0 ? "noise" : Self.users[number % Self.users.count]
             return Draft(sender: "sender", recipient: recipient, content: String(repeating: "x", count: 4096))
         }
-        for start in stride(from: 0, to: drafts.count, by: 20) {
-            let payloads = Command.unstampedPayloads(of: Array(drafts[start..<start + 20]))
-            let outcome = try cluster.wait { replica.propose(payloads, copies: 1, hold: .seconds(5), completion: $0) }
-            guard case .committed = outcome else { return XCTFail("\(outcome)") }
-        }
+        try send(drafts)
         let indexer = try XCTUnwrap(replica.reader.indexer)
         try cluster.eventually("the index is complete") { () -> Bool? in
             let status = replica.status

@@ -194,6 +194,11 @@ extension MessageReader {
                 }
                 first = block.index + 1
             }
+            // A read that exceeds the byte limit lacks the newest entries, so it would spend the budget in vain.
+            if first < last, log.bytes(of: LogIndex(first)...LogIndex(last)) > Self.scanStepBytes {
+                step = (last - first + 1) / 2
+                continue
+            }
             let entries = try log.entries(
                 from: LogIndex(first),
                 through: LogIndex(last),
@@ -201,7 +206,7 @@ extension MessageReader {
             )
             budget.spend(on: entries)
             guard entries.last?.index.rawValue == last else {
-                // Halve the step, because these messages exceeded the byte limit.
+                // The size was only an estimate, and these messages exceeded the byte limit after all.
                 step = max(step / 2, 1)
                 continue
             }
