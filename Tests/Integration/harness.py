@@ -41,11 +41,11 @@ def write_task_example(sandbox):
     sandbox.write("app.py", f"import tasks\ntasks.emails.create()\n{application}")
 
 
-def wait_until(description, condition, timeout=TIMEOUT):
+def wait_until(description, condition, timeout=TIMEOUT, pause=0.05):
     deadline = time.monotonic() + timeout
     while not (result := condition()):
         assert time.monotonic() < deadline, f"timed out waiting for {description}"
-        time.sleep(0.05)
+        time.sleep(pause)
     return result
 
 
