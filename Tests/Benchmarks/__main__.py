@@ -16,6 +16,7 @@ import conversations
 import data
 import gateway
 import history
+import in_use
 import routing
 import sqs
 import workers
@@ -44,6 +45,12 @@ GROWTH_HELP = """rows:
                    It runs only if it is the one row named, and needs about 8 GB of disk by default
 
 A minute is extrapolated from --seconds. The log stays in the page cache if it fits, also across reboot.
+"""
+IN_USE_HELP = """rows:
+  large       a page with 1 GB and with 5 GB of history. It needs about 6 GB of disk
+  busy        a page on an idle node, and while another user gets 2,000 messages of 2 kB per second
+  compacting  the share of short first pages while 600 MB of jobs pass through a queue that removes them
+  restored    a start that rebuilds the index of a million messages, and the first start after their restore
 """
 
 
@@ -90,6 +97,14 @@ def main():
     growth.add_argument("--messages", type=int, default=1_000_000, help="N for history, in messages (1000000)")
     growth.add_argument("--rounds", type=int, default=3, help="history's figures are medians of so many rounds (3)")
     growth.add_argument("--baseline", type=pathlib.Path, help="also measure history with this tandem program")
+    used = kinds.add_parser(
+        "in-use",
+        help="pages with a long history, during writes and during compaction, and the start after a restore",
+        epilog=IN_USE_HELP,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    used.add_argument("row", nargs="*", help=f"{', '.join(in_use.ROWS)} (all)")
+    used.add_argument("--rounds", type=int, default=3, help="CPU times are medians of this many rounds (3)")
     security = kinds.add_parser("security", help="throughput and failover with and without TLS and tokens")
     security.add_argument("--rounds", type=int, default=5, help="rounds, each with three failovers per mode (5)")
     reads = kinds.add_parser("reads", help="throughput of reads by id, by recipient and by page")
@@ -112,7 +127,7 @@ def main():
     python = kinds.add_parser("workers", help="empty jobs per second for a Python worker, beside RQ and Celery")
     python.add_argument("row", nargs="*", help='rows that match one of these patterns, such as "RQ" or "mixed" (all)')
     python.add_argument("--rounds", type=int, default=3, help="the figures are medians of this many rounds (3)")
-    for kind in (python, peers, scaling, growth, reads, groups, security, compatible, nats):
+    for kind in (python, peers, scaling, growth, used, reads, groups, security, compatible, nats):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
     if (getattr(options, "stored", None) or data.READER_MESSAGES) < data.READER_MESSAGES:
@@ -149,6 +164,8 @@ def main():
             lines = read_throughput(options.seconds, options.rounds)
         elif options.kind == "cost":
             lines = counts(Programs(folder), options.row, options.top)
+        elif options.kind == "in-use":
+            lines = in_use.InUse(options.seconds, options.rounds).table(options.row)
         elif is_history:
             lines = history.table(options.messages, options.rounds, options.seconds, options.baseline)
         elif options.kind == "growth":

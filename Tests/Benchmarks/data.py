@@ -61,13 +61,13 @@ def in_parallel(url: str, count: int, work: Callable[[Client, int], object], thr
         list(pool.map(run, range(threads)))
 
 
-def store(url: str, count: int, fields: Callable[[int], str]) -> tuple[int, int]:
+def store(url: str, count: int, fields: Callable[[int], str], content: str = CONTENT) -> tuple[int, int]:
     """Stores messages, and returns the first and last ID. `fields` gives a message's members, except its content."""
     ends = []
     with Client(url) as client:
         for first in range(0, count, BATCH):
             numbers = range(first, min(first + BATCH, count))
-            batch = ",".join(f'{{{fields(number)},"content":"{CONTENT}"}}' for number in numbers)
+            batch = ",".join(f'{{{fields(number)},"content":"{content}"}}' for number in numbers)
             stored = client.call("POST", "/messages", f"[{batch}]")
             ends += [stored[0]["id"], stored[-1]["id"]]
     return ends[0], ends[-1]
