@@ -62,7 +62,7 @@ package final class ReplicaContext {
             "this data directory is a stale copy, or the node is also running elsewhere: \(peer) recorded boot "
             + "\(start.count) from a different directory, and this is boot \(boots.count). Votes and acknowledged "
             + "writes may be missing, so the node can't use it safely. Restore the newest directory. If that is lost, "
-            + "start the node with an empty directory and --join URL --rejoin."
+            + "run tandem doctor."
         observer?.foundOutdated()
         do throws(StorageError) {
             // Persist this for all later boots. Blocking on the disk is fine, because the node is about to exit.

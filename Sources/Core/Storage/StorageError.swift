@@ -64,9 +64,22 @@ package struct StorageError: Error, Hashable, Sendable {
     static let outdated = StorageError(
         .foreign,
         "This data directory can't be used: other members reported that it is a stale copy, or that its node is "
-            + "running elsewhere. Restore the newest directory. If that is lost, start the node with an empty "
-            + "directory and --join URL --rejoin."
+            + "running elsewhere. Restore the newest directory. If that is lost, run tandem doctor."
     )
+
+    /// The remedy for a file that a node can't start without. Only a comparison with the other members shows whether
+    /// the directory has messages that they lack.
+    static let remedyForLostFile =
+        "keep this directory, which may have the only copy of some messages, and run tandem doctor. If this is the "
+        + "only node, use tandem restore."
+
+    /// For the failed read of a file that a node can't start without, adds the remedy in case a restart does not help.
+    var withRemedyForLostFile: StorageError {
+        guard isLostData else { return self }
+        var error = self
+        error.message += " If the error persists, " + Self.remedyForLostFile
+        return error
+    }
 
     static func newer(_ file: String) -> StorageError {
         StorageError(
@@ -79,9 +92,8 @@ package struct StorageError: Error, Hashable, Sendable {
     static func damaged(_ file: String, at offset: Int, _ what: String) -> StorageError {
         StorageError(
             .damaged(Corruption(file: file, offset: offset)),
-            "\(file) is corrupt at byte \(offset): \(what). The file was not modified. Keep a copy, then rejoin this "
-                + "node with an empty data directory and --join URL --rejoin. If it is the only node, use tandem "
-                + "restore."
+            "\(file) is corrupt at byte \(offset): \(what). The file was not modified. To recover, "
+                + remedyForLostFile
         )
     }
 

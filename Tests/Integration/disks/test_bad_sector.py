@@ -1,8 +1,11 @@
 """One sector of a drive goes bad. That costs a single node the messages of one block, and a cluster nothing."""
 
+import json
 import os
 import re
+import shlex
 import shutil
+import subprocess
 
 import pytest
 import requests
@@ -113,6 +116,14 @@ def refusal(node, *command):
     return errors
 
 
+def next_step(node, errors):
+    """Runs the doctor's command that a node printed when it exited."""
+    [command] = re.findall(r"(?m)^  tandem (doctor .*)$", errors)
+    process = node.sandbox.start(node.program, *shlex.split(command), "--json", stdout=subprocess.PIPE)
+    step = json.loads(process.communicate(timeout=TIMEOUT)[0])
+    return step["action"], step["nodes"]
+
+
 @pytest.mark.parametrize("place", ["behind the end", "in the next segment"])
 def test_a_bad_sector_in_unused_space_needs_no_operator(sandbox, drive, place):
     node = start_node(sandbox, drive.path, SCRUB)
@@ -212,7 +223,8 @@ def test_one_of_three_nodes_loses_nothing(sandbox, drive, report):
         assert 0 < reads[-1] < FAILED_READS_MAX, position
 
     start_others_and_spoil(end)
-    assert "If tandem status on another node shows a primary, replace this node" in refusal(damaged)
+    errors = refusal(damaged)
+    wait_until("the advice to replace it", lambda: next_step(damaged, errors) == ("replace", ["a"]))
     rejoin(damaged, find_primary(others))
     wait_until("all copies", lambda: own_contents(damaged) == MESSAGES)
     report(f"{len(reads) + 1} positions on one of three nodes: no lost message, and at most {max(reads)} failed reads")
@@ -261,19 +273,15 @@ def test_the_advice_keeps_the_messages_of_a_degraded_pair(sandbox, drive, report
     kill(backup.process)
     wait_until("a degraded pair", lambda: "degraded" in problems(primary))
     send(primary, MESSAGES[100:1100])
-    term = primary.status()["lastTerm"]
     kill(primary.process)
     drive.spoil(*end_of_log(data))
     drive.drop_caches()
 
     advice = refusal(primary)
-    last_readable = tuple(map(int, re.findall(r"lastTerm (\d+) and lastIndex (\d+)", advice)[0]))
+    assert next_step(primary, advice) == ("start", ["b"])
     backup.launch()
     wait_for_http(f"{backup.url}/livez")
-    wait_until("no primary", lambda: sandbox.attempt(backup.program, "status", "--url", backup.url)[0] == 75)
-    assert last_readable[0] == term
-    assert (backup.status()["lastTerm"], backup.status()["lastIndex"]) < last_readable
-    assert "stop the others, run tandem salvage --accept-loss --alone, and start this node" in advice
+    wait_until("the advice to salvage it", lambda: next_step(primary, advice) == ("salvage", ["a", "b", "w"]))
     stop(backup)
     stop(witness)
     sandbox.run(primary.program, "salvage", "--data", data, "--accept-loss", "--alone")
@@ -297,4 +305,4 @@ def test_an_unreadable_identity_names_the_remedies(sandbox, drive):
     drive.spoil(drive.path / "data/identity", 0)
     drive.drop_caches()
     for errors in (refusal(node), refusal(node, "salvage", "--data", drive.path / "data", "--accept-loss")):
-        assert "identity" in errors and "--rejoin" in errors and "tandem restore" in errors, errors
+        assert "identity" in errors and "keep this directory" in errors and "tandem restore" in errors, errors

@@ -122,8 +122,9 @@ def test_a_backup_with_a_bad_last_block_is_replaced(sandbox):
     break_last_block(sandbox, disk / name)
 
     behind.launch()
-    assert "--rejoin" in expect_refusal(sandbox, damaged.program, "serve", *damaged.flags)
-    assert "--alone" in expect_refusal(sandbox, damaged.program, "salvage", "--data", disk / name, "--accept-loss")
+    assert "fault=truncated" in expect_refusal(sandbox, damaged.program, "serve", *damaged.flags)
+    errors = expect_refusal(sandbox, damaged.program, "salvage", "--data", disk / name, "--accept-loss")
+    assert "fault=truncated" in errors
     primary.restart()
     damaged.flags = ["--listen", damaged.address, "--id", name, "--data=empty", "--join", primary.url, "--rejoin"]
     damaged.restart()

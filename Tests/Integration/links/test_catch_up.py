@@ -47,5 +47,7 @@ def test_a_node_that_loses_its_primary_says_that_its_copy_is_incomplete(sandbox)
     wait_until("the first batch", lambda: joining.status()["lastIndex"] > 250)
 
     kill(primary.process)
-    wait_until("the warning", lambda: "This node lacks at least" in str(joining.status()["problems"]))
-    assert joining.status()["catchUp"]["stage"] == "copying"
+    wait_until("the advice", lambda: "run tandem doctor" in str(joining.status()["problems"]))
+    status = joining.status()
+    assert status["catchUp"]["stage"] == "copying"
+    assert status["mayLackAfter"] <= status["lastIndex"] < status["catchUp"]["totalEntries"]

@@ -78,20 +78,23 @@ def test_message_in_the_body_of_a_get_is_reported_once(sandbox: Sandbox, capfd: 
     assert "secret alert" not in log
 
 
-def test_stale_backup_names_the_node_to_start(sandbox: Sandbox) -> None:
+def test_the_doctor_names_the_node_that_a_stale_backup_needs(sandbox: Sandbox) -> None:
     primary, backup, witness = start_pair(sandbox)
-    stale, current = (node.status()["node"]["id"] for node in (backup, primary))
+    current = primary.status()["node"]["id"]
     kill(backup.process)
     wait_until("a degraded pair", lambda: primary.status()["degraded"])
     primary.send("latest")
     kill(primary.process)
     backup.launch()
     wait_for_http(f"{backup.url}/livez")
-    expected = f"{stale} lacks the latest messages: start {current}"
-    wait_until("the advice", lambda: expected in advice(backup) and expected in advice(witness))
-    assert "addresses" not in advice(backup)
-    kill(witness.process)
-    wait_until("the loss of the majority", lambda: "requires 2 of 3 voters" in advice(backup))
+    wait_until("the advice", lambda: all("run tandem doctor" in advice(node) for node in (backup, witness)))
+    assert "run tandem doctor" in sandbox.attempt(backup.program, "status", "--url", backup.url)[1]
+
+    def diagnosis() -> str:
+        doctor = sandbox.start(backup.program, "doctor", "--url", backup.url, stdout=PIPE)
+        return str(doctor.communicate(timeout=TIMEOUT)[0])
+
+    wait_until("the step", lambda: f"Next: start {current} " in diagnosis())
     primary.restart()
     assert backup.contents("bob") == ["latest"]
 

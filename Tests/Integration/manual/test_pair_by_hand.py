@@ -143,7 +143,7 @@ def test_survivor_names_the_lost_node_and_is_promoted_without_loss(sandbox: Sand
         assert response.status_code == 503
         assert f"can't reach node {name}," in response.json()["detail"]
     assert f"loses no acknowledged message, unless {name} was promoted earlier" in advice
-    assert "can lose messages" not in advice
+    assert "tandem doctor" not in advice
 
     [command] = re.findall(r"run tandem (promote --url \S+)\. ", advice)
     # A node refuses the promotion for a few election timeouts.

@@ -75,13 +75,11 @@ final class CatchUpProgressTests: XCTestCase {
 
     func testOnlyAnIncompleteNodeWarnsAgainstItsPromotion() {
         status.problems = [.init(name: .noPrimary, detail: "")]
-        status.catchUpGoal = 900
-        status.lastIndex = 900
         status.warnAgainstPromotionIfIncomplete()
         XCTAssertEqual(status.problems[0].detail, "")
-        status.lastIndex = 250
+        status.lacksCarries = true
         status.warnAgainstPromotionIfIncomplete()
-        XCTAssertTrue(status.problems[0].detail.hasPrefix(" This node lacks at least 650 committed entries"))
+        XCTAssertTrue(status.problems[0].detail.hasPrefix(" This node has not finished catching up from a snapshot"))
     }
 
     private func goal(at second: Int, primaryCommit: UInt64, isReady: Bool) -> UInt64? {

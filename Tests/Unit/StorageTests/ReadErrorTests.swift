@@ -91,11 +91,11 @@ final class ReadErrorTests: ReadErrorTestCase {
         XCTAssertLessThan(faulty.reads, sound.reads + 100)
     }
 
-    func testUnreadableEssentialFileAdvisesAReplacement() throws {
+    func testUnreadableEssentialFileAdvisesToKeepTheDirectory() throws {
         let (disk, _) = try makeLog(.trimmed)
         for paths in [["identity"], ["vote"], ["base", "base.copy"]] {
             let faulty = spoiled(disk, paths.map { Sector(path: $0, bytes: 0..<8192) })
-            try assertRefuses(faulty, advising: "--rejoin. If it is the only node, use tandem restore.")
+            try assertRefuses(faulty, advising: "run tandem doctor. If this is the only node, use tandem restore.")
         }
     }
 

@@ -80,9 +80,10 @@ struct RecoveryPlanner {
         return start(silent, "start \(silent.inWords) with \(volumes).")
     }
 
-    /// The commands that save the messages of these nodes. A witness has none, and a damaged log can't be saved.
+    /// The commands that save the messages of these nodes. A witness has none, a damaged log can't be saved, and a
+    /// removed node accepts no token.
     func backups(of nodes: [ObservedNode]) -> [RecoveryStep.Line] {
-        nodes.filter { $0.runsUndamaged && !evidence.isWitness($0) }.compactMap { node in
+        nodes.filter { $0.runsUndamaged && !evidence.isWitness($0) && !$0.reports(.notAMember) }.compactMap { node in
             guard let url = node.url else { return nil }
             // A new name for each state of each directory, so that no file replaces another.
             let name = "tandem-\(node.name)-\(node.incarnation?.prefix(8) ?? "")-\(node.lastIndex).backup"

@@ -65,12 +65,9 @@ struct Salvage: ParsableCommand {
         let description = Self.description(of: loss, carriedIDs: try directory.carriedIDs(in: loss))
         guard alone || loss.others.isEmpty else {
             let others = loss.others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
-            let remedy =
-                loss.end.map { RecoveryAdvice.forMember(missing: $0, after: directory.log.summary.last.term) }
-                ?? "Start this node while they are running, and it repairs its log from them. If they are permanently "
-                + "lost, add --alone."
             let message =
-                "\(description)\nNothing was changed, because the log lists other members: \(others). " + remedy
+                "\(description)\nNothing was changed, because the log lists other members: \(others). They may have "
+                + "the lost entries, so add --alone only if tandem doctor says so."
             throw CommandFailure(status: .refused, message: message.referringToDoctor(about: try directory.report()))
         }
         guard acceptLoss else {

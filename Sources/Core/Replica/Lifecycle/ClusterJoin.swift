@@ -124,7 +124,7 @@ final class ClusterJoin {
                 case .member: requestAdmission()
                 case .unreachable(let reason): retry(.joinTargetUnreachable(url: target, reason: reason))
                 case .unavailable(let reason), .refused(let reason):
-                    let remedy = "If the cluster has lost quorum, promote a surviving node first."
+                    let remedy = "If the cluster has lost quorum, run tandem doctor."
                     retry(because: "Can't remove the existing member with this node's name: \(reason) \(remedy)")
                 }
             }

@@ -55,7 +55,7 @@ extension DataDirectory {
                 .damaged(Corruption(file: "log", offset: 0)),
                 "The end of the log is lost: entries from \(index) onward are missing, and this node may have "
                     + "acknowledged them. If this is the only node, you can recover the remaining entries: see tandem "
-                    + "help salvage. " + RecoveryAdvice.forMember(missing: index, after: log.summary.last.term)
+                    + "help salvage."
             )
         }
     }

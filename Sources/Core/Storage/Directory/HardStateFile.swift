@@ -108,7 +108,7 @@ struct HardStateFile: Sendable {
             if record.sequence > (newest?.0.sequence ?? 0) { newest = (record, offset) }
         }
         guard let (record, offset) = newest else {
-            throw readError?.advisingReplacement ?? .damaged(path, at: 0, "neither copy of the vote can be read")
+            throw readError?.withRemedyForLostFile ?? .damaged(path, at: 0, "neither copy of the vote can be read")
         }
         // Sync the newer slot before the older one is overwritten. After a failed sync in the previous process, it may
         // exist only in the page cache, marked clean.

@@ -15,15 +15,13 @@ package enum LossConsent: Sendable {
     ///   - directory: what can be read.
     func require(despite readError: String, in directory: DirectoryReport) throws(StorageError) {
         let others = directory.members.filter { $0.incarnation != directory.identity?.incarnation }
-        let last = directory.lastEntry ?? .zero
-        let advice = RecoveryAdvice.forMember(missing: last.index.next, after: last.term)
         let isGiven = self == .accepted || (self == .acceptedIfAlone && others.isEmpty)
         guard !isGiven else { return }
         let names = others.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
         let remedy =
             others.isEmpty
             ? "replace the node with tandem restore, or give up the unreadable data with tandem salvage --accept-loss."
-            : "check the other members (\(names)). " + advice
+            : "keep this directory, which may have messages that the other members (\(names)) lack."
         var error = StorageError(
             .ioError,
             "\(readError) Nothing was changed. Check the disk, and start the node again. If the error persists, "

@@ -59,8 +59,8 @@ struct SnapshotFile: MirroredFileContent {
         guard membershipCount <= headroom, stateCount == headroom - membershipCount else {
             throw StorageError(
                 .unsupported,
-                "\(path) is intact, but no released version of tandem uses its format. Keep a copy, then rejoin this "
-                    + "node with an empty data directory."
+                "\(path) is intact, but no released version of tandem uses its format. To recover, "
+                    + StorageError.remedyForLostFile
             )
         }
         let membershipEnd = fixedBytes + Int(membershipCount)

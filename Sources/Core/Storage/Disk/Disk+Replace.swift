@@ -29,7 +29,7 @@ extension Disk {
         do throws(StorageError) {
             return try file.read(at: 0, count: size)
         } catch {
-            throw error.advisingReplacement
+            throw error.withRemedyForLostFile
         }
     }
 

@@ -35,17 +35,11 @@ struct CatchUpDetector {
 extension ReplicaStatus {
     package static let missingCarriesWarning: String =
         "This node has not finished catching up from a snapshot, so it may lack acknowledged messages with any id. "
-        + "Prefer another survivor or a backup file, even an older one."
+        + "A backup file may have them, even an older one."
 
-    /// Qualifies the advice of `no-primary` to promote a node, if this node's catch-up was interrupted.
+    /// Adds to `no-primary` that this node's catch-up from a snapshot was interrupted.
     mutating func warnAgainstPromotionIfIncomplete() {
-        guard kind != .witness, let position = problems.firstIndex(where: { $0.name == .noPrimary }) else { return }
-        if lacksCarries {
-            problems[position].detail += " " + Self.missingCarriesWarning
-        } else if let goal = catchUpGoal, lastIndex < goal {
-            problems[position].detail +=
-                " This node lacks at least \(goal - lastIndex) committed entries, so promote it only if no other "
-                + "survivor is more up to date."
-        }
+        guard lacksCarries, let position = problems.firstIndex(where: { $0.name == .noPrimary }) else { return }
+        problems[position].detail += " " + Self.missingCarriesWarning
     }
 }

@@ -5,10 +5,8 @@ import TandemStorage
 extension LogHealth {
     private static let advice =
         "Check the disk and restart this node, which recovers the entries after a temporary read error. If they are "
-        + "still corrupt, start a member that has them, and repair continues automatically. If no member has them and "
-        + "the cluster has a primary, move this node's data directory aside and start it with an empty one and --join "
-        + "URL --rejoin. Otherwise, restore the corrupt files from a backup. If this is the only node, you can "
-        + "discard the entries: stop it and see tandem help salvage."
+        + "still corrupt, start a member that has them, and repair continues automatically. Otherwise, run tandem "
+        + "doctor. If this is the only node, you can discard the entries: stop it and see tandem help salvage."
 
     /// The problem to report to operators; nil if the log is intact.
     var problem: ReplicaStatus.Problem? {

@@ -14,13 +14,10 @@ extension ReplicaCore {
         case .majority:
             return seen + "\(here) has stopped serving because its log differs from the majority's. " + takeBack(here)
         case .nobody:
-            return seen + "Neither log has a majority, so both nodes have stopped serving. To keep \(peer)'s "
-                + "messages, stop \(here), restart \(peer), and run tandem promote on it if it finds no primary. "
-                + takeBack(here) + " To keep \(here)'s messages instead, swap the nodes in these steps."
+            return seen + "Neither log has a majority, so both nodes have stopped serving. Run tandem doctor."
         case .open:
             return seen + "Neither node serves until enough voters are reachable to decide: start the missing voters. "
-                + "If they can't decide, stop the node whose messages you want to discard and restart the others. "
-                + "Then move its data directory aside and start it with --join URL --rejoin."
+                + "If they can't decide, run tandem doctor."
         }
     }
 

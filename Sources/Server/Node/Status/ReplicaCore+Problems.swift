@@ -142,43 +142,21 @@ extension ReplicaCore {
     private var separateClusters: String {
         let nodes = strangers.map { "\($0.id) at \($0.url)" }.joined(separator: ", ")
         return "These listed members belong to other clusters, which have their own primaries and messages: \(nodes). "
-            + "A backup must be restored on only one machine. Keep one node. Stop each of the others, move its data "
-            + "directory aside, and start it with --join and the URL of that node instead of the member list. Export "
-            + "the messages that were sent to the others first, or they are lost."
+            + "A backup must be restored on only one machine. Run tandem doctor with the --url of each node."
     }
 
     private var noPrimary: String {
         let voters = context.node.membership.voters
         let silent = voters.compactMap { voter in whyUnreachable(voter.id).map { "\(voter.id) at \($0)" } }
         let reasons = silent.isEmpty ? "" : " No response from " + silent.joined(separator: "; ") + "."
-        let advice = staleBackupAdvice ?? pairAdvice ?? quorumAdvice
-        let detail = "No primary is known, so writes wait.\(reasons) \(advice)"
-        guard context.isWitness else { return detail }
-        return detail + " If a node has since been promoted, this witness is no longer a member: stop it, move its "
-            + "data directory aside, and start it with --join and --witness."
-    }
-
-    /// The advice for a pair that has a majority without one data node. A rejected vote gives no reason, so this node
-    /// can't tell a stale backup from an election in progress.
-    private var staleBackupAdvice: String? {
-        let voters = context.node.membership.voters
-        let responding = voters.filter { whyUnreachable($0.id) == nil }
-        guard responding.contains(where: { $0.kind == .witness }),
-            let backup = responding.first(where: { $0.kind == .voter })?.id,
-            let missing = voters.first(where: { whyUnreachable($0.id) != nil })?.id
-        else { return nil }
-        return "Unless it is elected within seconds, \(backup) lacks the latest messages: start \(missing), or make it "
-            + "reachable. If \(missing) is permanently lost, run tandem promote on \(backup), which loses them."
+        return "No primary is known, so writes wait.\(reasons) \(pairAdvice ?? quorumAdvice)"
     }
 
     /// The advice for a voter of a pair without a witness, which has every acknowledged message.
     private var pairAdvice: String? {
         let (own, voters) = (context.identity.id, context.node.membership.voters)
         let isPair = voters.count == 2 && voters.allSatisfy { $0.kind == .voter }
-        // Ask the rule that `tandem promote` applies, so that the advice never promises more than the command.
-        var promotion = Promotion(epoch: context.node.epoch.number, id: 0, acceptsLoss: false)
-        promotion.lacksCarries = applier.lacksCarries
-        let isLossless = context.node.mayLackAfter(promotion) == nil
+        let isLossless = mayLackAfter == nil
         guard isPair, isLossless, let other = voters.first(where: { $0.id != own })?.id else { return nil }
         return "Start \(other), or make it reachable. An election requires both voters. If their addresses changed, "
             + "restart this node with --voter ID=URL for each. If \(other) is permanently lost, run tandem promote "
@@ -189,16 +167,12 @@ extension ReplicaCore {
         let membership = context.node.membership
         return "Start the stopped nodes, or make them reachable. An election requires \(membership.quorum) of "
             + "\(membership.voters.count) voters, including one with the latest messages. If their addresses changed, "
-            + "restart this node with --voter ID=URL for each. Only if quorum is permanently lost, run tandem promote "
-            + "on one voter or learner, which can lose messages."
+            + "restart this node with --voter ID=URL for each. If no primary is elected, run tandem doctor."
     }
 
     private func promotedApart(_ divergence: Divergence, _ status: RaftStatus) -> String {
         let (other, here) = (divergence.peer, context.identity.id)
-        let choice =
-            " To keep \(other)'s messages, stop \(here), move its data directory aside, restart \(other), remove "
-            + "\(here) from that cluster, and join it again. To keep \(here)'s messages instead, swap the nodes in "
-            + "these steps. Stale reads may omit a node's last messages, so save it first with tandem backup --stale."
+        let choice = " Keep both data directories. To compare the sides, run tandem doctor."
         if let last = divergence.holding {
             guard last > divergence.epoch.fork else {
                 return "\(other) was promoted and may lack acknowledged messages that this node has, with any id up "

@@ -52,8 +52,7 @@ extension Problem {
         case .notEligible:
             self.init(
                 .notPromotable,
-                "This node is a witness, has not finished joining, or has a corrupt log. Promote another voter or "
-                    + "learner."
+                "This node is a witness, has not finished joining, or has a corrupt log. Run tandem doctor."
             )
         case .inProgress:
             self.init(.promotionTooSoon, "This node is already being promoted. See /status.")

@@ -24,7 +24,7 @@ final class HealthTests: ChaosTestCase {
         try await expect("unavailable", "no primary is known", in: cluster, on: ["a"])
         let status = try await cluster.client().status(of: cluster.url(of: "a"))
         let advice = try XCTUnwrap(status.problems.first { $0.name == "no-primary" }).detail
-        XCTAssertTrue(advice.contains(/Start the stopped nodes.*--voter.*tandem promote/), advice)
+        XCTAssertTrue(advice.contains(/Start the stopped nodes.*--voter.*tandem doctor/), advice)
         try await cluster.restart("b")
         try await cluster.restart("c")
         try await expect("ok", "4 of 4 copies are current", in: cluster)

@@ -59,7 +59,7 @@ final class OperatorErrorTests: ChaosTestCase {
         }
         let end = try serve("a", of: cluster, data: data, "--id", "a")
         XCTAssertEqual(end.status, 1, end.errors)
-        XCTAssertTrue(end.errors.contains("--rejoin"), end.errors)
+        XCTAssertTrue(end.errors.contains(/tandem doctor .* --stopped 'id=a,.*fault=truncated'/), end.errors)
     }
 
     /// Otherwise it would permanently form its own cluster.

@@ -63,7 +63,7 @@ struct FoundSegment {
             throw StorageError(
                 .foreign,
                 "\(path) belongs to another node or cluster (cluster \(own.cluster)). Restore this node's own file, "
-                    + "or rejoin with an empty data directory."
+                    + "or run tandem doctor."
             )
         }
         let header =

@@ -44,8 +44,7 @@ extension ProblemType {
             + "continues to serve other requests, and a primary transfers leadership if it can.",
         remedy: "Nothing was stored. Retry, on another node if possible. Operators: repair takes seconds if a peer "
             + "with intact copies is reachable. Otherwise, check the disk and restart the node, which recovers the "
-            + "entries after a temporary read error. If they are still corrupt, `problems` in `GET /status` lists them "
-            + "and how to recover, usually with an empty data directory and `--join URL --rejoin`."
+            + "entries after a temporary read error. If they are still corrupt, run `tandem doctor`."
     )
 
     static let indexing = ProblemType(

@@ -24,7 +24,7 @@ extension ProblemType {
         "This node can't be promoted",
         means: "Only a voter or a learner can be promoted. This node is a witness, was removed, has lost its "
             + "persistent state, or lacks the disk space to copy its log.",
-        remedy: "Nothing changed. Follow `detail`, or promote another node from `members` in `/status`."
+        remedy: "Nothing changed. Follow `detail`, or run `tandem doctor`."
     )
 
     package static let lossNotAccepted = ProblemType(
@@ -33,9 +33,8 @@ extension ProblemType {
         "Promotion may lose messages",
         means: "The cluster may have acknowledged messages that this node never received. `detail` gives the id up to "
             + "which its log is complete. Promotion discards the missing messages, and skips their ids.",
-        remedy: "Nothing changed. Restore a lost node if possible. Otherwise choose the survivor with the highest "
-            + "`lastTerm` in `/status`, breaking ties by `lastIndex`, and repeat the request there with "
-            + "`\"acceptLoss\":true` (`tandem promote --accept-loss`)."
+        remedy: "Nothing changed. Run `tandem doctor`, which compares the survivors. To promote this node anyway, "
+            + "repeat the request with `\"acceptLoss\":true` (`tandem promote --accept-loss`)."
     )
 
     package static let promotedApart = ProblemType(
@@ -45,9 +44,7 @@ extension ProblemType {
         means: "A promoted node contacted a node that had continued independently: both were promoted, or the other "
             + "node may have acknowledged messages that the promoted node lacks. The logs can't be merged, so nodes "
             + "that detect the conflict serve only stale reads.",
-        remedy: "Compare the nodes' messages with `?consistency=stale` and choose a node to keep. Stop the other node, "
-            + "move its data directory aside, and restart the node you keep. Then remove the other node (`tandem "
-            + "member remove`) and start it with an empty directory and `--join`."
+        remedy: "Keep both data directories. Run `tandem doctor`, which shows each side and how to save it."
     )
 
     package static let promotionTooSoon = ProblemType(

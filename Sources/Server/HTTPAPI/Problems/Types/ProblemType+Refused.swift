@@ -87,7 +87,7 @@ extension ProblemType {
         "The node belongs to another cluster",
         means: "The `Tandem-Cluster` header does not match this node's cluster. The client has URLs of two clusters.",
         remedy: "The request had no effect. Use only nodes with the same `cluster.id` in `GET /status`. If a node lost "
-            + "its data and formed a new cluster, start it with an empty directory, `--join` and `--rejoin`."
+            + "its data and formed a new cluster, run `tandem doctor` with the `--url` of each node."
     )
 
     package static let foreignPeer = ProblemType(
