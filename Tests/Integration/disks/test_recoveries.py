@@ -194,26 +194,40 @@ def test_a_removed_node_of_a_secured_cluster_is_saved_on_loopback(sandbox: Sandb
     primary.send("after")
 
 
-@pytest.mark.parametrize("evidence", ["checkpoint", "neighbours"])
-def test_salvage_names_the_older_messages_of_a_lost_entry(sandbox: Sandbox, node: Node, evidence: str) -> None:
+def restore_four_entries(sandbox: Sandbox, node: Node) -> tuple[Node, list[str]]:
+    """A stopped node that holds the returned messages in four entries."""
     contents = [content.ljust(400, ".") for content in numbered(0, 1000)]
     node.send(*contents)
-    ids = {message["id"] for message in node.messages("bob")}
     sandbox.run(TANDEM, "backup", "tandem.backup", "--url", node.url)
     restored = restore(sandbox, "tandem.backup", "restored")
     kill(restored.process)
-    # The first of these entries has no neighbour before it, so only the checkpoint shows its IDs.
-    corrupt(restored, "message 0000" if evidence == "checkpoint" else "message 0500")
-    if evidence == "neighbours":
-        (directory(restored) / "checkpoint").unlink()
+    return restored, contents
+
+
+@pytest.mark.parametrize("damaged, range_count", [((0,), 1), ((0, 500), 1), ((0, 750), 2)])
+def test_salvage_names_the_older_messages_of_lost_entries(
+    sandbox: Sandbox, node: Node, damaged: tuple[int, ...], range_count: int
+) -> None:
+    restored, contents = restore_four_entries(sandbox, node)
+    ids = {message["id"] for message in node.messages("bob")}
+    for number in damaged:
+        corrupt(restored, contents[number])
 
     status, report = sandbox.attempt(TANDEM, "salvage", "--data", directory(restored))
-    named = re.search(r"up to (\d+) bytes of older messages .* ids (\d+) to (\d+)\. A backup file has", report)
+    named = re.search(r"up to (\d+) bytes of older messages .* ids (.+)\. A backup file has", report)
     assert status == 1 and named, report
-    size, first, last = map(int, named.groups())
+    ranges = [range(int(first), int(last) + 1) for first, last in re.findall(r"(\d+) to (\d+)", named[2])]
+    assert len(ranges) == range_count
     assert named[0] in salvage(restored)
     restored.restart()
     lost = ids - {message["id"] for message in restored.messages("bob")}
-    assert lost == set(range(first, last + 1))
-    assert 400 * len(lost) < size < 800 * len(lost)
+    assert sorted(lost) == [number for numbers in ranges for number in numbers]
+    assert 400 * len(lost) < int(named[1]) < 800 * len(lost)
     assert restore(sandbox, "tandem.backup", "again").contents("bob") == contents
+
+
+def test_salvage_does_not_guess_ids_without_a_checkpoint(sandbox: Sandbox, node: Node) -> None:
+    restored, contents = restore_four_entries(sandbox, node)
+    corrupt(restored, contents[500])
+    (directory(restored) / "checkpoint").unlink()
+    assert re.search(r"up to \d+ bytes of older messages .* so lower ids can be lost too", salvage(restored))

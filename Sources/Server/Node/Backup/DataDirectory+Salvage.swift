@@ -27,38 +27,23 @@ extension DataDirectory {
         return MembershipCoding.encode(membership, cluster: cluster)
     }
 
-    /// The IDs of the older messages that the lost entries probably hold, as far as the directory shows them.
+    /// The IDs of the older messages that the lost entries held at the last checkpoint, in ascending order. Empty
+    /// unless it covers all of those entries, because a partial list would suggest that the other messages are safe.
+    ///
+    /// The entries around a loss prove nothing, because compaction does not store blocks in the order of their IDs.
     package func carriedIDs(in loss: LogLoss) throws -> [ClosedRange<UInt64>] {
-        guard !loss.possibleRecords.isEmpty else { return [] }
+        guard loss.end == nil, let lastLost = loss.possibleRecords.map(\.upperBound).max() else { return [] }
         // A checkpoint is derived data, so one that can't be decoded must not stop the salvage.
         let checkpoint = try unverifiedCheckpoint().flatMap { try? ReplicatedState(checkpoint: $0.state) }
-        let saved = checkpoint?.broker ?? Broker()
-        return try loss.possibleRecords.compactMap { lost -> ClosedRange<UInt64>? in
-            guard lost.upperBound.rawValue <= saved.appliedIndex else { return try idsBetweenCarries(around: lost) }
-            let entries = lost.lowerBound.rawValue...lost.upperBound.rawValue
-            let blocks = Array(LogContents(saved).directory.blocks(storedIn: entries)).filter(\.hasMessages)
-            guard let first = blocks.map(\.summary.firstMessage).min(), let last = blocks.map(\.ids.upperBound).max()
-            else { return nil }
-            return first...last
+        guard let saved = checkpoint?.broker, lastLost.rawValue <= saved.appliedIndex else { return [] }
+        let directory = LogContents(saved).directory
+        var lostEntries: Set<UInt64> = []
+        for lost in loss.possibleRecords {
+            let blocks = directory.blocks(storedIn: lost.lowerBound.rawValue...lost.upperBound.rawValue)
+            lostEntries.formUnion(blocks.map(\.index))
         }
-    }
-
-    /// Consecutive carries usually cover consecutive IDs, so those on both sides of a loss show which are missing.
-    private func idsBetweenCarries(around lost: ClosedRange<LogIndex>) throws -> ClosedRange<UInt64>? {
-        guard let before = try carry(at: lost.lowerBound.previous), let after = try carry(at: lost.upperBound.next),
-            before.ids.upperBound + 1 < after.ids.lowerBound
-        else { return nil }
-        return before.ids.upperBound + 1...after.ids.lowerBound - 1
-    }
-
-    private func carry(at index: LogIndex) throws -> Carry? {
-        let summary = log.summary
-        guard summary.base.index < index, index <= summary.last.index else { return nil }
-        do {
-            let entry = try log.entry(at: index)
-            return try entry.kind == .record && Carry.isCarry(entry.payload) ? Carry(payload: entry.payload) : nil
-        } catch let error as StorageError where error.isCorruption {
-            return nil
-        }
+        // Only a readable block with messages separates two ranges.
+        let runs = directory.blocks.filter(\.hasMessages).split { !lostEntries.contains($0.index) }
+        return runs.map { run in run[run.startIndex].summary.firstMessage...run[run.endIndex - 1].ids.upperBound }
     }
 }
