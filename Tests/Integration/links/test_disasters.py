@@ -268,7 +268,9 @@ def test_a_restore_on_every_machine_is_reported(sandbox, node):
     )
     for each in (kept, *others):
         detail = wait_until("the problem", lambda each=each: problems(each).get("different-members"))
-        assert "--join" in detail and each.status()["health"] != "ok"
+        assert "tandem doctor" in detail and each.status()["health"] != "ok"
+    status, errors = sandbox.attempt(TANDEM, "doctor", *(f"--url={each.url}" for each in (kept, *others)))
+    assert status == 1 and "the next step is: choose" in errors
 
     for name, other in zip("bc", others, strict=True):
         kill(other.process)
