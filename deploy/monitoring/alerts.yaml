@@ -14,7 +14,7 @@ groups:
           summary: "{{ $labels.job }} has no reachable primary"
           description: Writes are failing. Start the stopped nodes, or repair the network.
           runbook_url: docs/operate/alerts.md#tandemnoprimary
-        #| If a majority is gone for good, [recover from quorum loss](recovery.md#recover-from-quorum-loss).
+        #| [`tandem doctor`](recovery.md#ask-the-doctor) prints the next step.
 
       - alert: TandemScrapeFailing
         expr: max by (job) (up{job=~".*tandem.*"}) == 0
@@ -38,7 +38,7 @@ groups:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
           description: Start the node. If it is running, check Prometheus's CA file and token.
           runbook_url: docs/operate/alerts.md#tandemnodedown
-        #| If it is lost, [replace it](recovery.md#replace-a-node).
+        #| If it is lost, [ask the doctor](recovery.md#ask-the-doctor).
 
       - alert: TandemNodeNotReady
         expr: tandem_ready == 0
@@ -136,8 +136,7 @@ groups:
         #|
         #| - If `tandem status` shows another primary and `COMMITTED` grows, clients are being served, but the cluster
         #|   may not survive another failure. A single node, or a pair without a witness, accepts no writes.
-        #| - Kill the node before you [replace it](recovery.md#replace-a-node). In a pair without a witness, first
-        #|   [promote the other node](recovery.md#recover-from-quorum-loss).
+        #| - If the disk is lost, kill the node, and [ask the doctor](recovery.md#ask-the-doctor).
 
       - alert: TandemSlowDisk
         expr: max_over_time(tandem_problem{name="disk-slow"}[2m]) == 1
