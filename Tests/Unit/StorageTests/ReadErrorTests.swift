@@ -133,7 +133,7 @@ final class ReadErrorTests: ReadErrorTestCase {
     func testSalvageOfAMemberChangesNothingUnlessItIsAlone() throws {
         let (disk, _) = try makeLog(.unsealed, members: ["a", "b"])
         let faulty = spoiled(disk, try sectors(of: disk)[6...])
-        try assertRefuses(faulty, advising: "--rejoin")
+        try assertRefuses(faulty, advising: "keep this directory")
         try assertRefuses(faulty, .acceptedIfAlone, advising: "b at http://b")
         XCTAssertNotNil(try open(faulty, .accepted).lostFrom)
     }
