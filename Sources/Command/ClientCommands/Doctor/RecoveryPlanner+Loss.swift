@@ -8,7 +8,7 @@ extension RecoveryPlanner {
             // Such a node skips no ids, because it believes that it lacks nothing.
             return restore(because: "The directory of \(node.name) is old, so a promotion would assign ids again.")
         }
-        // Before 0.11.0, nothing tells a catch-up from a snapshot from any other.
+        // Version 0.8.0 does not say whether a catch-up began with a snapshot.
         let mayBeInSnapshot =
             node.isOlderVersion && node.status?.catchUp != nil && node.status?.storage.oldestIndex != 1
         let safe = node.isInSnapshot || mayBeInSnapshot ? 0 : node.status?.mayLackAfter ?? node.commitIndex

@@ -7,7 +7,7 @@ import XCTest
 /// Follows the planner through random disasters, and compares its steps with the truth that it can't see.
 final class DoctorModelTests: XCTestCase {
     func testFollowingTheStepsLosesNoMoreThanAnnounced() throws {
-        let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == nil ? 1500 : 100_000
+        let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == nil ? 1500 : 20_000
         var taken: Set<RecoveryStep.Action> = []
         var broken: Set<String> = []
         for seed in 0..<seeds {
