@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 
 import pytest
 from jetstream import Nats
@@ -87,6 +88,23 @@ def test_idle_polls_near_the_end_download_no_last_message(sandbox):
         assert contents(gateway, name, position) == []
     # A comparison of the replicas may still transfer two large messages.
     assert relay.reply_bytes - before < 800_000
+
+
+@pytest.mark.ci
+def test_idle_readers_share_the_download_of_a_large_message_for_another_recipient(sandbox):
+    _, relay, gateway = start(sandbox)
+    names = [f"idle{number}" for number in range(30)]
+    position = max(send(gateway, name, "old") for name in names)
+    send(gateway, "carol", "x" * 100_000)
+    send(gateway, "carol", "other")
+    relay.take_requests()
+    began = time.monotonic()
+    for name in names:
+        assert contents(gateway, name, position) == []
+    probes = relay.take_requests().count({"seq": position // 256 + 1, "next_by_subj": ">"})
+    # One each second. A comparison of the replicas may send the same request.
+    assert 1 <= probes <= time.monotonic() - began + 2
+    assert contents(gateway, "carol", position) == ["x" * 100_000, "other"]
 
 
 @pytest.mark.parametrize("limits", [pytest.param({}, marks=pytest.mark.ci), {"max_msgs": 12}], ids=["none", "limited"])

@@ -1,3 +1,4 @@
+import Dispatch
 import Synchronization
 import TandemMessageQueries
 import TandemThreads
@@ -7,6 +8,16 @@ import TandemThreads
 /// The proof of `confirmNone` would make NATS load the old file with each quiet mailbox's last message. These reads
 /// only show that NATS can load the file at the reader's position, so they don't notice a later one that it can't load.
 extension StreamReader {
+    /// What a read of the stream's next message has found.
+    enum Probe {
+        case nothing
+        case smallMessage
+        case largeMessage
+    }
+
+    /// For how long polls share a probe that has found a large message. NATS keeps its file in memory for longer.
+    private static let largeProbeLifetime: DispatchTimeInterval = .seconds(1)
+
     func isNearEnd(_ sequence: UInt64) -> Bool { latestInfo?.state.isNearEnd(sequence) ?? false }
 
     /// Whether a page should begin with `messageNearEnd`, because an unconfirmed request would probably find nothing.
@@ -36,37 +47,47 @@ extension StreamReader {
         }
     }
 
-    // Add no parameter: on x86-64, Swift 6.3.1 can corrupt the stack if an async call passes the deadline on it.
+    // Add no parameter: on x86-64, Swift 6.3.1 corrupts the stack if an async call passes the deadline on it, followed
+    // by an odd number of words.
     private func findAfterProbe(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
         async throws(ReadFailure) -> (finding: Finding, wasCostly: Bool)
     {
-        guard let probed = await probe(from: sequence, until: deadline) else {
+        let probed = await probe(from: sequence, until: deadline)
+        guard probed != .nothing else {
             // Either the file is unreadable, or the rest of the stream was deleted.
             let last = try await get(.last(subject: partition.subjects), until: deadline)
             if let last, last.sequence < sequence { return (.absent, true) }
             return (try await findWithProof(from: sequence, of: subject, until: deadline), false)
         }
-        if probed.subject == subject { return (.message(probed), false) }
         // Only a request that follows the probe counts, because a fault may have ended just before the probe.
         let next = try await get(.next(from: sequence, subject: subject), until: deadline)
-        return (next.map(Finding.message) ?? .absent, probed.data.count >= LargeReplyLimit.largeBytes)
+        return (next.map(Finding.message) ?? .absent, probed == .largeMessage)
     }
 
-    /// The stream's next message, or nil after any failure. Concurrent polls share the request, as it may be large.
-    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> StoredMessage? {
-        // NATS 2.10 drops a file from memory whenever a search ends at its last message, and would load it each time.
-        let isLast = sequence == latestInfo?.state.lastSeq
-        let selector: Selector = isLast ? .sequence(sequence) : .next(from: sequence, subject: Self.anySubject)
+    /// Reads the stream's next message. Polls share the request, because idle readers tend to have the same position.
+    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> Probe {
         let request = probes.withLock { requests in
             if let request = requests[sequence] { return request }
-            let request = Task<StoredMessage?, Never> { [self] in
-                defer { probes.withLock { $0[sequence] = nil } }
-                return try? await get(selector, until: deadline)
-            }
+            // Capture nothing after the deadline, for the same reason as in `findAfterProbe`.
+            let request = Task<Probe, Never> { [self] in await sendProbe(from: sequence, until: deadline) }
             requests[sequence] = request
             return request
         }
         return await request.value
+    }
+
+    private func sendProbe(from sequence: UInt64, until deadline: MonotonicInstant) async -> Probe {
+        // NATS 2.10 drops a file from memory whenever a search ends at its last message, and would load it each time.
+        let isLast = sequence == latestInfo?.state.lastSeq
+        let selector: Selector = isLast ? .sequence(sequence) : .next(from: sequence, subject: Self.anySubject)
+        let stored = try? await get(selector, until: deadline)
+        let forget: @Sendable () -> Void = { [self] in probes.withLock { $0[sequence] = nil } }
+        guard let stored, stored.data.count >= LargeReplyLimit.largeBytes else {
+            forget()
+            return stored == nil ? .nothing : .smallMessage
+        }
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.largeProbeLifetime) { forget() }
+        return .largeMessage
     }
 }
 

@@ -62,8 +62,8 @@ final class StreamReader: Sendable {
     private let ownLargeReplies = LargeReplyLimit(reclaims: false)
     let hold: Duration
     let quietMailboxes = QuietMailboxes()
-    /// The requests of `probe` that are in flight, by sequence number.
-    let probes = Mutex<[UInt64: Task<StoredMessage?, Never>]>([:])
+    /// The requests of `probe` that polls can share, by sequence number.
+    let probes = Mutex<[UInt64: Task<Probe, Never>]>([:])
     private let state = Mutex(State())
 
     /// - Parameter hold: for how long a request is retried.
