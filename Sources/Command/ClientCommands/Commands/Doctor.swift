@@ -78,7 +78,8 @@ struct Doctor: AsyncParsableCommand {
     private func report(_ step: RecoveryStep) throws {
         try StandardOutput.print(json ? try JSONLine.text(of: step) : step.text)
         guard step.action != .nothing else { return }
-        let token = cluster.credentials.token == nil ? "" : ". Its commands need your token, with the scope admin"
+        let hasToken = cluster.credentials.token != nil || cluster.credentials.tokenFile != nil
+        let token = hasToken && step.needsAdmin ? ". Its commands need a token with the scope admin" : ""
         throw CommandFailure(
             status: step.action == .wait ? .tryAgain : .refused,
             message: "the next step is: \(step.action.rawValue)\(token)"

@@ -86,6 +86,15 @@ struct ClusterEvidence: Sendable {
         return members.map(\.name).filter { !accounted.contains($0) }
     }
 
+    /// Whether a node runs although it does not respond here: the primary reaches it, or a member follows it.
+    func isReachedOnlyByMembers(_ name: String) -> Bool {
+        guard !answers.contains(where: { $0.name == name }) else { return false }
+        return running.contains { node in
+            let isReached = node.status?.members.contains { $0.id == name && $0.reachable == true } ?? false
+            return isReached && (node.isPrimary || node.status?.leader?.id == name)
+        }
+    }
+
     /// The members from whose messages the cluster can continue.
     var sources: [ObservedNode] {
         let salvageable = stopped.filter { [.corrupt, .truncated].contains($0.line?.fault) && isMember($0) }
@@ -112,7 +121,8 @@ struct ClusterEvidence: Sendable {
     /// The state of the cluster, for people.
     var description: [String] {
         let named = primaries.map(\.name)
-        let first = named.isEmpty ? "There is no primary." : named.with("is the primary.", "are primaries.")
+        let absence = running.contains { $0.status?.leader != nil } ? "No primary responds." : "There is no primary."
+        let first = named.isEmpty ? absence : named.with("is the primary.", "are primaries.")
         let withLine = stopped.map(\.name).filter { !lost.contains($0) }
         let empty = silent.filter { name in answers.contains { $0.name == name } }
         let groups: [([String], String, String)] = [

@@ -8,7 +8,7 @@ struct DoctorCall: Sendable {
 
     var arguments: [String] {
         var words = ["tandem", "doctor"]
-        words += urls.withoutRepeats.flatMap { ["--url", $0] }
+        words += urls.withoutRepeats.filter(\.isKnownAddress).flatMap { ["--url", $0] }
         words += credentials
         words += lost.withoutRepeats.flatMap { ["--lost", $0] }
         words += stopped.flatMap { ["--stopped", $0.text] }
@@ -29,4 +29,9 @@ struct DoctorCall: Sendable {
         call.urls += more.compactMap { $0 }
         return call
     }
+}
+
+extension String {
+    /// Whether a node can listen at this URL. A salvage stores port 0 if the directory has lost its node's address.
+    var isKnownAddress: Bool { !hasSuffix(":0") }
 }

@@ -58,6 +58,9 @@ extension RecoveryPlanner {
             .command(["tandem", "salvage", "--data", "DIR", "--accept-loss", "--alone"]),
             .command(["tandem", "serve", "--id", node.name]),
         ]
+        if node.url?.isKnownAddress != true {
+            lines.append(.text("Add the --url of \(node.name) to the next command."))
+        }
         var next = call.asking([node.url])
         next.lost = []
         next.stopped = (others + evidence.lost).withoutRepeats.map { lostLine(for: $0) }

@@ -4,6 +4,8 @@ import TandemRaft
 // The steps for a cluster without a primary that lose nothing. `RecoveryPlanner+Loss.swift` has the others.
 extension RecoveryPlanner {
     var stepWithoutPrimary: RecoveryStep {
+        // The log of a backup whose primary can't be reached from here never stops changing.
+        if let step = connectionFromThisMachine { return step }
         let isSteady =
             earlier.count == evidence.answers.count
             && evidence.answers.allSatisfy { node in earlier.contains { node.isUnchanged(since: $0) } }
@@ -17,8 +19,14 @@ extension RecoveryPlanner {
         if let hidden { return inspect(hidden) }
         if let step = searchForMembers { return step }
         precondition(evidence.silent.isEmpty, "a step that can lose messages, although \(evidence.silent) are silent")
-        guard let best = evidence.best else { return restore(because: "No node can continue the cluster.") }
+        guard let best = evidence.best else { return restore(because: absenceOfSources) }
         return best.isDamaged ? stepFor(damaged: best) : forcedPromotion(of: best)
+    }
+
+    /// Without a member list, the only URL may be that of the one lost node of a healthy cluster.
+    private var absenceOfSources: String {
+        guard evidence.members.isEmpty else { return "No node can continue the cluster." }
+        return "The members are unknown. If the cluster has any other node, don't restore: ask again with its --url."
     }
 
     /// Their directories show no damage, so they may complete a majority.
@@ -34,7 +42,7 @@ extension RecoveryPlanner {
         let named = Set(evidence.lost + (evidence.stopped + evidence.answers.filter(\.runsWithData)).map(\.name))
         guard named.count < max(1, call.urls.withoutRepeats.count) else { return nil }
         let lines: [RecoveryStep.Line] = [
-            .text("Next: start the nodes with their data directories, or correct --url. That loses nothing."),
+            .text("Next: pass a --url for each node, and start those that are down. That loses nothing."),
             .text("If a node exits, follow its message. If all are gone for good, name each of them in --lost."),
         ]
         return step(.start, [], lines)
@@ -58,9 +66,9 @@ extension RecoveryPlanner {
         let candidates = evidence.sources.filter { $0.runsUndamaged && $0.hasEveryCommit && !isOutdated($0) }
         guard let node = candidates.max(by: { $0.position < $1.position }) else { return nil }
         var lines: [RecoveryStep.Line] = [
-            .text("Next: promote \(node.name). Every write needed it, so that loses nothing:"),
+            .text("Next: promote \(node.name). Every write needed it, so that loses nothing."),
+            .text("Unless its data directory is an old copy, or another node was promoted earlier, run:"),
             .command(promoteCommand(for: node)),
-            .text("Don't do so if its data directory is old, because the cluster has since continued without it."),
         ]
         if node.isOlderVersion {
             lines.append(.text("If it refuses because of a change of members, it names the possible loss. Then run:"))

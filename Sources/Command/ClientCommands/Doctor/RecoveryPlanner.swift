@@ -74,10 +74,22 @@ struct RecoveryPlanner {
     }
 
     var startOfSilentMembers: RecoveryStep? {
+        if let step = connectionFromThisMachine { return step }
         let silent = evidence.silent
         guard !silent.isEmpty else { return nil }
         let volumes = silent.count == 1 ? "its data directory" : "their data directories"
         return start(silent, "start \(silent.inWords) with \(volumes).")
+    }
+
+    /// The step for silent members that need no start, as behind a firewall or with only one port forwarded.
+    var connectionFromThisMachine: RecoveryStep? {
+        let names = evidence.silent.filter { evidence.isReachedOnlyByMembers($0) }
+        guard !names.isEmpty else { return nil }
+        let lines: [RecoveryStep.Line] = [
+            .text("Another member reaches \(names.inWords), but this machine doesn't."),
+            .text("Next: run this command on a machine that reaches every member, or add a --url for each."),
+        ]
+        return step(.connect, names, lines)
     }
 
     /// The commands that save the messages of these nodes. A witness has none, a damaged log can't be saved, and a
@@ -99,7 +111,8 @@ struct RecoveryPlanner {
             let name = evidence.members.first { $0.url == denied.url }?.name
             let lines: [RecoveryStep.Line] = [
                 .text("\(denied.url) denies access: \(denial.message)"),
-                .text("Next: pass --secret, or --token-file and --ca. The token needs the scope status."),
+                .text("Next: correct the credentials."),
+                .text("A secured cluster needs --secret, or --ca and a token with the scope status."),
             ]
             var result = step(.correct, [name].compactMap { $0 }, lines)
             // A node that denies access is not silent, so the usual description would be wrong.
@@ -127,17 +140,13 @@ struct RecoveryPlanner {
         }
         let alive = (evidence.lost + evidence.stopped.map(\.name)).withoutRepeats.filter { isAlive($0) }
         guard !alive.isEmpty else { return nil }
-        let text = "Next: don't name \(alive.inWords) as lost or stopped. This machine or a member still reaches it."
+        let reason = alive.count == 1 ? "it still runs" : "they still run"
+        let text = "Next: don't name \(alive.inWords) as lost or stopped, because \(reason)."
         return step(.correct, alive, [.text(text)], next: call.forgetting(alive))
     }
 
     private func isAlive(_ name: String) -> Bool {
-        if evidence.running.contains(where: { $0.name == name }) { return true }
-        guard !evidence.answers.contains(where: { $0.name == name }) else { return false }
-        return evidence.running.contains { node in
-            let isReached = node.status?.members.contains { $0.id == name && $0.reachable == true } ?? false
-            return isReached && (node.isPrimary || node.status?.leader?.id == name)
-        }
+        evidence.running.contains { $0.name == name } || evidence.isReachedOnlyByMembers(name)
     }
 
     // MARK: Sides

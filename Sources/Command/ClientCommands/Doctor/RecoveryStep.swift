@@ -36,6 +36,11 @@ struct RecoveryStep: Sendable {
         }
     }
 
+    /// Whether a command needs more than the scope `status`, with which the doctor works.
+    var needsAdmin: Bool {
+        commands.contains { $0.starts(with: ["tandem", "backup"]) || $0.starts(with: ["tandem", "promote"]) }
+    }
+
     var summary: String {
         let sentences: [String] = lines.compactMap { line in
             guard case .text(let text) = line else { return nil }

@@ -56,7 +56,7 @@ package struct StoppedNode: Hashable, Sendable {
     }
 
     /// The addresses at which the doctor may find nodes.
-    var urls: [String] { ([url].compactMap { $0 } + members.map(\.url)).withoutRepeats }
+    var urls: [String] { ([url].compactMap { $0 } + members.map(\.url)).withoutRepeats.filter(\.isKnownAddress) }
 
     /// The fault comes last, so that a line that was not copied completely is rejected.
     var text: String {

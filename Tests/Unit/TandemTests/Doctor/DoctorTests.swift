@@ -39,6 +39,8 @@ final class DoctorTests: XCTestCase {
     func testAForcedPromotionSavesTheSurvivorFirst() throws {
         let promotion = step([report(voters[1])], lost: ["a", "c"])
         XCTAssertEqual(promotion.commands.map { $0[1] }, ["backup", "promote", "doctor"])
+        XCTAssertTrue(promotion.needsAdmin)
+        XCTAssertFalse(step([report(voters[1])]).needsAdmin)
         XCTAssertTrue(promotion.commands.allSatisfy { $0.contains("my secret") })
         XCTAssertTrue(try JSONLine.text(of: promotion).contains(#""mayLose":{"after":2,"unreadableEntries":false}"#))
     }
@@ -54,6 +56,45 @@ final class DoctorTests: XCTestCase {
 
         let denial = NodeReport(url: voters[0].url, error: "no", denial: TandemError(.rejected, "no"))
         XCTAssertEqual(step([report(voters[1]), denial], lost: ["a", "c"]).action, .correct)
+    }
+
+    func testAMemberThatOnlyThisMachineCannotReachIsNotStarted() {
+        var primary = report(voters[0], under: voters[0])
+        primary.status?.members[1].reachable = true
+        primary.status?.members[2].reachable = true
+        XCTAssertEqual(step([primary]).action, .connect)
+        XCTAssertEqual(step([primary]).nodes, ["b", "c"])
+
+        var backup = report(voters[1], under: voters[0])
+        backup.status?.members[0].reachable = true
+        var earlier = backup
+        earlier.status?.lastIndex = 2
+        let underTraffic = step([backup], earlier: [earlier])
+        XCTAssertEqual(underTraffic.action, .connect)
+        XCTAssertTrue(underTraffic.text.hasPrefix("No primary responds."), underTraffic.text)
+
+        primary.status?.members[2].reachable = false
+        XCTAssertEqual(step([primary, backup]).action, .start)
+    }
+
+    func testARestoreWarnsIfTheMembersAreUnknown() {
+        let restore = step([], lost: ["b"])
+        XCTAssertEqual(restore.action, .restore)
+        XCTAssertTrue(restore.summary.contains("If the cluster has any other node, don't restore"), restore.summary)
+    }
+
+    func testTheAddressThatASalvageStoresIsNeverAsked() throws {
+        let placeholder = "http://127.0.0.1:0"
+        var line = voters[0].line
+        line.url = placeholder
+        line.members[0].url = placeholder
+        XCTAssertFalse(try XCTUnwrap(line.referral).contains("--url \(placeholder)"))
+
+        let call = DoctorCall(urls: [voters[1].url], lost: ["b", "c"], stopped: [line])
+        let salvage = RecoveryPlanner(reports: [], earlier: [], call: call).nextStep
+        XCTAssertEqual(salvage.action, .salvage)
+        XCTAssertFalse(salvage.text.contains("--url \(placeholder)"), salvage.text)
+        XCTAssertTrue(salvage.summary.contains("Add the --url of a to the next command."), salvage.summary)
     }
 
     func testASecondProcessDiffersFromASecondAddress() {
