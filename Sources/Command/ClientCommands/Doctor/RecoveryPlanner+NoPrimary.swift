@@ -14,10 +14,8 @@ extension RecoveryPlanner {
         if evidence.answers.contains(where: { $0.reports(.historyDiffers) }) {
             return choose("The nodes have different entries under the same id.")
         }
-        if let step = election ?? awaitedRepair ?? losslessPromotion { return step }
-        let hidden = evidence.answers.first { $0.runsWithData && $0.lastEntry == nil && !evidence.isWitness($0) }
-        if let hidden { return inspect(hidden) }
-        if let step = searchForMembers { return step }
+        if let step = election ?? awaitedRepair ?? inspectionOfHiddenLog { return step }
+        if let step = losslessPromotion ?? searchForMembers { return step }
         precondition(evidence.silent.isEmpty, "a step that can lose messages, although \(evidence.silent) are silent")
         guard let best = evidence.best else { return restore(because: absenceOfSources) }
         return best.isDamaged ? stepFor(damaged: best) : forcedPromotion(of: best)

@@ -12,7 +12,7 @@ extension RecoveryPlanner {
         guard present > primary.voters.count / 2 else {
             return startOfSilentMembers ?? wait(for: [primary.name], because: "\(primary.name) has lost its majority")
         }
-        if let step = awaitedRepair { return step }
+        if let step = awaitedRepair ?? inspectionOfHiddenLog { return step }
         if let name = nodesToReplace(under: primary).first { return replace(name, under: primary) }
         return startOfSilentMembers ?? awaitedFollowers ?? step(.nothing, [], [.text("There is nothing to recover.")])
     }
@@ -75,7 +75,10 @@ extension RecoveryPlanner {
             )
         }
         if listed != nil { lines.append(.text("To continue without \(name) instead, use tandem member remove.")) }
-        return step(.replace, [name], lines, next: call.forgetting([name]).asking([primary.url, node?.url ?? url]))
+        // The replaced node may have been the last one to list them, and `--lost` accepts only known names.
+        let formerMembers = call.lost.filter { evidence.member(named: $0) == nil }
+        let next = call.forgetting([name] + formerMembers).asking([primary.url, node?.url ?? url])
+        return step(.replace, [name], lines, next: next)
     }
 
     private func alternativeToReplacing(_ node: ObservedNode) -> String? {

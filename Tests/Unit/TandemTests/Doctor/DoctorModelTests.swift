@@ -10,7 +10,9 @@ final class DoctorModelTests: XCTestCase {
         let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == nil ? 1500 : 20_000
         var taken: Set<RecoveryStep.Action> = []
         var broken: Set<String> = []
-        for seed in 0..<seeds {
+        // These seeds found faults that the first 1,500 miss.
+        let rare: [UInt64] = [2137, 11_679, 15_287]
+        for seed in rare + Array(0..<seeds) {
             var recovery = ModelRecovery(seed: seed)
             do {
                 try recovery.run()
