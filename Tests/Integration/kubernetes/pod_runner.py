@@ -24,6 +24,8 @@ class Pod:
         [self.container] = self.spec["containers"]
         self.ip = f"192.0.2.{number}"
         self.is_ready = None
+        # `kubectl debug --copy-to` removes the labels and the probes.
+        self.is_copy = "labels" not in manifest["metadata"] and "livenessProbe" not in self.container
         sandbox, network, user = api.sandbox, f"pod{number}", self.spec["securityContext"]
         for command in [
             f"netns add {network}",
@@ -35,7 +37,8 @@ class Pod:
             sandbox.run("ip", *command.split())
         undo(sandbox, f"ip netns delete {network}")
         undo(sandbox, f"ip link delete {network}")
-        root = "--proc /proc --dev /dev --dir /etc --dir /var/lib --ro-bind programs /programs".split()
+        root = "--proc /proc --dev /dev --dir /etc --ro-bind programs /programs".split()
+        root += "--dir /var/lib/tandem --chdir /var/lib/tandem".split()
         for path in ["/usr", "/bin", "/lib", "/lib64", "/etc/hosts", "/etc/host.conf", *swift_libraries(sandbox)]:
             root += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
         for mount in self.container["volumeMounts"]:
@@ -87,7 +90,8 @@ class Pod:
 
     def report_status(self):
         assert self.process.poll() is None, f"{self.name} exited"
-        is_ready = all(map(self.passes, ["readinessProbe", "startupProbe", "livenessProbe"]))
+        probes = ["readinessProbe", "startupProbe", "livenessProbe"]
+        is_ready = self.is_copy or all(map(self.passes, probes))
         if is_ready != self.is_ready:
             self.is_ready = is_ready
             conditions = [{"type": "Ready", "status": str(is_ready)}]
@@ -97,7 +101,7 @@ class Pod:
     def terminate(self):
         # bwrap does not forward signals.
         os.kill(int(self.api.sandbox.run("pgrep", f"--parent={self.process.pid}")), signal.SIGTERM)
-        assert self.process.wait(TIMEOUT) == 0
+        assert self.process.wait(TIMEOUT) == 0 or self.is_copy
 
 
 def undo(sandbox, command):

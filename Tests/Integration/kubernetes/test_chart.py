@@ -3,13 +3,14 @@
 import json
 import os
 import re
+import shlex
 import subprocess
 
 import pytest
 import requests
 import yaml
 from control_plane import CORE, NAMESPACE, ControlPlane
-from harness import ROOT, TANDEM, TIMEOUT, kill
+from harness import ROOT, TANDEM, TIMEOUT, kill, recipe, wait_until
 from jetstream import GATEWAY, Nats
 from pod_runner import PodRunner
 from secured import Secret
@@ -184,6 +185,63 @@ def restart_all_pods(release):
     release.runner.run_until("the restarted cluster", lambda: release.has_members(VOTERS))
 
 
+def follow(release, commands):
+    """Runs commands of the manual, while the runner starts and stops the pods."""
+    for line in commands:
+        _, verb, *arguments = shlex.split(line)
+        if verb == "exec":
+            release.runner.pods[arguments[0]].execute(*arguments[2:])
+            continue
+        process = release.sandbox.start("kubectl", release.api.option, verb, *arguments)
+        release.runner.run_until(line, lambda process=process: process.poll() is not None)
+        assert process.returncode == 0, line
+
+
+def disaster_commands(index, number=1):
+    """A code block of the manual, with another pod in place of tandem-1."""
+    replacements = {} if number == 1 else {"tandem-1": f"tandem-{number}", "rescue-1": f"rescue-{number}"}
+    return recipe("Recover from a disaster", replacements, index, "kubernetes").replace("\\\n", "").splitlines()
+
+
+def move_a_directory_aside(release):
+    follow(release, disaster_commands(1))
+    release.runner.run_until("the replaced voter", lambda: release.has_members(VOTERS))
+    assert len(list(release.sandbox.directory.glob("*/data.old"))) == 1
+
+
+def salvage_and_promote_a_voter(release):
+    runner, api = release.runner, release.api
+    # The salvage discards this message, which is not in `sent`.
+    release.client("send", "--from=alice", "--to=bob", "unreadable")
+    release.write_until("a later message", lambda: True)
+    runner.run_until("its copy", lambda: release.sent[-1] in release.stored_ids("tandem-0.tandem-peers"))
+    moves = []
+    for number in range(3):
+        copy, wait, move, _ = disaster_commands(1, number)
+        follow(release, [copy, wait])
+        moves.append(move)
+    *stop, salvage = disaster_commands(2)
+    follow(release, stop)
+    for segment in runner.pods["rescue-0"].volume("data").glob("data/log/*.log"):
+        segment.write_bytes(segment.read_bytes().replace(b"unreadable", b"UNREADABLE"))
+    restart = ["kubectl delete pod rescue-0 rescue-1 rescue-2", "kubectl scale statefulset tandem --replicas=3"]
+    follow(release, [salvage, *moves[1:], *restart])
+    runner.run_until("the pods", lambda: len(runner.pods) == 3 and runner.pods["tandem-0"].passes("livenessProbe"))
+
+    question = ["tandem", "doctor", "--lost=tandem-1", "--lost=tandem-2", "--json"]
+
+    def promotion():
+        process = release.sandbox.start(*runner.pods["tandem-0"].launcher, *question, stdout=subprocess.PIPE)
+        step = json.loads(process.communicate(timeout=TIMEOUT)[0])
+        return step["commands"][:-1] if step["action"] == "promote" else None
+
+    for command in wait_until("the doctor's step", promotion):
+        runner.pods["tandem-0"].execute(*command)
+    runner.run_until("a ready primary", lambda: f" tandem.{NAMESPACE}.svc" in runner.hosts.read_text())
+    api.kubectl("delete", "--wait=false", "pod", "tandem-1", "tandem-2")
+    runner.run_until("the rebuilt cluster", lambda: release.has_members(VOTERS))
+
+
 def restore_into_a_new_installation(release):
     api, runner, backup = release.api, release.runner, release.sandbox.directory / "tandem.backup"
     with backup.open("wb") as file:
@@ -211,6 +269,8 @@ def test_a_release_keeps_every_message(sandbox, report):
         roll_out,
         add_and_remove_a_read_replica,
         restart_all_pods,
+        move_a_directory_aside,
+        salvage_and_promote_a_voter,
         restore_into_a_new_installation,
     ]:
         step(release)
