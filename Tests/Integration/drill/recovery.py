@@ -119,9 +119,16 @@ class Operator:
             return
         # Released versions print no line for the doctor. Nor does a single node, whose own advice is to salvage it.
         _, _, errors = self.attempt("salvage", "--data", machine.directory)
-        if not self.report_stopped(machine, errors):
-            assert len(self.cluster.machines) == 1, f"neither {machine.name} nor salvage printed --stopped"
+        if self.report_stopped(machine, errors):
+            return
+        if len(self.cluster.machines) == 1:
             self.salvage_single_node(machine, errors)
+            return
+        # Without the file identity, only the node itself knows its name.
+        is_unnamed = machine.program != TANDEM and "identity is corrupt" in errors
+        assert is_unnamed, f"neither {machine.name} nor salvage printed --stopped"
+        assert "keep this directory" in errors, errors
+        self.report(machine, "--lost", machine.name)
 
     def salvage_single_node(self, machine, report):
         end = re.search(r"The end of the log is missing, from id (\d+) on", report)
@@ -173,12 +180,13 @@ class Operator:
         self.run(*command)
 
     def choose(self, machines, commands):
-        """The doctor leaves this to a person, who keeps the side that the clients use."""
+        """The doctor leaves this to a person, who keeps the promoted node."""
         assert self.promoted, "the cluster has split without a promotion"
         for command in commands:
             self.run(*command)
         for machine in machines:
-            if machine is not self.promoted and not machine.has_clients:
+            is_apart = not machine.has_clients or "promoted-apart" in machine.problems()
+            if is_apart and machine is not self.promoted:
                 machine.move_directory_aside()
                 self.report(machine, "--lost", machine.name)
 
