@@ -83,6 +83,8 @@ package struct QueryResult: Sendable {
     package var forgottenThrough: UInt64?
     /// Whether the page ends before the last removed message, so that a later page would report a gap.
     package var precedesGap: Bool = false
+    /// Whether the search ended before the page was full, and before the end of the query's range.
+    package var isCutShort: Bool = false
 
     package init(messages: [Message], more: Bool, scannedThrough: UInt64, forgottenThrough: UInt64? = nil) {
         self.messages = messages

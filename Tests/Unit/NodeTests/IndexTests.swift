@@ -177,6 +177,40 @@ final class IndexTests: XCTestCase {
         try cluster.eventually("the batch is indexed") { indexer.position == last ? true : nil }
     }
 
+    func testShortDescendingPageWaitsForALaggingIndex() throws {
+        var early: BackgroundIndexer?
+        let log = try makeLog {
+            early = makeIndexer($0, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        }
+        let (cluster, indexer) = (try XCTUnwrap(cluster), try XCTUnwrap(early))
+        let last = log.summary.last.index
+        indexer.advance(to: last)
+        let filter = MessageFilter(recipient: "bob")
+        let query = MessageQuery(filter, after: 0, through: last.rawValue, order: .descending, limit: 10)
+        func reader(waiting time: Duration) -> MessageReader {
+            MessageReader(
+                log: log,
+                indexer: indexer,
+                threadsMax: 1,
+                waitingMax: 9,
+                indexWaitMax: time,
+                onCorruption: {}
+            )
+        }
+        let short = try cluster.wait { reader(waiting: .milliseconds(50)).page(query, completion: $0) }.get()
+        XCTAssertTrue(short.more)
+
+        let patient = reader(waiting: .seconds(3600))
+        defer { indexer.stop() }
+        let complete = try cluster.wait { done in
+            patient.page(query, completion: done)
+            // The only thread serves this read after the page's first attempt.
+            patient.message(id: last.rawValue) { _ in indexer.start() }
+        }.get()
+        XCTAssertEqual(complete.messages.map(\.content), ["at last"])
+        XCTAssertFalse(complete.more)
+    }
+
     func testLastShardIsSyncedOnceItStopsChanging() {
         var schedule = IndexSyncSchedule()
         let (start, quiet) = (Clocks.monotonic(), IndexSyncSchedule.quietTime)

@@ -99,6 +99,12 @@ final class BackgroundIndexer: Sendable {
         return !isRebuilding.load(ordering: .relaxed) && failure.withLock { $0 == nil }
     }
 
+    /// Whether the index is healthy, but lacked more entries at this position than one page may scan.
+    func isLagging(at position: LogIndex) -> Bool {
+        guard case .near = condition else { return false }
+        return log.isFar(from: max(position, log.summary.base.index), to: appliedIndex)
+    }
+
     /// The last entry that the index covers.
     var position: LogIndex { store.position.index }
 

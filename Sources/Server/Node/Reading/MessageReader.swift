@@ -17,6 +17,8 @@ package final class MessageReader: Sendable {
     /// Called when an entry can't be read.
     private let onCorruption: @Sendable () -> Void
     let time: ClusterTime
+    /// How long a descending page may wait for an index that lags.
+    let indexWaitMax: Duration
     let emptyRanges = EmptyRanges()
     private let contents = Mutex(LogContents())
     /// Every removed message up to this id is known to have expired.
@@ -34,9 +36,11 @@ package final class MessageReader: Sendable {
         threadsMax: Int,
         waitingMax: Int,
         time: ClusterTime = ClusterTime(),
+        indexWaitMax: Duration = .seconds(2),
         onCorruption: @escaping @Sendable () -> Void
     ) {
         self.time = time
+        self.indexWaitMax = indexWaitMax
         self.onCorruption = onCorruption
         self.log = log
         self.indexer = indexer
@@ -117,6 +121,7 @@ package final class MessageReader: Sendable {
         _ query: MessageQuery,
         completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
+        if query.order == .descending, let indexer { return page(query, awaiting: indexer, completion: completion) }
         read(forFollower: query.isForFollower, completion) { [self] in try page(query) }
     }
 
