@@ -3,7 +3,16 @@ import TandemLibC
 /// A reading of the clock that `ContinuousClock` uses. The compiler knows this type's layout, so its arithmetic is
 /// inlined, and values that contain it are copied without runtime calls.
 package struct MonotonicInstant: Comparable, Sendable {
-    private let attoseconds: Int128
+    // Not an Int128: on x86-64, Swift 6.3.1 can corrupt the stack if an async call passes one on it.
+    private let low: UInt64
+    private let high: Int64
+
+    private var attoseconds: Int128 { Int128(high) << 64 | Int128(low) }
+
+    private init(attoseconds: Int128) {
+        low = UInt64(truncatingIfNeeded: attoseconds)
+        high = Int64(truncatingIfNeeded: attoseconds >> 64)
+    }
 
     package static var now: Self {
         var time = timespec()

@@ -47,8 +47,6 @@ extension StreamReader {
         }
     }
 
-    // Add no parameter: on x86-64, Swift 6.3.1 corrupts the stack if an async call passes the deadline on it, followed
-    // by an odd number of words.
     private func findAfterProbe(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
         async throws(ReadFailure) -> (finding: Finding, wasCostly: Bool)
     {
