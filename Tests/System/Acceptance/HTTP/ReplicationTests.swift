@@ -50,7 +50,8 @@ final class ReplicationTests: AcceptanceTestCase {
                 "node", "cluster", "role", "state", "term", "leader", "lastIndex", "lastTerm", "commitIndex",
                 "health", "summary",
                 "appliedIndex", "firstId", "lastId", "messages", "idempotencyKeys", "degraded", "members", "clock",
-                "storage", "problems", "notices", "security", "consumers", "catchUp",
+                "storage", "problems", "notices", "security", "consumers", "catchUp", "mayLackAfter",
+                "snapshotIncomplete",
             ]
             XCTAssertEqual(Set(status.keys), members)
             XCTAssertTrue(["primary", "backup", "witness"].contains(status["role"] as? String ?? ""))
