@@ -205,16 +205,21 @@ class Operator:
         first.start()
         self.question = ["doctor", f"--url={first.url}", *self.cluster.credentials]
 
-    def rebuild(self):
-        """After the recovery, gives the cluster its former size and roles, as the manual describes."""
+    def add_missing(self, *kinds):
         for machine in self.cluster.machines:
-            if machine.name not in self.cluster.kinds():
+            if machine.kind in kinds and machine.name not in self.cluster.kinds():
                 self.cluster.note(f"adding {machine.name}")
                 machine.replace(*machine.join_list())
+
+    def rebuild(self):
+        """After the recovery, gives the cluster its former size and roles, as the manual describes."""
+        self.add_missing("voter", "learner")
         self.cluster.wait_for_voters()
         for machine in self.cluster.machines:
             if machine.kind == "learner" and self.cluster.kinds().get(machine.name) == "voter":
                 self.run("member", "demote", machine.name, *self.connection)
+        # A witness allows only two voters, so an earlier one could keep a returning voter from its vote.
+        self.add_missing("witness")
         self.cluster.wait_until_healthy()
         for machine in self.cluster.machines:
             machine.has_clients = True
