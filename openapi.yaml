@@ -3589,7 +3589,7 @@ components:
       description: |
         Return only messages with this attribute, written as `name=value`. If the parameter is repeated, each named
         attribute must have one of its values.
-      schema: { type: array, maxItems: 100, items: { type: string, pattern: '^[^=\x00]+=[^\x00]*$' } }
+      schema: { type: array, maxItems: 100, items: { type: string, pattern: '^[^=\x00-\x1f\x7f-\x9f]+=[^\x00]*$' } }
     sender:
       name: sender
       in: query
