@@ -395,6 +395,18 @@ if Context.environment["WITH_LIBNATS"] != nil {
     ]
 }
 
+// `deploy/package` and the images set this variable to the lines of deploy/dependencies.txt: a name and a version each.
+// A version outside its range is not used, which `deploy/package` reports.
+if let lines = Context.environment["TANDEM_EXACT_VERSIONS"]?.split(separator: "\n") {
+    package.dependencies = package.dependencies.map { dependency in
+        guard case .sourceControl(_, let url, .range(let range)) = dependency.kind,
+            let line = lines.first(where: { $0.hasPrefix(folder(of: url) + " ") }),
+            let version = Version(String(line.dropFirst(folder(of: url).count + 1))), range.contains(version)
+        else { return dependency }
+        return .package(url: url, exact: version)
+    }
+}
+
 // All test targets form one program, so `deploy/test --filter` names those that it needs.
 if let names = Context.environment["TANDEM_TEST_TARGETS"]?.split(separator: ",").map(String.init), !names.isEmpty {
     package.targets.removeAll { $0.isTest && !names.contains($0.name) }

@@ -79,12 +79,20 @@ program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "
     --configuration release --static-swift-stdlib -Xswiftc -cross-module-optimization
     -Xswiftc -Xfrontend -Xswiftc -disable-incremental-llvm-codegen)
 
+# Makes later builds use the listed versions of the Swift packages, instead of the newest that Package.swift allows.
+# Package.resolved can't do that, because its commit IDs don't exist in every mirror.
+dependencies_file=$root/deploy/dependencies.txt
+use_exact_dependencies() {
+    TANDEM_EXACT_VERSIONS=$(<"$dependencies_file")
+    export TANDEM_EXACT_VERSIONS
+}
+
 # Adds profile-guided optimization to program_settings. Unless these sources have a profile, it first builds an
 # instrumented program and runs the training loads. Swift 6.3's driver drops these flags, so they go to the frontend.
 use_profile() {
     local sources profile counts=$program_scratch/profiles/counts
     sources=$(cd "$root" && find Package.swift Sources Tests/Benchmarks/training.py -type f -not -name '*.pyc' -print0 |
-        sort -z | xargs -0 sha256sum | cat - <(swift --version 2>&1) | sha256sum)
+        sort -z | xargs -0 sha256sum | cat - "$dependencies_file" <(swift --version 2>&1) | sha256sum)
     profile=$program_scratch/profiles/${sources:0:16}.profdata
     if [[ ! -f $profile ]]; then
         say 'Building an instrumented program, to find the hot paths ...'

@@ -14,7 +14,7 @@ LABEL org.opencontainers.image.description="Tandem for a trial; not optimized"
 COPY . .
 RUN --mount=type=cache,id=tandem-trial,target=/src/.build-run,sharing=locked \
     echo 'This build is not optimized. To measure speed, use compose.yaml.' && \
-    bash -c 'source deploy/lib.sh && \
+    bash -c 'source deploy/lib.sh && use_exact_dependencies && \
         swift build "${build_settings[@]}" "${quick_settings[@]}" --scratch-path .build-run --product tandem' && \
     install .build-run/release/tandem /usr/bin/ && install -d -o 10001 -g 10001 -m 750 /var/lib/tandem
 USER 10001:10001
