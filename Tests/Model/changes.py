@@ -106,6 +106,7 @@ class Changes(Takeovers):
         }
         for kind, pattern in COUNTS.items():
             announced = sum(map(int, re.findall(pattern, warnings)))
+            # Tolerance: a count may be too low if the command says "at least", because its search has a time limit.
             allowed = (0, bounds[kind][1]) if re.search(LOWER_BOUND, warnings) else bounds[kind]
             require_within(allowed, announced, kind, f"the number that the command has announced as {kind}")
         self.reconfigured()
@@ -116,6 +117,8 @@ class Changes(Takeovers):
 
     def end_cleanup(self, consumer: Consumer) -> None:
         """Keeps the node from remembering the queue after its removal. removals.py tests the queues that it does."""
+        # Tolerance: figures and order are never checked for a queue that continues a removed one. Only removals.py has
+        # such queues, and it checks for repeated and lost jobs.
         if "removeHandled" in consumer.settings:
             self.call("PATCH", f"/consumers/{consumer.name}", {"removeHandled": None, "keep": True})
             consumer.settings = {key: value for key, value in consumer.settings.items() if key != "removeHandled"}

@@ -14,7 +14,8 @@ JSON = dict[str, Any]
 PENDING = {"unread", "leased", "waiting", "dead"}
 # What may already have happened to a job. An absent one never existed, or left without being counted.
 RACES = {"dropped", "expired", "expiredDead", "absent"}
-# The node rounds times, and reads its clock once for many decisions.
+# Tolerance: an event may be this many seconds early or late, because the node rounds times, and reads its clock once
+# for many decisions.
 EARLY, LATE = 0.01, 0.25
 
 
@@ -115,6 +116,8 @@ def selects(selector: JSON, message: Message) -> bool:
 class Job:
     message: Message
     state: str = "unread"
+    # Tolerance: while expiry or a limit races with a request, the job may also be in these states. Either outcome is
+    # right, until a listing decides.
     doubts: set[str] = field(default_factory=set)
     attempt: int = 0
     lease: str = ""

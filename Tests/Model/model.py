@@ -80,6 +80,8 @@ class Model:
                 job.doubts.add("absent")
         for message in self.stored():
             if message.id > after and consumer.matches(message):
+                # Tolerance: after a backward seek, the node may or may not deliver a message that is hidden or removed,
+                # so the job may have either state and outcome.
                 may_be_gone = message.is_at_risk or self.may_have_expired(message)
                 doubts = {"absent"} if may_be_gone else set()
                 if message.id in limited:
@@ -110,6 +112,7 @@ class Model:
                 # It would be a job again, so the queue may report why it can't deliver the message.
                 consumer.open_job(message, set()).state = "absent"
         taken = {job.message for job in consumer.having("acked", "moved", "discarded", *PENDING)}
+        # Tolerance: the node may or may not deliver a newly matched message, so its job may also be absent.
         return [consumer.open_job(m, {"absent"}) for m in unmatched if consumer.matches(m) and m not in taken]
 
     def cut_over(self, consumer: Consumer, settings: JSON | None, last: int) -> None:
@@ -167,7 +170,8 @@ class Model:
         """The values of `removeHandled` that certainly or possibly apply to the message."""
         ages = set() if certain else set(message.former_ages)
         for each in self.consumers.values():
-            # The cleanup of a takeover may begin before or after a message near it.
+            # Tolerance: a cleanup need not remove an unmatched message next to a takeover, because the API does not
+            # show whether the takeover began before or after it.
             if each.is_draining or (certain and message in each.near_takeover):
                 continue
             start = max(each.start, each.changed_after) if certain else each.start

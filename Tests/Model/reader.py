@@ -155,7 +155,8 @@ class Reader(threading.Thread):
         link = parse_qs(urlsplit(page["next"]).query)
         self.query = {name: values if len(values) > 1 else values[0] for name, values in link.items()}
         end = int(self.query["after"])
-        # These come first, because they explain what the page omits.
+        # Tolerance: a page from the oldest message, a time or a consumer's position, or with `skip_gaps`, reports no
+        # gap, because it does not resume from an ID. These events come first, because they explain what the page omits.
         if query.get("after") == "0" or query.keys() & {"since", "skip_gaps", "consumer"}:
             self.events.put(Gap(int(query.get("after", 0)), end, is_reported=False))
         if {"consumer", "after"} <= query.keys():

@@ -54,6 +54,8 @@ class Reading:
 
     def verdicts(self, message: Message) -> set[bool]:
         """Whether the message is for the reader. Both values, if that depends on when the node has read it."""
+        # Tolerance: after its consumer's removal, a reader may get any message. Its `next` link then applies the filter
+        # in its URL, or gets 404.
         if self.is_orphaned:
             return {True, False}
         if message.id <= self.earliest:
@@ -61,8 +63,12 @@ class Reading:
         verdicts = {False} if message.id <= self.latest else set()
         if not isinstance(self.source, Consumer):
             return verdicts | {selects(self.source, message)}
+        # Tolerance: the reader may or may not get a message between the last job that a takeover left and the first
+        # that it took, because the node may have read it before or after the takeover.
         if message in self.source.near_takeover:
             return {True, False}
+        # Tolerance: the reader may or may not get a message that was stored before a change of the filter, and that
+        # only one of the filters matches. The node may have read it before or after the change.
         outdated = sum(end < message.id for end in self.ends)
         return verdicts | {version.matches(message) for version in self.versions[outdated:]}
 
@@ -82,6 +88,8 @@ class Reading:
             case Jump():
                 self.jumps.append(event)
             case Refusal(status):
+                # Tolerance: the links of a draining consumer get 422 once it stops draining, or a new consumer has its
+                # name.
                 has_lost_periods = any(old.periods and not new.periods for old, new in pairwise(self.versions))
                 is_allowed = self.is_orphaned if status == 404 else has_lost_periods or self.is_name_reused
                 require(is_allowed, "status", f"the reader got {status}")
@@ -105,6 +113,9 @@ class Reading:
     def report(self, gap: Gap) -> None:
         if gap.is_reported:
             lost = [m for m in self.model.messages.values() if m.id > gap.after and m.may_be_lost]
+            # Tolerance: a gap needs no loss of the reader's own recipients up to the last message that the policy, a
+            # rule for a prefix or a removed rule may have removed. The node may know only the rule, and not the
+            # recipient.
             is_real = gap.after < self.model.shared_gap or any(self.addresses(m.recipient) for m in lost)
             require(is_real, "gap", f"no limit explains {gap}")
             for previous in self.reported_gaps[-1:]:
@@ -120,7 +131,7 @@ class Reading:
         between = [m for m in self.model.messages.values() if previous.through < m.id <= gap.through]
         others = [m for m in between if not self.was_gap(m, previous.requested_at)]
         has_further_loss = any(m.may_be_lost and m.id > gap.after for m in others)
-        # The model does not follow the fillers.
+        # Tolerance: a gap that may end at a filler needs no further loss, because the model does not follow fillers.
         may_end_at_filler = gap.through not in self.model.messages and gap.after < self.model.shared_gap
         # The node finds hidden messages only as far as it reads for one page.
         has_full_page = sum(True in self.verdicts(m) for m in others) >= self.page_size
@@ -128,7 +139,11 @@ class Reading:
 
     def was_gap(self, message: Message, time: float) -> bool:
         """Whether the node certainly owed the reader a gap for the message at that time, and has ever since."""
+        # Tolerance: a further gap may report a loss that no listing had shown before the previous gap's request (5 s
+        # before, in a cluster), because each node applies limits at its own time.
         was_missing = message.is_missing and message.missing_at + self.lag < time
+        # Tolerance: it may also report a loss that precedes a new stream, because such a stream may ignore a loss at
+        # first, and report it after a reconnect.
         is_owed = message.id > self.origin and self.verdicts(message) == {True}
         return was_missing and is_owed and not (self.is_gone(message) or message.may_be_cleaned)
 
@@ -137,6 +152,8 @@ class Reading:
         return has_later_period or any(version.may_have_hidden_period for version in self.versions)
 
     def may_be_jumped(self, message: Message) -> bool:
+        # Tolerance: a reader may miss the jobs before a draining consumer's position, because its links skip the jobs
+        # that workers have passed.
         if not any(jump.after < message.id <= jump.through for jump in self.jumps):
             return False
         assert isinstance(self.source, Consumer)
@@ -148,6 +165,9 @@ class Reading:
 
     def may_precede_start(self, lost: Message) -> bool:
         """A new stream gets no gap for the messages up to the last loss that the node knew at its first page."""
+        # Tolerance: a stream from the oldest message or a time, or with `skip_gaps`, may or may not get such a gap,
+        # because it does not resume from an ID. After a policy, this covers any message that precedes the request,
+        # because the model does not know which fillers the policy has removed.
         prior = [m for m in self.model.messages.values() if m.may_be_lost_at < self.first_page_at]
         last_loss = max([self.shared_gap_at_origin, *(m.id for m in prior if self.addresses(m.recipient))])
         return lost.id <= min(self.origin, last_loss)

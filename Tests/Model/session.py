@@ -73,6 +73,8 @@ class Session:
 
     def eventually(self, check: Callable[[], object]) -> None:
         """Repeats a check of something that the node does in the background, until it raises no violation."""
+        # Tolerance: figures, usage, moves and cleanups may be wrong for `--patience` (75 s by default), because the
+        # node updates them in the background.
         deadline = time.monotonic() + self.patience
         pause = 0.02
         while True:
@@ -176,6 +178,8 @@ class Session:
         require_within(bounds, accounted, "conservation", f"the sum of the pending messages and totals of {name}")
         for word, total in ("dropped", "dropped"), ("expired", "expiredDead"):
             is_right = (word in report.get("attention", [])) == (totals[total] > 0)
+            # Tolerance: `attention` need not agree with the totals once a moved dead letter was lost, because the model
+            # does not predict which losses the queue then reports.
             require(is_right or lost, "figure", f"{name} has {totals}, and the attention {report.get('attention')}")
         self.totals[consumer] = totals
 
@@ -196,12 +200,15 @@ class Session:
                 "absent" in allowed or self.model.may_have_expired(job.message)
             )
             require(report["outcome"] in allowed or is_vague, "outcome", f"{what} has {report}, not {job.outcomes}")
+        # Tolerance: the attempt of a push consumer's job is not checked, because a refused push may count or not.
         if report["state"] in PENDING - {"unread"} and "push" not in consumer.settings:
             require(report["attempt"] == job.attempt, "job", f"{what} has {report} instead of attempt {job.attempt}")
 
     def check_usage(self) -> None:
         model = self.model
         rows = {row["recipient"]: row for row in self.call("GET", "/retention/usage")["recipients"]}
+        # Tolerance: `heldBy` may name other consumers if the request took a second, because its search has a time
+        # limit.
         may_name_others = model.ended - model.began >= HOLDER_SEARCH
         self.observe()
         model.advance(model.began, model.ended)

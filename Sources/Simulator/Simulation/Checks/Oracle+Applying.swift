@@ -38,16 +38,18 @@ extension Oracle {
         } else {
             blame(replica, .appliedDifferently, "applies \(entry.id) after \(applied.count)")
         }
-        // Compare consumers only occasionally. It is slow, and a difference would persist until the next check.
+        // Tolerance: consumers are compared only after every 32nd entry, because that is slow. A difference would
+        // persist until the next check.
         checkState(of: replica, withConsumers: place.isMultiple(of: 32))
     }
 
     /// All nodes that have applied the same entries are in the same state.
     func checkState(of replica: SimulatedReplica, withConsumers: Bool = true) {
         let index = replica.broker.appliedIndex
+        // Tolerance: the state of a witness is not compared, because it has no messages.
         guard replica.machine.kind != .witness, index > 0, index <= states.count else { return }
         let (broker, consumers) = states[Int(index) - 1]
-        // A snapshot's state is complete only once its carries are applied.
+        // Tolerance: a snapshot's messages are not compared until its carries are applied, because the node lacks them.
         let differs = replica.broker.awaitedCarry == nil && replica.broker.encodedAsBase != broker
         if differs || withConsumers && replica.core.applier.consumers != consumers {
             blame(replica, .brokersDiffer, "has another state at \(index) than others")

@@ -38,14 +38,15 @@ extension Oracle {
     }
 
     /// B18: a node restored from a stale copy of its directory has lost votes and acknowledgements, so peers must
-    /// reject its RPCs. Replies to a learner are exempt: a learner only asks whether it was removed, and may never have
-    /// met the replying member.
+    /// reject its RPCs.
     func heard(_ sender: MemberIdentity, _ boots: BootHistory, by replica: SimulatedReplica, isReply: Bool) {
+        // Tolerance: a learner may accept such a node's reply, which decides nothing. A learner only asks whether it
+        // was removed, and may never have met the replying member.
         guard !isReply || replica.node.membership[replica.machine.id]?.kind != .learner else { return }
-        // Exempt messages sent before the rollback. Also exempt messages between two rolled-back nodes, because all
-        // other nodes detect both rollbacks.
+        // Tolerance: a peer may accept the RPCs that the node sent before it was restored.
         let isOutdated = machines.contains { $0.isOutdated && $0.identity == sender && $0.boots == boots }
-        // Exempt a removed node, for which a stale directory does no harm.
+        // Tolerance: two restored nodes may accept each other's RPCs, because all other nodes detect both restores. The
+        // RPCs of a removed node may be accepted too, because they decide nothing.
         guard isOutdated, !replica.machine.isOutdated, replica.node.membership.recognizes(sender) else { return }
         blame(replica, .forgetfulNodeHeard, "hears \(sender.id), which runs on an older copy")
     }

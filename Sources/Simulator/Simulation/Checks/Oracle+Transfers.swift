@@ -6,6 +6,8 @@ extension Oracle {
     /// C13: leadership is transferred only to a data-holding voter, and only after it has caught up (dissertation
     /// §3.10).
     func checkSuccessor(_ peer: NodeID, of replica: SimulatedReplica) {
+        // Tolerance: a target that has lost its disk need not have caught up, because the primary may not know that
+        // yet.
         guard let member = replica.node.membership[peer], let successor = number(of: member),
             !records[successor].isForgotten
         else { return }

@@ -53,11 +53,13 @@ extension Oracle {
 
     /// Rule 1: some data-holding voter is always up to date enough to get the witness's vote.
     func checkElectable(beside replica: SimulatedReplica) {
-        // Skip a joining node while it replays memberships that don't include it.
+        // Tolerance: a joining witness is not checked while it replays memberships that don't include it.
         guard replica.node.membership.recognizes(replica.machine.identity) else { return }
         let last = lastStored(on: replica.machine.number)
         let voters = replica.node.membership.members.filter { $0.kind == .voter }
             .map { replica.world.machine(of: $0.identity).number }
+        // Tolerance: the witness may be ahead once a voter has lost its disk, because that disk may have had the
+        // entries.
         guard !voters.contains(where: { records[$0].isForgotten }) else { return }
         if !voters.contains(where: { lastStored(on: $0) >= last }) {
             violation(.witnessAhead, "witness \(replica.machine.id) has \(last) on disk, which no voter has")

@@ -8,16 +8,16 @@ import TandemReplica
 struct ConsumerChecker {
     private let history: ConsumerHistory
     private let oracle: Oracle
-    /// Whether nodes trim their logs regardless of retention, so that any message may be missing.
+    /// Tolerance: a job or schedule may be skipped if trims ignore retention, because they remove any message.
     private let trimsAnywhere: Bool
     private let times: TimeBounds
-    /// Whether all clocks show the true time, so that a new primary notices every lease that it inherits.
+    /// Tolerance: after a clock fault, rates, delays, key windows and the leases that a new primary inherits are not
+    /// checked, because those checks compare the nodes' timestamps with the true time.
     private let hasExactClocks: Bool
     /// The jobs that the current batch reports as beyond a limit. `CarryChecker` verifies that they are.
     private var drops: [(queue: ExactText, ids: [UInt64])] = []
     private var index: UInt64 = 0
     private var format: Format = .first
-    /// The timestamp of the current record.
     private var recordTime: Timestamp = .latest
     /// An upper bound on the primary's view of the time when it wrote the current entry.
     private var latestTime: Timestamp = .latest

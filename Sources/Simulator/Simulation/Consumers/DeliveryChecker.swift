@@ -23,6 +23,8 @@ struct DeliveryChecker {
     private var running: [Job: (message: OpenMessage, term: Term)] = [:]
 
     static func check(_ history: ConsumerHistory, in oracle: Oracle, scenario: Scenario) {
+        // Tolerance: sent and unsent leases are not checked after a clock fault, because these checks compare the
+        // nodes' timestamps with the true time.
         guard !scenario.has(.clockJump), !scenario.has(.clockRate) else { return }
         var checker = DeliveryChecker(history: history, oracle: oracle, hasLastingFault: scenario.knobs.liveFrom > 0)
         for entry in oracle.applied {

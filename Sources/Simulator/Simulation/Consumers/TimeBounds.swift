@@ -15,7 +15,8 @@ struct TimeBounds {
     /// For each entry, an upper bound on the primary's view of the time when it wrote the entry.
     private var latestTimes: [ChainValue: Timestamp] = [:]
 
-    /// Allows for the maximum clock offset, and for measurements distorted by a paused process.
+    /// Tolerance: a message may expire or be delivered this much too early, because nodes can't know the time better.
+    /// It allows for the maximum clock offset, and for measurements distorted by a paused process.
     private static let toleranceMilliseconds: Int64 = 2000
 
     mutating func recordJump(of machine: Machine) {

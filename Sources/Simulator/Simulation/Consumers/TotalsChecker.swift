@@ -23,6 +23,8 @@ struct TotalsChecker {
     private var periods: [ExactText: Period] = [:]
 
     static func check(_ oracle: Oracle, scenario: Scenario) {
+        // Tolerance: totals are not checked in a run with a promotion, because the check can't tell which jobs are
+        // owed.
         guard scenario.knobs.compacts, scenario.knobs.workers > 0, !scenario.has(.promotion) else { return }
         var checker = TotalsChecker(oracle: oracle)
         for entry in oracle.applied { checker.apply(entry) }
@@ -42,6 +44,8 @@ struct TotalsChecker {
         let isRecord = entry.kind == .record && !Carry.isCarry(entry.payload)
         let changes = isRecord ? (try? ConsumerRecord(body: RecordPayload.body(of: entry.payload)))?.changes : nil
         let restarted = Set((changes ?? []).compactMap(restartedConsumer)).sorted()
+        // Tolerance: the count starts again at a seek or another filter, because the check can't tell which jobs are
+        // owed across it.
         for name in restarted { endPeriod(of: name) }
         var rerouted: [ExactText: Set<UInt64>] = [:]
         for change in changes ?? [] {
@@ -100,6 +104,8 @@ struct TotalsChecker {
             oracle.violation(.workerMisled, "\(name.text) reports \(id) as acknowledged")
         }
         let count = counted(for: name) - period.countedBefore
+        // Tolerance: a queue without `keep` must only count no job twice, because a change to it discards no compaction
+        // scan.
         let isExact = snapshot[name]?.settings.keep == true
         guard isExact ? count != departed.count : count > departed.count else { return }
         let place = "by entry \(state.broker.appliedIndex), \(name.text)"

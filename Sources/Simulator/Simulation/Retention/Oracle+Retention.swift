@@ -49,10 +49,11 @@ extension Oracle {
     /// Compares some of a node's ledgers with a full scan. A wrong count stays wrong, so a later check finds it too.
     func checkUsage(_ result: UsageUpdate.Result, of replica: SimulatedReplica) {
         let summary = replica.directory.log.summary
-        // Frequent scans of long logs would take a fifth of the simulator's time.
+        // Tolerance: the ledger is compared only at every 4th index, or every 32nd in a long log. Frequent scans of
+        // long logs would take a fifth of the simulator's time.
         let isLong = summary.base.index.distance(to: summary.last.index) > 128
         guard result.basis.isMultiple(of: isLong ? 32 : 4), result.basis <= replica.broker.appliedIndex else { return }
-        // Ignore read errors, because corruption is not a bug of the ledger.
+        // Tolerance: the ledger is not compared if the scan finds corruption, which is for the scrubber to repair.
         guard let difference = try? result.differenceFromScan(of: replica.directory.log) else { return }
         violation(.retentionInconsistent, "\(replica.machine.id): \(difference)")
     }
@@ -62,6 +63,8 @@ extension Oracle {
     func checkTrim(of state: ReplicatedState, by replica: SimulatedReplica) {
         guard !replica.compactsForOwnDisk else { return }
         let membership = replica.node.membership
+        // Tolerance: trims are not checked until the floor has passed the last membership change, because this check
+        // does not know which node was the backup before that change.
         guard replica.node.role == .leader, membership.members.contains(where: { $0.kind == .witness }),
             replica.node.status.membershipIndex.rawValue < state.broker.floor,
             let newest = state.broker.directory.blocks.map(\.index).max()

@@ -25,7 +25,8 @@ extension World {
         let live = liveBytes(state)
         for machine in members where machine.kind != .witness {
             guard let log = machine.replica?.directory.log else { continue }
-            // One large append, as in a catch-up, gets a segment of its own size, which is only deleted as a whole.
+            // Tolerance: one segment may exceed the usual size. A large append, as in a catch-up, gets a segment of its
+            // own size, and a node deletes only whole segments.
             let bound = 3 * live + 3 * knobs.segmentBytes + max(knobs.segmentBytes, log.largestSegmentBytes)
             let stored = log.bytes(of: log.summary.base.index...log.summary.last.index)
             if stored > bound { return (.diskNotFreed, "\(machine.id) stores \(stored) bytes, over \(bound)") }
@@ -35,7 +36,7 @@ extension World {
             else { continue }
             return (.notErased, "\(machine.id) still has message \(id)")
         }
-        // Recurring messages and needless passes keep a cluster busy.
+        // Tolerance: the cleaner need not rest with recurring messages or needless passes, which keep a cluster busy.
         guard knobs.recurring == 0, knobs.compaction < 2 else { return nil }
         let busy = members.first { $0.replica?.core.retention.isCleanerAtRest == false }
         return busy.map { (.noRest, "the cleaner of \($0.id) keeps working in an idle cluster") }

@@ -39,8 +39,10 @@ extension World {
         // Allow for a bootstrap request or an address probe that times out, and for the backoff of announcements.
         let formedInTime = formedAt.map { $0 < .zero + .microseconds(knobs.duration) } ?? false
         let startup = formedInTime ? (machines.contains(where: \.hasMoved) ? 1_000_000 : 0) : 3_000_000
+        // Tolerance: recovery may take 10 s longer after a bit flip, because repairs back off.
         let repairBackoff = hasFlips ? 10_000_000 : 0
-        // Allow for a clock jump, after which a node delivers no scheduled message for up to 10 s.
+        // Tolerance: recovery may take 10 s longer after a clock jump in a run with workers, because a node delivers no
+        // scheduled message while it checks its clock.
         let clockCheck = knobs.workers > 0 && scenario.has(.clockJump) ? 10_000_000 : 0
         let cleaning = knobs.compacts ? 3_000_000 + entries : 0
         // Allow for the backoff of a backup that failed to rejoin. It has doubled for at most the time of the faults.
@@ -132,6 +134,8 @@ extension World {
             let votes = log.membership.voters.compactMap(oracle.number).count { voter in
                 core.contains(voter) && oracle.lastStored(on: voter) <= log.lastEntry
             }
+            // Tolerance: a bare majority need not recover if a pair's last membership change may be uncommitted,
+            // because it may then need the other voter. `settleCore` starts all machines in that case.
             return isVoter && votes >= log.membership.quorum && canLearnOfCommit(of: log, at: candidate, core)
         }
     }
@@ -153,7 +157,9 @@ extension World {
     private func chooseCore() -> [Int] {
         var random = seeds.random(.swarm, 1)
         var core = machines.filter { $0.isInUse && !$0.isLost }.map(\.number)
-        // A machine with lost entries may need copies from any other one, and a full one can't help to form a quorum.
+        // Tolerance: a bare majority need not recover after corruption, a fork, a missed move or an unfinished
+        // bootstrap, or with small disks, because it may then need another node. For example, a machine with lost
+        // entries may need copies from any other one, and a full one can't help to form a quorum.
         let needsAll = machines.contains { $0.corruptAt != nil } || knobs.diskBytes > 0 || isForked || isLostToSome
         guard random.next(below: 2) == 0, !needsAll, formedAt != nil else { return core }
         while core.count > 1 {
@@ -183,7 +189,9 @@ extension World {
         }
     }
 
-    /// Whether the message has outlived its rule in true time. It may stay stored, but is no longer owed.
+    /// Whether the message has outlived its rule in true time.
+    ///
+    /// Tolerance: a queue without `keep` need not drain such a job. It may stay stored, but readers no longer see it.
     func isPastMaxAge(_ message: Message) -> Bool {
         let rule = prevailing.state.broker.compaction.rules.rule(for: message.recipient)
         guard let rule, !rule.isPaused, let age = rule.limits.maxAge else { return false }
@@ -246,7 +254,7 @@ extension World {
     /// Whether every member has the same first message.
     private func keepTheSame(_ members: [Int]) -> Bool {
         guard knobs.compacts else { return true }
-        // A witness does not know which messages are carried.
+        // Tolerance: the witness of a compacted log is not compared, because it stores no carries.
         let isCompacted = prevailing.state.broker.compaction.lastCarry != nil
         let compared = members.map { machines[$0] }.filter { !isCompacted || $0.kind != .witness }
         return Set(compared.map { $0.replica?.broker.firstID }).count <= 1
@@ -254,7 +262,8 @@ extension World {
 
     /// Checks that removed nodes cause no elections, and eventually learn of their removal.
     private func isTermStable() -> Bool {
-        // Skip this check if messages are replayed, because a replayed leadership transfer causes an election.
+        // Tolerance: the term may change if old RPCs are replayed, because a replayed transfer causes an election. It
+        // may also change if no node can join, because this check is about removed nodes.
         guard knobs.spares > 0, scenario.knobs.echoPermille == 0 else { return true }
         guard let leader = leader?.replica, let stable = probe?.stable,
             prevailing.committed.membership.recognizes(leader.node.identity)
@@ -305,13 +314,16 @@ extension World {
         for line in lines.reversed() { line.tellParent() }
         statistics.carries = prevailing.applied.count { Carry.isCarry($0.payload) && $0.kind == .record }
         for case let replica? in machines.filter({ $0.kind != .witness }).map(\.replica) {
-            // Ignore read errors, because previously undetected corruption is not a retention bug.
+            // Tolerance: the stored messages are not compared if the scan finds corruption, which is for the scrubber
+            // to repair.
             try? replica.oracle.checkContents(of: replica)
         }
         for line in lines {
             line.concludeChanges()
             line.concludeLosses()
-            // The model of the consumers can't represent the loss of old messages.
+            // Tolerance: consumers are not checked after the promotion of a node that lacks the carries of its
+            // snapshot. The operator has accepted the loss of old messages, which the model of the consumers can't
+            // represent.
             if knobs.workers > 0, !line.hasLostCarries {
                 ConsumerChecker.check(workers.history, in: line, times: timeBounds, scenario: scenario)
                 DeliveryChecker.check(workers.history, in: line, scenario: scenario)

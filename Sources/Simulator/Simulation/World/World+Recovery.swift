@@ -40,6 +40,8 @@ extension World {
 
     private func defect(of machine: Machine, seenIn status: RaftStatus) -> String? {
         let membership = prevailing.committed.membership
+        // Tolerance: a new node need not get its role if its name or role does not fit the membership, because the
+        // primary refuses its request.
         guard membership.recognizes(machine.identity) else { return canBeAdmitted(machine) ? "is not admitted" : nil }
         guard let peer = status.peers.first(where: { $0.id == machine.id }) else { return nil }
         if peer.isOut { return "is out of sync" }
