@@ -5,7 +5,8 @@ import TandemBroker
 /// probe. While the number of their messages stays the same, they have no later one.
 ///
 /// A removal can offset a new message. `isCurrent` notices that if a limit of the stream removed it, and an
-/// announcement of the new message discards the tally.
+/// announcement of the new message discards the tally. A poll without `wait` subscribes to no announcements, so it can
+/// skip new messages in a file that NATS can't load, if equally many were removed since the previous poll.
 final class QuietMailboxes: Sendable {
     struct Tally {
         let count: UInt64

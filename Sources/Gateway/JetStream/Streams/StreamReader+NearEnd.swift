@@ -5,8 +5,13 @@ import TandemThreads
 
 /// Reads for the pages near the end of a stream, where most polls are idle.
 ///
-/// The proof of `confirmNone` would make NATS load the old file with each quiet mailbox's last message. These reads
-/// only show that NATS can load the file at the reader's position, so they don't notice a later one that it can't load.
+/// NATS reports a file that it can't load as "no message found", so the gateway checks that reply. Further from the
+/// end, `confirmNone` does so by reading the mailbox's last message, which can make NATS load an old file. That is too
+/// costly for every idle poll. Within about 16 MiB of the end, a poll instead reads the next message of any recipient
+/// (a *probe*), and then asks for its own mailbox again.
+///
+/// A probe only shows that NATS can load the file at the reader's position. If NATS can't load a later one, the reader
+/// skips the messages in it without a gap.
 extension StreamReader {
     /// What a read of the stream's next message has found.
     enum Probe {
