@@ -76,13 +76,9 @@ extension Command {
         return try reader.expiry().moment(since: messageStamp(of: payload).timestamp)
     }
 
-    /// Whether a message has JSON content, attributes or a schedule id.
-    package static func hasJSONOrAttributes(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try findExtension(in: MessageExtras.Tag.ofThirdFormat, payload) != nil
-    }
-
-    package static func hasGroupOrPriority(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try findExtension(in: MessageExtras.Tag.ofFourthFormat, payload) != nil
+    /// Whether a message has this field, read without decoding it.
+    package static func has(_ tag: MessageExtras.Tag, in payload: [UInt8]) throws(ByteCodingError) -> Bool {
+        try findExtension(in: tag.rawValue...tag.rawValue, payload) != nil
     }
 
     /// Whether a message has any field besides its sender, recipient and content. An idempotency key is not a field.

@@ -5,7 +5,7 @@ import TandemCoding
 extension MessageExtras {
     /// The tags of the payload's extensions: never change or reuse one. Tag 1 is the expiry, and 128 the idempotency
     /// key.
-    enum Tag: UInt8 {
+    package enum Tag: UInt8, CaseIterable {
         /// The extension has no value.
         case json = 2
         /// A count (1 byte), then each name and value as a length (2 bytes) and UTF-8.
@@ -22,10 +22,6 @@ extension MessageExtras {
         case recurring = 8
         /// `DeadLetter.scheduled`, in 8 bytes. It follows `dead`. Written since the sixth format.
         case deadScheduled = 9
-
-        static let ofThirdFormat: ClosedRange<UInt8> = json.rawValue...scheduled.rawValue
-        /// The tags of the fourth format that a client can set.
-        static let ofFourthFormat: ClosedRange<UInt8> = group.rawValue...priority.rawValue
     }
 
     func append(to payload: inout [UInt8]) {

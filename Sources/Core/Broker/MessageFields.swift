@@ -10,20 +10,6 @@ package struct MessageFields: Equatable {
         indirect case bytes(ArraySlice<UInt8>)
     }
 
-    private struct FieldSet: OptionSet {
-        let rawValue: UInt16
-
-        static var sender: Self { Self(rawValue: 1 << 0) }
-        static var recipient: Self { Self(rawValue: 1 << 1) }
-        static var content: Self { Self(rawValue: 1 << 2) }
-        static var expires: Self { Self(rawValue: 1 << 3) }
-        static var contentType: Self { Self(rawValue: 1 << 4) }
-        static var attributes: Self { Self(rawValue: 1 << 5) }
-        static var deliver: Self { Self(rawValue: 1 << 6) }
-        static var group: Self { Self(rawValue: 1 << 7) }
-        static var priority: Self { Self(rawValue: 1 << 8) }
-    }
-
     private var source: [UInt8] = []
     private var senderText: Text?
     private var recipientText: Text?
@@ -31,7 +17,7 @@ package struct MessageFields: Equatable {
     package var expires: Expiry?
     private var extras = MessageExtras()
     private var contentType: String?
-    private var seen: FieldSet = []
+    private var seen = MessageFieldSet()
     private var invalid: Invalid?
     /// The names of all other fields, in their order.
     package private(set) var others: [String] = []
@@ -51,11 +37,11 @@ package struct MessageFields: Equatable {
         set { contentText = newValue.map(Text.decoded) }
     }
 
-    package static let names = ["sender", "recipient", "content", "contentType"] + metadataNames
+    package static let names = MessageField.allCases.map(\.name)
     /// The optional fields that don't describe the content.
-    package static let metadataNames = ["attributes", "expires", "deliver", "group", "priority"]
+    package static let metadataNames = MessageField.allCases.filter(\.isMetadata).map(\.name)
     /// The optional fields that a form can set. It leaves them empty to omit them.
-    package static let optionalTextNames = ["contentType", "expires", "deliver", "group", "priority"]
+    package static let optionalTextNames = MessageField.allCases.filter(\.isOptionalText).map(\.name)
     /// The fields that the server adds to a stored message.
     package static let serverNames = ["id", "timestamp", "hlc", "scheduled", "recurring", "dead"]
     package static let example = #"{"sender":"alice","recipient":"bob","content":"hello"}"#
@@ -116,9 +102,9 @@ package struct MessageFields: Equatable {
         do throws(Invalid) { try parseContent() } catch { invalid = error }
     }
 
-    private mutating func plainText(in json: inout JSONScanner, _ field: FieldSet) -> Text? {
+    private mutating func plainText(in json: inout JSONScanner, _ field: MessageField) -> Text? {
         guard !seen.contains(field), let range = json.plainString() else { return nil }
-        seen.formUnion(field)
+        seen.insert(field)
         return .plain(range)
     }
 
@@ -128,7 +114,7 @@ package struct MessageFields: Equatable {
         guard case .none = invalid, !seen.contains(.content), isText || json.isAt("{") || json.isAt("[") else {
             return try read("content", &json)
         }
-        seen.formUnion(.content)
+        seen.insert(.content)
         if isText {
             contentText = .bytes(try json.stringBytes())
             return
@@ -148,12 +134,12 @@ package struct MessageFields: Equatable {
     }
 
     private mutating func set(_ name: String, to value: JSONDocument.Value, isPartial: Bool) throws(Invalid) {
-        func once(_ field: FieldSet) throws(Invalid) -> JSONDocument.Value {
+        func once(_ field: MessageField) throws(Invalid) -> JSONDocument.Value {
             guard !seen.contains(field) else { throw .field(name, rule: "is given twice") }
-            seen.formUnion(field)
+            seen.insert(field)
             return value
         }
-        func text(_ field: FieldSet, isNullable: Bool) throws(Invalid) -> String? {
+        func text(_ field: MessageField, isNullable: Bool) throws(Invalid) -> String? {
             if case .string(let text) = try once(field) { return text }
             guard isNullable, value == .null else { throw .field(name, rule: "must be a string, not \(value.kind)") }
             return nil

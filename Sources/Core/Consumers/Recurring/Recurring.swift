@@ -63,7 +63,7 @@ package struct Recurring: RevocableResource, Hashable {
     package struct Definition: Hashable, Sendable {
         package var timetable: Timetable
         /// Every initializer ensures that this is a message.
-        let payload: [UInt8]
+        package let payload: [UInt8]
         /// Nil on a cluster without authentication. Pausing and resuming do not change it.
         package var creator: Creator?
 

@@ -79,16 +79,3 @@ struct Admission {
         return requests.disk.diskSpace.lacking == nil ? .diskFull : .overloaded
     }
 }
-
-extension Format {
-    /// The first feature of these messages that this format lacks.
-    func firstMissingFeature(in payloads: [[UInt8]]) -> Feature? {
-        let tests: [(feature: Feature, isUsed: ([UInt8]) throws -> Bool)] = [
-            (.expiry, Command.expires), (.messageFields, Command.hasJSONOrAttributes),
-            (.groups, Command.hasGroupOrPriority),
-        ]
-        return tests.first { test in
-            !allows(test.feature) && payloads.contains { (try? test.isUsed($0)) == true }
-        }?.feature
-    }
-}
