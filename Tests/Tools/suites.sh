@@ -10,7 +10,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 declare -A suites=(
     [archive]='      -        pyjwt'
     [changes]='      mixed    aiohttp,pyjwt'
-    [clients]='      mixed    aiohttp,mypy,nats-py,opentelemetry-sdk,pyjwt,pyyaml  node=nodejs esbuild=esbuild'
+    [clients]='      mixed    aiohttp,boto3,mypy,nats-py,opentelemetry-sdk,pyjwt,pyyaml  node=nodejs esbuild=esbuild'
     [compaction]='   release  all   e2fsprogs mount'
     [console]='      mixed    all   chromium libnss3-tools'
     [containers]='   -        all   aardvark-dns chromium iptables netavark podman runc'

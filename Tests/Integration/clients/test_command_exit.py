@@ -35,6 +35,15 @@ def pools():
     pool.submit(abs, 1).result()
     blocks()
 
+@queue.task
+def downloads():
+    import boto3
+    silent = socket.create_server(("127.0.0.1", 0))
+    url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+    s3 = boto3.client("s3", "us-east-1", endpoint_url=url, aws_access_key_id="a", aws_secret_access_key="b")
+    s3.meta.events.register("before-send", lambda **_: os.makedirs("waiting", exist_ok=True))
+    s3.download_file("bucket", "key", "file")
+
 def leave_thread():
     def finish():
         threading.main_thread().join()
@@ -56,7 +65,7 @@ async def sleeps():
 """
 
 
-@pytest.mark.parametrize("task", ["blocks", "awaits", "cleans_up", "pools", "obeys", "sleeps"])
+@pytest.mark.parametrize("task", ["blocks", "awaits", "cleans_up", "pools", "downloads", "obeys", "sleeps"])
 def test_the_command_waits_for_threads_unless_a_cancelled_job_waits_for_an_executor(sandbox, queue, start, task):
     call(queue, task)
     worker = start(EXECUTORS, "--threads=1 --grace=0")

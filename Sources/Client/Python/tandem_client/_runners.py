@@ -22,8 +22,9 @@ from ._values import Duration
 T = TypeVar("T")
 ABANDONED_MAX = 100
 _CLOSE_SECONDS = 3
-# A thread that is inside one of these modules waits for an executor. asgiref runs Django's async tasks in one.
-_EXECUTOR_MODULES = ("concurrent.futures.", "asgiref.current_thread_executor")
+# A thread that is inside one of these modules waits for an executor. asgiref runs Django's async tasks in one, and
+# s3transfer runs boto3's uploads and downloads in one.
+_EXECUTOR_MODULES = ("concurrent.futures.", "asgiref.current_thread_executor", "s3transfer.")
 
 
 @dataclass
