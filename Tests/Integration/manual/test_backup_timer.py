@@ -41,6 +41,17 @@ def test_it_keeps_the_newest_files_of_a_secured_node(sandbox: Sandbox, directory
     sandbox.run(TANDEM, "restore", "--check", directory / new)
 
 
+def test_it_uses_any_node_of_a_list(sandbox: Sandbox, directory: Path) -> None:
+    nodes = sandbox.cluster(3)
+    nodes[0].send("hello")
+    kill(nodes[0].process)
+    urls = ",".join(node.address for node in nodes)
+    status, errors = run_timer(sandbox, directory, TANDEM_URL=urls, TANDEM_TIMEOUT=f"{TIMEOUT}s")
+    assert status == 0, errors
+    [new] = [file for file in directory.glob("*Z.backup") if file.name not in OLD_FILES]
+    sandbox.run(TANDEM, "restore", "--check", new)
+
+
 def test_it_deletes_nothing_after_a_failure(sandbox: Sandbox, directory: Path, node: Node) -> None:
     before = sorted(directory.iterdir())
     for keep in ("0", "-1", "many"):
