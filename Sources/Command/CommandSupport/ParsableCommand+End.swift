@@ -20,11 +20,11 @@ extension ParsableCommand {
                 end(with: error, variables: [], warnings: warnings)
             }
         } else {
-            StandardError.write(text.withoutCredentials)
+            StandardError.writeError(text.withoutCredentials)
             if status == .usage {
-                for warning in warnings() { StandardError.write("\(warning).") }
+                for warning in warnings() { StandardError.writeError("\(warning).") }
                 if !variables.isEmpty {
-                    StandardError.write("Read from the environment: \(variables.joined(separator: ", ")).")
+                    StandardError.writeError("Read from the environment: \(variables.joined(separator: ", ")).")
                 }
             }
         }

@@ -98,7 +98,7 @@ struct Tandem: AsyncParsableCommand {
         // This is the only short option. Everywhere else, a word with one dash is text.
         let spelledOut = command is Apply.Type ? arguments.map { $0 == "-f" ? "--file" : $0 } : arguments
         for warning in IgnoredValues.warnings(in: spelledOut, options: description.options) {
-            StandardError.write(warning)
+            StandardError.writeWarning(warning)
         }
         do {
             return try EnvironmentArguments(

@@ -51,7 +51,9 @@ struct GatewayCommand: AsyncParsableCommand {
         do {
             let arguments = try RawArguments.commandLine()
             let options = try CommandDescription(of: Self.self).options
-            for warning in IgnoredValues.warnings(in: arguments, options: options) { StandardError.write(warning) }
+            for warning in IgnoredValues.warnings(in: arguments, options: options) {
+                StandardError.writeWarning(warning)
+            }
             let completed = try EnvironmentArguments(
                 arguments,
                 words: 0,

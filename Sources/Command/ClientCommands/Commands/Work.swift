@@ -107,7 +107,7 @@ struct Work: AsyncParsableCommand {
         let text = (error as? TandemError)?.message ?? "\(error)"
         let isDead = (error as? TandemConsumer.Failure)?.dead ?? false
         let consequence = error is TandemConsumer.Release ? "; releasing the message" : isDead ? "; not retrying" : ""
-        StandardError.write("tandem: \(subject)\(PlainText.line(text))\(consequence)")
+        StandardError.writeWarning("tandem: \(subject)\(PlainText.line(text))\(consequence)")
     }
 
     /// Whether and why the worker must stop.

@@ -24,8 +24,8 @@ struct StandardErrorLogHandler: LogHandler {
             message: event.message.description,
             metadata: merged.map { (key: $0.key, value: $0.value.description) }.sorted { $0.key < $1.key }
         )
-        let bytes = Array((format == .json ? line.json : line.text).utf8) + [UInt8(ascii: "\n")]
-        Self.write(bytes)
+        let text = Journal.addingPriority(event.level, to: format == .json ? line.json : line.text)
+        Self.write(Array(text.utf8) + [UInt8(ascii: "\n")])
     }
 
     /// Drops output that does not fit, because a full pipe on standard error must not block the server.

@@ -8,6 +8,9 @@ package enum ProcessSettings {
     package static func prepare() {
         // A write to a closed connection must return an error instead of terminating the process.
         signal(SIGPIPE, SIG_IGN)
+        // The logrotate rules of other servers send these signals, which terminate a process by default.
+        signal(SIGUSR1, SIG_IGN)
+        signal(SIGUSR2, SIG_IGN)
         // Each connection needs an open file. The usual limit of 1024 exists only for select(2).
         _ = DescriptorLimit.raise()
         // Pin these thresholds. glibc would raise them under load, and each thread would keep up to 64 MiB of freed

@@ -1,10 +1,15 @@
 import Glibc
+import Logging
 
 /// A command's diagnostic output.
 package enum StandardError {
     package static func write(_ line: String, ending: String = "\n") {
         Array((line + ending).utf8).withUnsafeBytes { write(bytes: $0) }
     }
+
+    package static func writeWarning(_ text: String) { write(Journal.addingPriority(.warning, to: text)) }
+
+    static func writeError(_ text: String) { write(Journal.addingPriority(.error, to: text)) }
 
     package static func write(bytes: UnsafeRawBufferPointer) {
         var rest = bytes
