@@ -64,7 +64,8 @@ groups:
         expr: |
           tandem_problem{
             name!~"degraded|disk-full|history-differs|promoted-apart",
-            name!~"cleaning-paused|disk-slow|disk-stalled|erasure-overdue|state-filling|unhandled-removed"
+            name!~"cleaning-paused|disk-slow|disk-stalled|erasure-overdue|state-filling|unhandled-removed",
+            name!="connections-full"
           } == 1
         for: 10m
         labels: { severity: warning }
@@ -252,6 +253,15 @@ groups:
           description: Raise --max-memory, or send smaller batches.
           runbook_url: docs/operate/alerts.md#tandemmemorybudgetexhausted
         #| See [Memory](operating.md#memory).
+
+      # Unlike tandem_problem, this counter also exists on gateways.
+      - alert: TandemConnectionsFull
+        expr: increase(tandem_http_refusals_total{reason="too_many_connections"}[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses new connections"
+          description: Raise --connections-max and the limit on open files, or find the client that leaks connections.
+          runbook_url: docs/operate/alerts.md#tandemconnectionsfull
 
       - alert: TandemFileDescriptorsLow
         expr: process_open_fds / process_max_fds > 0.8 and tandem_ready

@@ -3,6 +3,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case certificateExpiring = "certificate-expiring"
     case cleaningPaused = "cleaning-paused"
     case clockOff = "clock-off"
+    case connectionsFull = "connections-full"
     case consumerStuck = "consumer-stuck"
     case credentialsUnreadable = "credentials-unreadable"
     case degraded

@@ -1,3 +1,4 @@
+import Logging
 import Synchronization
 import TandemThreads
 
@@ -30,6 +31,10 @@ final class ServerCounters: Sendable {
     private let isDraining = Atomic<Bool>(false)
     private let noConnection = Semaphore()
     private let refusals = Mutex<[String: Int]>([:])
+    private let shortage = Mutex(ConnectionShortage())
+    private let logger: Logger
+
+    init(logger: Logger) { self.logger = logger }
 
     /// Records that a connection counted in `connections` was closed.
     func connectionEnded() {
@@ -46,7 +51,11 @@ final class ServerCounters: Sendable {
 
     func refused(_ refusal: Refusal) {
         refusals.withLock { $0[refusal.name, default: 0] += 1 }
+        guard refusal == .tooManyConnections, shortage.withLock({ $0.recordRefusal(at: .now) }) else { return }
+        logger.warning("\(ConnectionShortage.explanation)", metadata: ["problem": "connections-full"])
     }
+
+    var isShortOfConnections: Bool { shortage.withLock { $0.isActive(at: .now) } }
 
     var refusalCounts: [String: Int] { refusals.withLock { $0 } }
 }

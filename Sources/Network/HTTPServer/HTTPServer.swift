@@ -20,7 +20,7 @@ package final class HTTPServer: Sendable {
     private let handler: @Sendable (Exchange) -> Void
     private let connectionClosed: @Sendable (String) -> Void
     private let refusal: @Sendable (Refusal, RequestSummary?) -> Response
-    private let counters = ServerCounters()
+    private let counters: ServerCounters
     private let phase = Mutex(Phase.new)
     private let loops = Mutex<[LoopHandle]>([])
     private let handshakers = Mutex<[ThreadInbox<Handshaker.Message>]>([])
@@ -48,6 +48,7 @@ package final class HTTPServer: Sendable {
         self.handler = handler
         self.connectionClosed = connectionClosed
         self.refusal = refusal
+        counters = ServerCounters(logger: logger)
     }
 
     /// Binds the port exclusively, starts all threads and returns the port. Throws if the port is in use or system
@@ -116,6 +117,9 @@ package final class HTTPServer: Sendable {
             addressLimitedTotal: counters.addressLimited.value
         )
     }
+
+    /// The cause and the remedy, if the server has refused a connection for its limit in the last minute.
+    package var connectionProblem: String? { counters.isShortOfConnections ? ConnectionShortage.explanation : nil }
 
     /// The limit on outgoing connections for long-running requests to other nodes.
     package static var waitingConnectionsMax: Int {

@@ -19,13 +19,14 @@ package final class NodeContext: Sendable {
     let leaseReturn: LeaseReturn
     let log: ReplicaLog
     let messages: MessageHandler
+    let server: HTTPServerReference
     let logger: Logger
     let progressMeter = ShareMeter { $0.progressBytes(inside: $1) }
     let sentKeyMeter = ShareMeter { $0.sentKeyBytes(inside: $1) }
     let copyMeter = CopyMeter()
     let scheduleSample = ScheduleSample()
 
-    init(relay: Relay, lifecycle: Lifecycle, activity: ConsumerActivity, logger: Logger) {
+    init(relay: Relay, lifecycle: Lifecycle, activity: ConsumerActivity, server: HTTPServerReference, logger: Logger) {
         let replica = relay.replica
         configuration = relay.configuration
         self.replica = replica
@@ -33,6 +34,7 @@ package final class NodeContext: Sendable {
         self.lifecycle = lifecycle
         authorizer = relay.authorizer
         self.activity = activity
+        self.server = server
         self.logger = logger
         leaseReturn = LeaseReturn(relay: relay, logger: logger)
         log = ReplicaLog(relay: relay, lifecycle: lifecycle)

@@ -122,7 +122,7 @@ package final class NodeServer: Sendable {
     ) -> Router {
         let activity = activity ?? ConsumerActivity(replica: replica)
         let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
-        let node = NodeContext(relay: relay, lifecycle: lifecycle, activity: activity, logger: logger)
+        let node = NodeContext(relay: relay, lifecycle: lifecycle, activity: activity, server: watch, logger: logger)
         let hookEvents = HookEventHandler(node: node)
         let metrics = MetricsHandler(
             node: node,

@@ -249,6 +249,22 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }
 
+  - name: TandemConnectionsFull
+    interval: 1m
+    input_series:
+      - { series: 'tandem_http_refusals_total{job="tandem",instance="a",reason="too_many_connections"}', values: 0 0 3x20 }
+      - { series: 'tandem_http_refusals_total{job="tandem",instance="b",reason="bad_request"}', values: 0+1x20 }
+      - { series: 'tandem_problem{job="tandem",instance="a",name="connections-full"}', values: 1x20 }
+    alert_rule_test:
+      - { alertname: TandemConnectionsFull, eval_time: 1m, exp_alerts: [] }
+      - { alertname: TandemConnectionsFull, eval_time: 8m, exp_alerts: [] }
+      - { alertname: TandemProblem, eval_time: 15m, exp_alerts: [] }
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate, reason) (ALERTS{alertname="TandemConnectionsFull",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }
+
   - name: TandemFileDescriptorsLow
     interval: 1m
     input_series:

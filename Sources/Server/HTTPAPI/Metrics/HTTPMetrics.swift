@@ -121,7 +121,9 @@ package struct HTTPMetrics: Sendable {
             metrics.add(name, .counter, help, Double(count))
         }
         metrics.begin("http_refusals_total", .counter, "Requests and connections rejected before routing.")
-        for (reason, count) in server.refusalsTotal.sorted(by: { $0.key < $1.key }) {
+        // An alert would miss the first refusals if their series did not begin at zero.
+        let refusals = server.refusalsTotal.merging([Refusal.tooManyConnections.name: 0], uniquingKeysWith: +)
+        for (reason, count) in refusals.sorted(by: { $0.key < $1.key }) {
             metrics.add("http_refusals_total", ["reason": reason], Double(count))
         }
     }

@@ -170,6 +170,15 @@ extension StatusProblemName {
                     + "not use it.",
                 remedy: "Renew the certificate and replace its files. The node reloads them within 2 seconds."
             )
+        case .connectionsFull:
+            ProblemPage(
+                title: "All connections are in use",
+                meaning: "This node has refused a connection in the last minute, because it was at its limit. Each "
+                    + "stream and each long poll holds a connection. A low open file limit reduces the limit of "
+                    + "`--connections-max`, which the node logs when it starts.",
+                remedy: "Raise `--connections-max` and the open file limit (`ulimit -n`, or `LimitNOFILE` under "
+                    + "systemd), or find the client that leaks connections."
+            )
         case .credentialsUnreadable:
             ProblemPage(
                 title: "A secret or certificate file is unusable",

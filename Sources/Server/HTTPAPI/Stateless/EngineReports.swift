@@ -31,7 +31,7 @@ struct EngineReports: Sendable {
     }
 
     private func problems(of status: EngineStatus) -> [String] {
-        status.problems + credentials.problems.map(\.detail)
+        status.problems + credentials.problems.map(\.detail) + [http.server.connectionProblem].compactMap { $0 }
     }
 
     func verdict(of status: EngineStatus) -> HealthVerdict {

@@ -48,6 +48,9 @@ struct ConsumerReport: RouteHandler {
     /// Enough for the verdict, which ignores notices. Finding those visits every recurring message.
     func statusWithoutNotices() -> ReplicaStatus {
         var status = replica.measuredStatus()
+        if let detail = node.server.connectionProblem {
+            status.problems.append(.init(name: .connectionsFull, detail: detail))
+        }
         let snapshot = replica.recentConsumers
         var stuck = snapshot.heldBack.prefix(Self.namedMax).map(Self.explanation(ofHeldBack:))
         for consumer in snapshot.pushing where !consumer.settings.paused && status.kind == .voter {
