@@ -211,6 +211,40 @@ final class IndexTests: XCTestCase {
         XCTAssertFalse(complete.more)
     }
 
+    func testOnlyReadsThatALaggingIndexWouldServeWaitForIt() throws {
+        var early: BackgroundIndexer?
+        let log = try makeLog {
+            early = makeIndexer($0, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        }
+        let (cluster, indexer) = (try XCTUnwrap(cluster), try XCTUnwrap(early))
+        let last = log.summary.last.index
+        indexer.advance(to: last)
+        let reader = MessageReader(
+            log: log,
+            indexer: indexer,
+            threadsMax: 1,
+            waitingMax: 9,
+            indexWaitMax: .seconds(3600),
+            onCorruption: {}
+        )
+        var pinned = MessageFilter()
+        pinned.match = ["kind": ["pinned"]]
+        let scan = MessageQuery(pinned, after: 0, through: last.rawValue, order: .descending, limit: 10)
+        XCTAssertTrue(try cluster.wait { reader.page(scan, completion: $0) }.get().more)
+
+        var bob = MessageFilter()
+        bob.participants = ["bob"]
+        var query = ConversationQuery(bob, limit: 10)
+        query.through = last.rawValue
+        defer { indexer.stop() }
+        let list = try cluster.wait { done in
+            reader.conversations(query, completion: done)
+            // The only thread serves this read after the list's first attempt.
+            reader.message(id: last.rawValue) { _ in indexer.start() }
+        }.get()
+        XCTAssertEqual(list?.conversations.count, 1)
+    }
+
     func testLastShardIsSyncedOnceItStopsChanging() {
         var schedule = IndexSyncSchedule()
         let (start, quiet) = (Clocks.monotonic(), IndexSyncSchedule.quietTime)

@@ -12,7 +12,10 @@ extension MessageReader {
         _ query: ConversationQuery,
         completion: @escaping @Sendable (Result<ConversationResult?, ReadFailure>) -> Void
     ) {
-        read(completion) { [self] in try conversations(query) }
+        let body: @Sendable () throws -> ConversationResult? = { [self] in try conversations(query) }
+        readAwaitingIndex(completion, body) { result, _ in
+            if case .failure(.indexing) = result { true } else { false }
+        }
     }
 
     func conversations(_ query: ConversationQuery) throws -> ConversationResult? {

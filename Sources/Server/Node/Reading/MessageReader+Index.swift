@@ -45,6 +45,13 @@ struct IndexPlan {
     }
 }
 
+extension MessageQuery {
+    /// Whether the query has a condition that the index can look up.
+    var usesIndex: Bool {
+        filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty || lane?.isPlain == false
+    }
+}
+
 extension MessageReader {
     /// Decides how to search for the messages above the compaction floor. Nil if there is no index.
     func plan(_ query: MessageQuery, above floor: UInt64, namesMax: Int = IndexPlan.namesMax) -> IndexPlan? {
@@ -61,8 +68,7 @@ extension MessageReader {
         )
         let after = max(query.after, floor)
         let covered = max(after, plan.indexed)
-        let usesIndex = plan.hasLists || filter.recipientPrefix != nil
-        if usesIndex, covered < query.through {
+        if query.usesIndex, covered < query.through {
             indexer.reportSearch(ofUnindexed: LogIndex(covered + 1)...LogIndex(query.through))
         }
         let through = min(query.through, plan.indexed)

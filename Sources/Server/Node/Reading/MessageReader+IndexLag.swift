@@ -1,33 +1,46 @@
 import Dispatch
+import Synchronization
+import TandemBroker
 import TandemMessageQueries
 import TandemRaft
 
-// A compaction or a burst of writes can leave more of the log unindexed than one page may scan. A chat's first page
-// would then be empty, so it waits for the index instead. No other page waits, and no thread does.
+// A burst of writes, or a compaction that may not wait for the index, can leave more of the log unindexed than one read
+// may scan. A chat's first page would then be empty, and its list of conversations would fail, so they wait for the
+// index instead. No other read waits, and no thread does.
 extension MessageReader {
     private static let indexPollMilliseconds = 20
 
-    /// Reads a page. If the lag of the index cuts it short, reads it again once the index has caught up.
+    /// Like `read`, but if the lag of the index has spoiled the result, reads again once the index has caught up.
     ///
-    /// - Parameter deadline: when the short page is returned; nil for the first attempt.
-    func page(
-        _ query: MessageQuery,
-        awaiting indexer: BackgroundIndexer,
+    /// - Parameters:
+    ///   - deadline: when the spoiled result is returned; nil for the first attempt.
+    ///   - needsIndex: whether the entries after this position of the index would have given a better result.
+    func readAwaitingIndex<Value: Sendable>(
+        forFollower: Bool = false,
         until deadline: Instant? = nil,
-        completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
+        _ completion: @escaping @Sendable (Result<Value, ReadFailure>) -> Void,
+        _ body: @escaping @Sendable () throws -> Value,
+        needsIndex: @escaping @Sendable (Result<Value, ReadFailure>, LogIndex) -> Bool
     ) {
+        guard let indexer else { return read(forFollower: forFollower, completion, body) }
         let indexed = indexer.recordedPosition
-        let finish: @Sendable (Result<QueryResult, ReadFailure>) -> Void = { [self] result in
-            guard case .success(let first) = result, first.isCutShort, indexer.isLagging(at: indexed) else {
-                return completion(result)
-            }
+        let finish: @Sendable (Result<Value, ReadFailure>) -> Void = { [self] result in
+            guard needsIndex(result, indexed), indexer.isLagging(at: indexed) else { return completion(result) }
             let deadline = deadline ?? Clocks.monotonic() + indexWaitMax
             Self.wait(for: indexer, until: deadline) { [self] hasCaughtUp in
                 guard hasCaughtUp else { return completion(result) }
-                page(query, awaiting: indexer, until: deadline, completion: completion)
+                readAwaitingIndex(forFollower: forFollower, until: deadline, completion, body, needsIndex: needsIndex)
             }
         }
-        read(forFollower: query.isForFollower, finish) { [self] in try page(query) }
+        read(forFollower: forFollower, finish, body)
+    }
+
+    /// Whether the page ran out of work among messages that the index would have let it skip.
+    func isCutShort(_ page: QueryResult, of query: MessageQuery, byIndexAt indexed: LogIndex) -> Bool {
+        guard page.isCutShort, query.usesIndex else { return false }
+        let block = contents.withLock { $0.directory.block(containing: page.scannedThrough) }
+        let lastEntryRead = block?.index ?? page.scannedThrough
+        return lastEntryRead > indexed.rawValue
     }
 
     private static func wait(

@@ -17,10 +17,10 @@ package final class MessageReader: Sendable {
     /// Called when an entry can't be read.
     private let onCorruption: @Sendable () -> Void
     let time: ClusterTime
-    /// How long a descending page may wait for an index that lags.
+    /// How long a descending page or a list of conversations may wait for an index that lags.
     let indexWaitMax: Duration
     let emptyRanges = EmptyRanges()
-    private let contents = Mutex(LogContents())
+    let contents = Mutex(LogContents())
     /// Every removed message up to this id is known to have expired.
     private let expired = Atomic<UInt64>(0)
     let deleted = Mutex(IDSet())
@@ -121,8 +121,12 @@ package final class MessageReader: Sendable {
         _ query: MessageQuery,
         completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
-        if query.order == .descending, let indexer { return page(query, awaiting: indexer, completion: completion) }
-        read(forFollower: query.isForFollower, completion) { [self] in try page(query) }
+        let body: @Sendable () throws -> QueryResult = { [self] in try page(query) }
+        guard query.order == .descending else { return read(forFollower: query.isForFollower, completion, body) }
+        readAwaitingIndex(forFollower: query.isForFollower, completion, body) { [self] result, indexed in
+            guard case .success(let page) = result else { return false }
+            return isCutShort(page, of: query, byIndexAt: indexed)
+        }
     }
 
     func read<Value: Sendable>(
