@@ -30,14 +30,18 @@ class Client(contextlib.AbstractContextManager["Client"]):
 
     def request(self, method: str, path: str, body: object = None) -> bytes:
         """The request must succeed. A `str` body is JSON text."""
+        status, reply = self.attempt(method, path, body)
+        if status >= 300:
+            raise Failure(f"{method} {path} failed: {reply!r}")
+        return reply
+
+    def attempt(self, method: str, path: str, body: object = None) -> tuple[int, bytes]:
+        """Returns the status and the body of the response."""
         text = body if body is None or isinstance(body, str) else json.dumps(body)
         headers = {"Content-Type": "application/json", "Prefer": "return=minimal"}
         self.connection.request(method, path, text and text.encode(), headers)
         response = self.connection.getresponse()
-        reply = response.read()
-        if response.status >= 300:
-            raise Failure(f"{method} {path} failed: {reply!r}")
-        return reply
+        return response.status, response.read()
 
 
 def order(lines: int) -> str:

@@ -21,6 +21,7 @@ PORT = 14100
 CLIENTS = 8
 # The limit in `data.LATEST_PAGE`.
 PAGE_MESSAGES = 10
+CONVERSATIONS = "/conversations?participant=user%d&limit=10"
 LONG_CONTENT = "x" * 2000
 # About this many messages with `LONG_CONTENT` make a gigabyte of log.
 MESSAGES_PER_GIGABYTE = 470_000
@@ -133,10 +134,13 @@ class InUse:
             users = [user for user in range(200) if page_length(client, user) == PAGE_MESSAGES]
         choose = random.Random(1).choice
         lengths: list[int] = []
+        list_statuses: list[int] = []
         log_bytes = [node.status(node.url)["storage"]["bytes"]]
 
         def sample(client: data.Client) -> None:
             lengths.append(page_length(client, choose(users)))
+            status, _ = client.attempt("GET", CONVERSATIONS % choose(users))
+            list_statuses.append(status)
             log_bytes.append(client.call("GET", "/status")["storage"]["bytes"])
 
         jobs = [{"sender": "a", "recipient": "jobs", "content": JOB_CONTENT}] * JOB_BATCH
@@ -148,6 +152,8 @@ class InUse:
             time.sleep(COMPACTION_SECONDS)
         short = sum(length < PAGE_MESSAGES for length in lengths)
         yield f"| first pages during compaction, all and short ones | {loads.growth_cells([len(lengths), short])} |"
+        counts = [len(list_statuses), sum(status != 200 for status in list_statuses)]
+        yield f"| lists of conversations during compaction, all and failed ones | {loads.growth_cells(counts)} |"
         megabytes = [log_bytes[0] / 1e6, max(log_bytes) / 1e6]
         yield f"| the log before the jobs and at its peak: MB | {loads.growth_cells(megabytes)} |"
 
