@@ -20,6 +20,9 @@ package protocol ReplicaShell: AnyObject {
     /// Runs this work in the background. `.diskWork` reports the outcome.
     func begin(_ work: DiskWork)
 
+    /// Whether the cleaner's next run should wait for the message index. If so, the shell runs another turn shortly.
+    func delaysCompaction() -> Bool
+
     /// Starts the repair of corrupt entries. `.health` reports the progress.
     func reportCorruption()
 

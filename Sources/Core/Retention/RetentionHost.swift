@@ -28,6 +28,9 @@ package protocol RetentionHost: AnyObject {
     /// Performs the run on a disk thread, and then calls `RetentionController.cleaned`.
     func begin(_ run: CleaningRun)
 
+    /// Whether the next run should wait for the message index. If so, the host runs another turn shortly.
+    func delaysCompaction() -> Bool
+
     /// Deletes the log through this entry on a disk thread, and then calls `RetentionController.logTrimmed`.
     func beginTrim(through index: LogIndex, of state: ReplicatedState)
 

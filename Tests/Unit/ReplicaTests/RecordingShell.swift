@@ -21,10 +21,12 @@ final class RecordingShell: ReplicaShell {
     var consumers = ConsumerSnapshot()
     var warnings: [String] = []
     var isClockSynchronized = true
+    var isIndexBehind = false
 
     func send(_ message: OutboundRPC) { sent.append(message) }
     func write(_ persist: Persist) { written.append(persist) }
     func begin(_ work: DiskWork) { self.work.append(work) }
+    func delaysCompaction() -> Bool { isIndexBehind }
     func readCandidates(_ read: CandidateRead, token: UInt64) { reads.append((read, token)) }
     func publish(_ consumers: ConsumerSnapshot) { self.consumers = consumers }
     func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary) {}

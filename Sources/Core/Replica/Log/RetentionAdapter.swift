@@ -33,6 +33,8 @@ final class RetentionAdapter: ReplicaComponent, RetentionHost {
 
     func begin(_ run: CleaningRun) { shell.begin(.clean(run)) }
 
+    func delaysCompaction() -> Bool { shell.delaysCompaction() }
+
     func beginTrim(through index: LogIndex, of state: ReplicatedState) {
         shell.begin(.trim(to: index, of: context.cluster, node.membership(at: index), state))
     }

@@ -85,6 +85,7 @@ extension Cleaner {
         Command.stamp(&payload, with: host.stamp())
         guard fence.propose(carry: payload) else { return false }
         totals.carriedBytes += payload.count
+        if !carry.isEmpty { term.hasCopied = true }
         if let debt = pass?.debt { term.pass?.debt = max(0, debt - payload.count) }
         return true
     }

@@ -18,6 +18,9 @@ extension Cleaner {
         assert(!isRunning, "only one run may be in flight")
         guard isAwake, fence.isCurrent(broker.appliedIndex) else { return false }
         checkLeadership()
+        // Wait before the run copies the state, because a change during the wait would discard its carries.
+        if mayWaitForIndex, host.delaysCompaction() { return false }
+        term.hasCopied = false
         let wakeups = wakeups
         self.wakeups = []
         let appended = term.measurements.growth.appended
@@ -46,6 +49,15 @@ extension Cleaner {
         }
         wake(for: .progress)
         return true
+    }
+
+    /// Whether the next run may keep the pace of the message index, which readers need. Space and deadlines come first.
+    private var mayWaitForIndex: Bool {
+        guard term.hasCopied, !wakeups.contains(.tick) else { return false }
+        let exceedsMaxBytes = broker.retention?.maxBytes.map { log.uncutBytes(of: broker) > $0 } ?? false
+        let isErasureUrgent = ErasureSchedule.isUrgent(broker, at: host.time)
+        // Senders are throttled for as long as a pass is behind.
+        return !(isBehind || disk.isShortOfSpace || exceedsMaxBytes || isErasureUrgent)
     }
 
     /// Collects what `CleanerTask` needs for its choice.

@@ -48,6 +48,8 @@ final class Cleaner: RetentionComponent {
         var reviewedGrowth = 0
         /// Why the last run could not continue.
         var obstacle: CleaningStatus.Obstacle?
+        /// Whether the last run has appended survivors, which the message index must follow.
+        var hasCopied = false
         var erasure = ErasureSchedule()
         var recovery = ReserveRecovery()
         let policyCursor: PolicyCursor

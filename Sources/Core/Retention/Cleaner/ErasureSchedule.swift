@@ -27,10 +27,21 @@ struct ErasureSchedule {
     mutating func begin(under options: RetentionOptions, _ host: any RetentionHost) -> Directive {
         assert(options.eraseWithin != nil, "an erasure needs eraseWithin")
         // A node that has not trimmed by this deadline reports `erasure-overdue`.
-        // It gets half of `eraseWithin`, because finding the content and the pause above may have taken the other half.
-        let allowed = (options.eraseWithin ?? 0) / 2
+        let allowed = Self.allowedMilliseconds(under: options)
         lastBegan = host.now
         let deadline = Timestamp(millisecondsSinceEpoch: host.time.millisecondsSinceEpoch + allowed)
         return .beginErasure(deadline: min(deadline, .latest))
+    }
+
+    /// Whether an erasure is in progress, and has used a third of its time.
+    static func isUrgent(_ broker: Broker, at time: Timestamp) -> Bool {
+        guard LogContents(broker).isErasing else { return false }
+        let twoThirds = allowedMilliseconds(under: broker.compaction.options) / 3 * 2
+        return time.millisecondsSinceEpoch + twoThirds >= broker.compaction.erasureDeadline.millisecondsSinceEpoch
+    }
+
+    /// Half of `eraseWithin`, because finding the content and the pause between erasures may have taken the other half.
+    private static func allowedMilliseconds(under options: RetentionOptions) -> UInt64 {
+        (options.eraseWithin ?? 0) / 2
     }
 }

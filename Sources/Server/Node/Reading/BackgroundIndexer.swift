@@ -105,6 +105,20 @@ final class BackgroundIndexer: Sendable {
         return log.isFar(from: max(position, log.summary.base.index), to: appliedIndex)
     }
 
+    /// How far the index is behind the applied entries.
+    struct Lag {
+        /// The last entry that the index covers.
+        var position: LogIndex
+        var bytes: Int
+    }
+
+    /// Nil while the index is being built or can't be updated. Never waits for the index.
+    var lag: Lag? {
+        guard case .near = condition else { return nil }
+        let (position, applied) = (recordedPosition, appliedIndex)
+        return Lag(position: position, bytes: position < applied ? log.bytes(of: position.next...applied) : 0)
+    }
+
     /// The last entry that the index covers.
     var position: LogIndex { store.position.index }
 
@@ -132,7 +146,14 @@ final class BackgroundIndexer: Sendable {
 
     /// Reports that a search may have to scan these entries, because the index lacks them.
     func reportSearch(ofUnindexed entries: ClosedRange<LogIndex>) {
-        let (before, after) = searchedBytes.wrappingAdd(log.bytes(of: entries), ordering: .relaxed)
+        addSearched(bytes: log.bytes(of: entries))
+    }
+
+    /// Ends the wait for a full batch. Never blocks.
+    func requestBatch() { addSearched(bytes: Self.searchedBytesMax) }
+
+    private func addSearched(bytes: Int) {
+        let (before, after) = searchedBytes.wrappingAdd(bytes, ordering: .relaxed)
         if before < Self.searchedBytesMax, after >= Self.searchedBytesMax { wakeUp.signal() }
     }
 

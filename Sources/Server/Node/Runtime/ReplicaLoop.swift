@@ -109,6 +109,7 @@ final class ReplicaLoop {
         published.beginTurn(at: now)
         defer { published.endTurn() }
         core.beginTurn(now: now, wall: wall)
+        shell.compactionPace.beginTurn()
         let hasOnlyReads = !inputs.isEmpty && inputs.allSatisfy(\.isRead)
         for input in inputs {
             switch input {
@@ -196,7 +197,8 @@ final class ReplicaLoop {
     /// due sooner, so this adds no wake-ups on an idle node.
     private var nextDeadline: Instant {
         let never = Instant(nanoseconds: .max)
-        let deadline = min(core.nextDeadline, gatherer.deadline ?? never, readGatherer.deadline ?? never)
+        let gathering = min(gatherer.deadline ?? never, readGatherer.deadline ?? never)
+        let deadline = min(core.nextDeadline, gathering, shell.compactionPace.nextCheck ?? never)
         guard isStatusOld, let publication else { return deadline }
         let timeout = core.context.settings.raft.heartbeatInterval + publicationInterval
         return min(deadline, publication.at + timeout)

@@ -19,6 +19,8 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     /// A separate queue, because writes under a quota can wait for it.
     private let usageQueue = WorkerQueue(name: "usage")
 
+    var compactionPace = CompactionPace()
+
     private var queues: [WorkerQueue] { [entriesQueue, startsQueue, maintenanceQueue, usageQueue] }
 
     init(_ node: NodeRuntime, cluster: ClusterID) {
@@ -62,6 +64,12 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         case .updateUsage: usageQueue.async(run)
         case .readKeys, .clean, .trim, .trimFullLog, .reserveSpace, .skipIDs: maintenanceQueue.async(run)
         }
+    }
+
+    func delaysCompaction() -> Bool {
+        guard let indexer = node.indexer, let lag = indexer.lag else { return false }
+        if lag.bytes > CompactionPace.batchBytes { indexer.requestBatch() }
+        return compactionPace.waits(for: lag, at: Clocks.monotonic())
     }
 
     func reportWithdrawn(_ leases: [WithdrawnLeases], to primary: Primary) { node.reportWithdrawn(leases, to: primary) }

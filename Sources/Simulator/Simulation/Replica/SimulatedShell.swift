@@ -43,6 +43,8 @@ final class SimulatedShell: ReplicaShell {
 
     func publish(_ contents: LogContents, releasing entry: LogIndex) {}
 
+    func delaysCompaction() -> Bool { false }
+
     var isClockSynchronized: Bool { true }
 
     func setTime(_ microseconds: Int64, at now: Instant) {}
