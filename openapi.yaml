@@ -210,13 +210,14 @@ paths:
         ```
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&after=1042&limit=10'
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&order=desc&limit=10'
+        curl -i 'http://127.0.0.1:12345/messages?contains=40417&order=desc'
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&after=1042&wait=20s'
         curl -N 'http://127.0.0.1:12345/messages?recipient=bob&follow=true'
         curl -N 'http://127.0.0.1:12345/messages?recipient=bob&after=latest' -H 'Accept: text/event-stream'
         ```
         Messages are sorted by ID. `next` links to the next page with the same parameters. In ascending order, you can
-        poll it for new messages even if `more` is false. A request scans at most 100,000 entries, so a page can be
-        short or empty although `more` is true.
+        poll it for new messages even if `more` is false. A request scans at most 100,000 entries, or for about a
+        second with `contains`, so a page can be short or empty although `more` is true.
 
         **Streams** (`Accept: text/event-stream` for SSE, or `follow=true` for NDJSON) deliver the stored messages, then
         each new one as it is committed. They accept the filters, a starting position (`after`, `since` or
@@ -256,6 +257,7 @@ paths:
         - $ref: '#/components/parameters/Last-Event-ID'
         - $ref: '#/components/parameters/preferKeepAlive'
         - $ref: '#/components/parameters/pretty'
+        - $ref: '#/components/parameters/contains'
       responses:
         '200':
           description: A page or a stream of messages.
@@ -3469,6 +3471,15 @@ components:
         Return at most this many bytes of each `content`, always as a string. A shortened message has `contentBytes`.
         Streams don't accept it.
       schema: { type: integer, minimum: 1, maximum: 65536 }
+    contains:
+      name: contains
+      in: query
+      description: |
+        Only messages whose `content` has this text of 1 to 256 bytes. Case is ignored, accents are not, and there are
+        no patterns. JSON content is searched as its compact text, with its escapes decoded. The scanned bytes count
+        toward the token's rate. It can't be combined with `wait`, a stream, `consumer` or `via`, and a gateway refuses
+        it.
+      schema: { type: string, minLength: 1, maxLength: 256, pattern: '^[^\x00]*$' }
     textDeliver:
       name: deliver
       in: query

@@ -52,6 +52,8 @@ package struct HTTPServerConfiguration: Sendable {
     package var answerTimeout: Duration = .seconds(60)
     /// How long a request is parked before its connection is watched for a disconnect.
     package var hangUpWatchDelay: Duration = .seconds(1)
+    /// A request with this query parameter is watched after a tenth of that time, because its handler keeps working.
+    package var costlyParameter: String?
     /// The `Server` header of every response. Omitted if empty.
     package var serverName = ""
     /// The peers loop serves connections whose first request has one of these paths.

@@ -19,6 +19,8 @@ package struct MessageQuery: Hashable, Sendable {
     }
 
     package var filter: MessageFilter
+    /// Only messages whose content has this text, in any case. Such a page scans only for about 10 ms.
+    package var contains: ExactText?
     /// Only messages with this group and priority.
     package var lane: LaneKey?
     /// Only messages with a greater id.
@@ -39,7 +41,8 @@ package struct MessageQuery: Hashable, Sendable {
     /// The time against which expiry is checked; nil uses the reader's clock.
     package var time: Timestamp?
 
-    /// Whether the page is for a subscriber that is catching up. Such reads may not use every reader thread.
+    /// Whether the page is for a subscriber that is catching up, or for a client's scan. Such reads may not use every
+    /// reader thread.
     package var isForFollower = false
     /// Whether to end the page at the last retained message before a gap, so that the next page reports the gap.
     package var endsBeforeGap: Bool = false
@@ -85,6 +88,8 @@ package struct QueryResult: Sendable {
     package var precedesGap: Bool = false
     /// Whether the search ended before the page was full, and before the end of the query's range.
     package var isCutShort: Bool = false
+    /// The bytes that were read for a query with `contains`.
+    package var scannedBytes: Int = 0
 
     package init(messages: [Message], more: Bool, scannedThrough: UInt64, forgottenThrough: UInt64? = nil) {
         self.messages = messages

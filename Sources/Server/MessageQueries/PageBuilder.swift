@@ -4,6 +4,10 @@ package import TandemBroker
 package struct PageBuilder: Sendable {
     package let query: MessageQuery
     package let now: Timestamp
+    /// `offer` applies it. A scan can do so first, to avoid copying the payloads that fail.
+    package let payloadFilter: PayloadFilter?
+    /// See `QueryResult.scannedBytes`.
+    package var scannedBytes = 0
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
     private var messages: [Message] = []
     private var encoded: [EncodedMessage] = []
@@ -28,13 +32,17 @@ package struct PageBuilder: Sendable {
     package init(query: MessageQuery, now: Timestamp = Timestamp(millisecondsSinceEpoch: 0)) {
         self.query = query
         self.now = now
+        payloadFilter = PayloadFilter(query)
         remaining = query.after < query.through ? query.after + 1...query.through : nil
     }
 
     private var initialCapacity: Int { min(query.limit, 32) }
 
     /// Whether the message matches the query, and its reader may see it.
-    package func wants(_ message: Message) -> Bool { matches(message) && visibility(of: message).isVisible }
+    package func wants(_ message: Message) -> Bool {
+        precondition(query.contains == nil, "only offer searches the content")
+        return matches(message) && visibility(of: message).isVisible
+    }
 
     private func matches(_ message: Message) -> Bool {
         query.filter.matches(message) && (query.lane == nil || query.lane == message.lane)
@@ -54,6 +62,7 @@ package struct PageBuilder: Sendable {
     ///
     /// - Returns: whether it matches.
     package mutating func offer(_ payload: [UInt8], id: UInt64) throws -> Bool {
+        if let payloadFilter, try !payloadFilter.admits(payload) { return false }
         let needsOnlyNames =
             query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.needsOnlyNames
         let contentBytes: Int
@@ -111,6 +120,9 @@ package struct PageBuilder: Sendable {
         }
     }
 
+    /// Like `skip(to:)`, but leaves `id` itself unchecked.
+    package mutating func skip(before id: UInt64) { skip(to: query.order == .ascending ? id - 1 : id + 1) }
+
     /// The greatest id up to `last` that an ascending page does not have.
     private func lastOmitted(through last: UInt64) -> UInt64 {
         var omitted = last
@@ -126,6 +138,7 @@ package struct PageBuilder: Sendable {
             }
         var result = QueryResult(messages: messages, more: remaining != nil, scannedThrough: scannedThrough)
         result.encoded = encoded
+        result.scannedBytes = scannedBytes
         result.isCutShort = result.more && !isFull
         let lastRemoved = max(lastRemoved, lastHidden)
         guard query.after < min(lastRemoved, query.through) else { return result }

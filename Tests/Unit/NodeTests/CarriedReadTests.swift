@@ -67,13 +67,18 @@ final class CarriedReadTests: XCTestCase {
         limit: Int = 37
     ) throws -> [Message] {
         let replica = try XCTUnwrap(node.running?.replica)
-        var query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, order: order, limit: limit)
-        var messages: [Message] = []
+        let query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, order: order, limit: limit)
+        return try pages(of: query, on: replica.reader).flatMap(\.messages)
+    }
+
+    private func pages(of query: MessageQuery, on reader: MessageReader) throws -> [QueryResult] {
+        var query = query
+        var pages: [QueryResult] = []
         while true {
-            let page = try cluster.wait { [query] in replica.reader.page(query, completion: $0) }.get()
-            messages += page.messages
-            guard page.more else { return messages }
-            if order == .ascending {
+            let page = try cluster.wait { [query] in reader.page(query, completion: $0) }.get()
+            pages.append(page)
+            guard page.more else { return pages }
+            if query.order == .ascending {
                 query.after = page.scannedThrough
             } else {
                 query.through = page.scannedThrough - 1
@@ -99,6 +104,38 @@ final class CarriedReadTests: XCTestCase {
                 query.lane = lane
                 let expected = survivors.filter { $0.lane == lane && filter.matches($0) }.prefix(3)
                 XCTAssertEqual(try replica.reader.page(query).messages.map(\.id), expected.map(\.id))
+            }
+        }
+    }
+
+    func testSearchStepsAreBoundedInBytesInEverySource() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let replica = try XCTUnwrap(cluster.primary().running?.replica)
+        let filler = String(repeating: "x", count: 128 << 10)
+        for recipient in ["noise"] + repeatElement("user", count: 12) {
+            let drafts = (0..<9).map { Draft(sender: "s", recipient: recipient, content: $0 == 4 ? "Word" : filler) }
+            let payloads = Command.unstampedPayloads(of: drafts)
+            _ = try cluster.wait { replica.propose(payloads, copies: 1, hold: .seconds(5), completion: $0) }
+        }
+        try cluster.eventually("the messages are indexed") { () -> Bool? in
+            let status = replica.status
+            let indexed = replica.reader.indexer?.position.rawValue ?? 0
+            return status.messageCount == 13 * 9 && indexed >= status.appliedIndex ? true : nil
+        }
+        let last = replica.status.appliedIndex
+        for isCompacted in [false, true] {
+            if isCompacted { try removeNoise(leaving: 12 * 9, on: cluster.nodes) }
+            for filter in [MessageFilter(), MessageFilter(recipient: "user")] {
+                for order in MessageQuery.Order.allCases {
+                    var query = MessageQuery(filter, after: 0, through: last, order: order, limit: 100)
+                    query.contains = "word"
+                    let steps = try pages(of: query, on: replica.reader)
+                    let expected = try list(on: cluster.primary(), filter, order: order).filter { $0.content == "Word" }
+                    XCTAssertEqual(steps.flatMap(\.messages).map(\.id), expected.map(\.id))
+                    XCTAssertLessThan(steps.map(\.scannedBytes).max() ?? 0, 10 << 20)
+                    XCTAssertGreaterThanOrEqual(steps.reduce(0) { $0 + $1.scannedBytes }, 12 << 20)
+                }
             }
         }
     }

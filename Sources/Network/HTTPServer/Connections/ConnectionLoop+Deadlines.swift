@@ -71,7 +71,7 @@ extension ConnectionLoop {
 
     private func passParkedDeadline(of connection: Connection) {
         guard let exchange = connection.exchange else { preconditionFailure("parked without an exchange") }
-        if !connection.isWatched, connection.handledAt + environment.configuration.hangUpWatchDelay <= now {
+        if !connection.isWatched, watchTime(of: connection, exchange) <= now {
             // If the kernel cannot add the watch, the exchange's deadline still applies.
             connection.isWatched = watcher.watch(connection.socket, for: .hangUp, key: connection.id.key)
         }
@@ -89,8 +89,14 @@ extension ConnectionLoop {
     /// Schedules two checks of a parked connection: an early one to start watching for a disconnect, and one when its
     /// exchange expires. Most exchanges complete before the early check, so they need no system call for the watch.
     func setParkedDeadline(_ connection: Connection, _ exchange: Exchange) {
-        let watchTime = connection.handledAt + environment.configuration.hangUpWatchDelay
+        let watchTime = watchTime(of: connection, exchange)
         setDeadline(connection, connection.isWatched ? exchange.deadline : min(exchange.deadline, max(watchTime, now)))
+    }
+
+    private func watchTime(of connection: Connection, _ exchange: Exchange) -> MonotonicInstant {
+        let delay = environment.configuration.hangUpWatchDelay
+        let isCostly = exchange.request.query.contains { $0.name == environment.configuration.costlyParameter }
+        return connection.handledAt + (isCostly ? delay / 10 : delay)
     }
 
     /// Handles TLS traffic, and clients that disconnected while parked, which the library does not notice.

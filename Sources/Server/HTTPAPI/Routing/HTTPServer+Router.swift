@@ -14,6 +14,7 @@ extension HTTPServer {
         server.bodyBytesMax = configuration.bodyBytesMax
         server.bodyCopies = APIConfiguration.bodyCopies
         server.probePaths = ["/health", "/livez", "/readyz", "/metrics", "/status"]
+        server.costlyParameter = "contains"
         server.mayIgnoreBody = { $0.hasPrefix("/consumers/") && $0.hasSuffix("/lease") }
         // Serve long polls and streams on separate loops, because a loop visits all its waiting connections after each
         // response.

@@ -21,9 +21,11 @@ package struct Query: Sendable {
             let known =
                 route.parameters.isEmpty
                 ? "accepts no parameters" : "accepts \(route.parameters.joined(separator: ", "))"
+            let meansSearch = ["q", "search"].contains(name) && route.parameters.contains("contains")
+            let advice = meansSearch ? " To search for a word, use contains=WORD." : ""
             throw Problem(
                 .unknownParameter,
-                "Unknown parameter \(name): \(route.method) \(route.path) \(known).",
+                "Unknown parameter \(name): \(route.method) \(route.path) \(known).\(advice)",
                 .init(parameter: name, allowed: route.parameters)
             )
         }

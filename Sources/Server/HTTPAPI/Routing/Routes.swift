@@ -28,7 +28,7 @@ package enum Routes {
                 query: MessageFilter.parameterNames
                     + [
                         "consumer", "via", "after", "since", "before", "order", "limit", "consistency", "min_id",
-                        "skip_gaps", "wait", "follow", "positions", "lastEventId", "content", "preview",
+                        "skip_gaps", "wait", "follow", "positions", "lastEventId", "content", "preview", "contains",
                         Request.tokenParameter, "pretty",
                     ],
                 later: ["cursor"],

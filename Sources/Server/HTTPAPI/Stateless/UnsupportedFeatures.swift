@@ -61,6 +61,10 @@ enum UnsupportedFeatures {
             let advice = "Use one recipient for each conversation."
             throw .notOnThisEngine("The parameter participant", .init(parameter: "participant"), advice: advice)
         }
+        guard query.all("contains").isEmpty else {
+            let advice = "Send the messages with an attribute, and filter by attribute=NAME=VALUE."
+            throw .notOnThisEngine("The parameter contains", .init(parameter: "contains"), advice: advice)
+        }
         guard query.all("consistency") != ["linearizable"] else {
             throw .notOnThisEngine("consistency=linearizable", .init(parameter: "consistency"))
         }

@@ -18,12 +18,20 @@ extension MessageReader {
         // Keep the progress through blocks without a match, even if a trim interrupts the scan.
         defer { if let checked { page.skip(to: checked) } }
         let (bytesMax, namesMax) = (effort.budget.bytesLeft, effort.namesMax)
-        let stop = try visitCarried(ids, page.query, in: snapshot, bytesMax: bytesMax, namesMax: namesMax) { item in
-            page.skip(to: isAscending ? item.id - 1 : item.id + 1)
+        let stop = try visitCarried(
+            ids,
+            page.query,
+            in: snapshot,
+            payloadFilter: page.payloadFilter,
+            bytesMax: bytesMax,
+            namesMax: namesMax
+        ) { item in
+            page.skip(before: item.id)
             _ = try page.offer(item.payload, id: item.id)
             return !page.isDone
-        } didCheck: { id in
+        } didCheck: { id, bytes in
             checked = id
+            page.scannedBytes += bytes
         }
         guard !page.isDone else { return .pageEnds }
         page.skip(to: stop ?? (isAscending ? ids.upperBound : ids.lowerBound))
@@ -34,17 +42,18 @@ extension MessageReader {
     ///
     /// - Parameters:
     ///   - skipsPlain: whether the messages of the plain lane may be left out.
-    ///   - didCheck: called with an id once all matching messages up to it were visited.
+    ///   - didCheck: called with an id once all matching messages up to it were visited, and with the bytes read.
     /// - Returns: the last id that was checked, if the budget ran out.
     func visitCarried(
         _ ids: ClosedRange<UInt64>,
         _ query: MessageQuery,
         in snapshot: Snapshot,
         skipsPlain: Bool = false,
+        payloadFilter: PayloadFilter? = nil,
         bytesMax: Int = ScanBudget.bytesMax,
         namesMax: Int = IndexPlan.namesMax,
         visit: (Carry.Item) throws -> Bool,
-        didCheck: (UInt64) -> Void = { _ in }
+        didCheck: (UInt64, Int) -> Void = { _, _ in }
     ) throws -> UInt64? {
         guard !snapshot.contents.directory.positions(overlapping: ids).isEmpty else { return nil }
         let isAscending = query.order == .ascending
@@ -74,12 +83,13 @@ extension MessageReader {
                 var items = try reader.items(of: slice)
                 if !isAscending { items.reverse() }
                 for item in items {
+                    if let payloadFilter, try !payloadFilter.admits(item.payload) { continue }
                     guard let envelope = try item.envelope else { continue }
                     guard query.filter.matches(envelope, id: item.id) else { continue }
                     guard query.lane == nil || query.lane == envelope.lane else { continue }
                     guard try visit(item) else { return nil }
                 }
-                didCheck(end(of: slice.ids))
+                didCheck(end(of: slice.ids), slice.bytes.count)
                 // A small read costs as much as a log entry does in a scan.
                 bytes += max(slice.bytes.count, ScanBudget.bytesMax / ScanBudget.entriesMax)
                 if bytes >= bytesMax, end(of: slice.ids) != end(of: ids) { return end(of: slice.ids) }

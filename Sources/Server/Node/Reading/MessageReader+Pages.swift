@@ -89,6 +89,7 @@ extension MessageReader {
         let indexed = plan.indexed
         let query = page.query
         var unwanted = 0
+        let bytesMax = query.contains == nil ? .max : page.scannedBytes + ScanBudget.searchStep.bytesLeft
         searching: while !page.isDone, let remaining = page.remaining, remaining.lowerBound <= indexed {
             guard floor < min(remaining.upperBound, indexed) else { return .exhausted }
             assert(query.order == .ascending || page.hasDescended(to: indexed), "newer entries would be skipped")
@@ -117,6 +118,8 @@ extension MessageReader {
                 if run.isEmpty, prefetch.isDue() { log.willRead(ids[position...].map { LogIndex($0) }) }
                 let entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
                 let isWanted = try offer(entry, to: &page)
+                page.scannedBytes += entry.payload.count
+                if page.scannedBytes >= bytesMax { return .pageEnds }
                 if !isWanted {
                     unwanted += 1
                     if unwanted == Self.unwantedMax { return .pageEnds }
@@ -164,13 +167,8 @@ extension MessageReader {
                 }
                 last = block.index - 1
             }
-            let entries = try log.entries(
-                from: LogIndex(first),
-                through: LogIndex(last),
-                bytesMax: Self.scanStepBytes
-            )
-            budget.spend(on: entries)
-            try take(entries, into: &page)
+            let read = try candidates(in: first...last, for: &page, within: &budget)
+            try take(read.entries, through: read.last, into: &page)
         }
     }
 
@@ -199,20 +197,38 @@ extension MessageReader {
                 step = (last - first + 1) / 2
                 continue
             }
-            let entries = try log.entries(
-                from: LogIndex(first),
-                through: LogIndex(last),
-                bytesMax: Self.scanStepBytes
-            )
-            budget.spend(on: entries)
-            guard entries.last?.index.rawValue == last else {
+            let read = try candidates(in: first...last, for: &page, within: &budget)
+            guard read.last == last else {
                 // The size was only an estimate, and these messages exceeded the byte limit after all.
                 step = max(step / 2, 1)
                 continue
             }
             step = min(step * 2, Self.scanStep)
-            try take(entries.reversed(), into: &page)
+            try take(read.entries.reversed(), through: first, into: &page)
         }
+    }
+
+    /// Reads the start of a range, up to `scanStepBytes`.
+    ///
+    /// - Returns: the entries that may match, and the last id that was read.
+    private func candidates(in ids: ClosedRange<UInt64>, for page: inout PageBuilder, within budget: inout ScanBudget)
+        throws -> (entries: [Entry], last: UInt64)
+    {
+        let first = LogIndex(ids.lowerBound)
+        let last = LogIndex(ids.upperBound)
+        guard let payloadFilter = page.payloadFilter else {
+            let entries = try log.entries(from: first, through: last, bytesMax: Self.scanStepBytes)
+            budget.spend(on: entries)
+            return (entries, ids.lowerBound + UInt64(entries.count) - 1)
+        }
+        var entries: [Entry] = []
+        let bytesBefore = budget.bytesLeft
+        let lastRead = try log.scan(first...last, bytesMax: Self.scanStepBytes) { entry in
+            budget.spend(onPayloadBytes: entry.payload.count)
+            if entry.holdsCommand, try payloadFilter.admits(entry.payload) { entries.append(entry) }
+        }
+        page.scannedBytes += bytesBefore - budget.bytesLeft
+        return (entries, lastRead.rawValue)
     }
 
     /// Passes the entry that holds a block. It counts as an entry without bytes, which bounds the scan of a large log.
@@ -221,17 +237,26 @@ extension MessageReader {
         budget.spend(onPayloadBytes: 0)
     }
 
-    private func take(_ entries: [Entry], into page: inout PageBuilder) throws {
-        for entry in entries where !page.isDone { _ = try offer(entry, to: &page) }
+    /// Offers the candidates among the ids up to `end`, in the page's order.
+    private func take(_ entries: [Entry], through end: UInt64, into page: inout PageBuilder) throws {
+        for entry in entries where !page.isDone {
+            page.skip(before: entry.index.rawValue)
+            _ = try offer(entry, to: &page)
+        }
+        if !page.isDone { page.skip(to: end) }
     }
 
     /// Adds the entry to the page if it is a matching message, and otherwise skips it. Returns whether it matches.
     private func offer(_ entry: Entry, to page: inout PageBuilder) throws -> Bool {
         let id = entry.index.rawValue
-        if entry.kind == .command, !entry.payloadElsewhere, try page.offer(entry.payload, id: id) { return true }
+        if entry.holdsCommand, try page.offer(entry.payload, id: id) { return true }
         page.skip(to: id)
         return false
     }
+}
+
+extension Entry {
+    fileprivate var holdsCommand: Bool { kind == .command && !payloadElsewhere }
 }
 
 extension PageBuilder {

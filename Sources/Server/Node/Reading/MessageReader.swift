@@ -122,7 +122,9 @@ package final class MessageReader: Sendable {
         completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
         let body: @Sendable () throws -> QueryResult = { [self] in try page(query) }
-        guard query.order == .descending else { return read(forFollower: query.isForFollower, completion, body) }
+        // A search for a text does not wait, because its next step continues the scan.
+        let mayWait = query.order == .descending && query.contains == nil
+        guard mayWait else { return read(forFollower: query.isForFollower, completion, body) }
         readAwaitingIndex(forFollower: query.isForFollower, completion, body) { [self] result, indexed in
             guard case .success(let page) = result else { return false }
             return isCutShort(page, of: query, byIndexAt: indexed)
@@ -215,7 +217,7 @@ package final class MessageReader: Sendable {
         let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved) ?? false
         page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
-        for effort in SearchEffort.attempts(for: query.filter) where !page.isDone && page.remaining != nil {
+        for effort in SearchEffort.attempts(for: query) where !page.isDone && page.remaining != nil {
             try fill(&page, from: snapshot, with: effort)
         }
     }

@@ -1,4 +1,5 @@
 import TandemBroker
+import TandemMessageQueries
 
 /// The limits of one attempt to fill a page.
 struct SearchEffort: Sendable {
@@ -16,8 +17,10 @@ struct SearchEffort: Sendable {
         SearchEffort(namesMax: 64 * IndexPlan.namesMax, budget: ScanBudget(entries: 60_000)),
     ]
     private static let usual = [SearchEffort()]
+    private static let forText = [SearchEffort(budget: .searchStep)]
 
-    static func attempts(for filter: MessageFilter) -> [SearchEffort] {
-        filter.recipientPrefix == nil ? usual : forPrefix
+    static func attempts(for query: MessageQuery) -> [SearchEffort] {
+        guard query.contains == nil else { return forText }
+        return query.filter.recipientPrefix == nil ? usual : forPrefix
     }
 }

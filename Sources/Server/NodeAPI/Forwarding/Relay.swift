@@ -122,6 +122,8 @@ struct Relay: Sendable {
                 recheck(pending, after: primary)
             case .success(let response) where response.saysRouteIsUnknown:
                 pending.refuse(Problem(requiringUpgrade: "This request"))
+            case .success(let response) where response.saysSearchIsUnknown(to: request):
+                pending.refuse(Problem(requiringUpgrade: "The parameter contains"))
             // Report an unknown outcome: this attempt was rejected, but an earlier one may have taken effect.
             case .success(let response) where pending.isInDoubt && response.status.leavesOutcomeUnknown:
                 pending.refuse(.timedOut)
@@ -189,6 +191,12 @@ extension Response {
     /// Whether the primary does not know the route. This node does, so the primary must run an older version.
     fileprivate var saysRouteIsUnknown: Bool {
         status == .methodNotAllowed || status == .notFound && Problem(self)?.type == .noSuchPath
+    }
+
+    /// The same for the parameter `contains`.
+    fileprivate func saysSearchIsUnknown(to request: Request) -> Bool {
+        guard status == .badRequest, request.query.contains(where: { $0.name == "contains" }) else { return false }
+        return Problem(self)?.type == .unknownParameter
     }
 
     /// Whether the responding node is not this cluster's primary. A 421 can also have other causes.

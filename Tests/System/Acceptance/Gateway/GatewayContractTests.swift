@@ -75,7 +75,7 @@ final class GatewayContractTests: CommandTestCase {
             ("POST /consumers/a/cancel", #"{"state":"waiting"}"#, "without ids"), (read + "min_id=1", "", "min_id"),
             (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
             ("GET /messages?follow=true", "", "recipient=NAME"), (read + "recipient=b", "", "several recipients"),
-            ("GET /messages?participant=a", "", "participant"),
+            ("GET /messages?participant=a", "", "participant"), (read + "contains=a", "", "contains"),
             ("GET /conversations?participant=a", "", "/conversations"),
             ("GET /messages?recipientPrefix=a", "", "recipientPrefix"),
             ("POST /messages", message("1", extra: #","group":"g""#), "group"),

@@ -15,6 +15,8 @@ package struct MessageRead: Sendable {
     package let begun = MonotonicInstant.now
     /// Set if the filter is a consumer's.
     package var filterWatch: FilterWatch?
+    /// Set for the steps of a search. `selection` is then that of one step.
+    var search: SearchProgress?
 
     package var wait: Duration { selection.effectiveWait ?? .zero }
     package var staysOpen: Bool { format != nil || selection.wait != nil }
@@ -72,7 +74,7 @@ extension MessageHandler {
                 if case .after(let id) = read.selection.start, view.isUnassigned(id) {
                     return read.exchange.refuse(.unassigned(id, in: view))
                 }
-                guard case .since(let moment) = read.selection.start else { return page(read, in: view) }
+                guard case .since(let moment) = read.selection.start else { return list(read, in: view) }
                 page(read, since: moment, in: view)
             }
         }
@@ -86,10 +88,15 @@ extension MessageHandler {
                 // Keep `after` below `before`, or the links to other pages would be invalid.
                 read.selection.start = .after(min(place, (read.selection.before ?? .max) - 1))
                 read.selection.skipsGaps = true
-                page(read, in: view)
+                list(read, in: view)
             case .failure(let failure): refuse(read.exchange, failure)
             }
         }
+    }
+
+    private func list(_ read: MessageRead, in view: LogView) {
+        guard read.selection.contains != nil else { return page(read, in: view) }
+        page(beginSearch(read, in: view), in: view)
     }
 
     private func page(
@@ -103,6 +110,11 @@ extension MessageHandler {
 
     private func page(_ read: MessageRead, in view: LogView, granted: MemoryReservation?, turn: ReadTurns?) {
         let (selection, exchange) = (read.selection, read.exchange)
+        // A read with a reservation repeats a step that has already passed this check.
+        if read.search != nil, granted == nil, let refusal = authorizer?.refusalOfScan(by: read.caller) {
+            turn?.end()
+            return exchange.refuse(refusal)
+        }
         var query = selection.query(through: view.through, listLimit: configuration.listLimit)
         let showsLatestState = view.consistency == .linearizable && selection.start != .latest
         if showsLatestState { query.latestThrough = selection.before.map { $0 - 1 } ?? .max }
@@ -113,6 +125,9 @@ extension MessageHandler {
         source.page(query) { [self] result in
             defer { turn?.end() }
             if let watch = read.filterWatch, watch.hasChanged() { return watch.restart(read) }
+            if read.search != nil, case .success(let step) = result {
+                authorizer?.charge(scannedBytes: step.scannedBytes, to: read.caller)
+            }
             switch result {
             case .success(let page) where isProbe && page.more && page.approximateBytes >= Self.probeBytes:
                 awaitMemory(bytesMax, afterDropping: page.approximateBytes, for: exchange, of: read.caller) {
@@ -127,8 +142,13 @@ extension MessageHandler {
                 if selection.wait != nil, page.firstID == nil, !page.more {
                     return wait(read, after: page, view.consistency)
                 }
-                respond(to: exchange, of: read.caller, size: page.approximateBytes, granted: granted) {
-                    MessageList(page, of: selection).response(to: exchange.request, view.consistency)
+                let found = read.search?.page(endingWith: page) ?? page
+                if let next = nextStep(of: read, after: page, in: found) { return self.page(next, in: view) }
+                respond(to: exchange, of: read.caller, size: found.approximateBytes, granted: granted) {
+                    MessageList(found, of: read.search?.selection ?? selection).response(
+                        to: exchange.request,
+                        view.consistency
+                    )
                 } readAgain: {
                     self.page(read, in: view, granted: $0)
                 }

@@ -16,6 +16,8 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     package var filter: MessageFilter
+    /// Only messages whose content has this text.
+    var contains: ExactText?
     package var start: Start
     /// Only messages with smaller ids.
     package var before: UInt64?
@@ -53,10 +55,13 @@ package struct MessageSelection: Hashable, Sendable {
     /// The actual limit on a wait. Proxies commonly treat a node as failed after 50 s (HAProxy) or 60 s (nginx).
     package static let effectiveWaitMax = Duration.seconds(45)
 
+    private static let containsBytesMax = 256
+
     package var effectiveWait: Duration? { wait.map { min($0, Self.effectiveWaitMax) } }
 
     init(_ query: Query, limitMax: Int, now: Timestamp) throws(Problem) {
         filter = try MessageFilter(query)
+        contains = try Self.searchText(query)
         let since = try query.startTime("since")
         start = try Self.start(query, since: since?.resolved(at: now))
         // Filter only by an absolute time. A relative time moves with each request, so a resumed stream would skip
@@ -80,6 +85,23 @@ package struct MessageSelection: Hashable, Sendable {
 
     private enum Flag: String, CaseIterable { case `true`, `false` }
 
+    private static func searchText(_ query: Query) throws(Problem) -> ExactText? {
+        guard let text = try query.one("contains") else { return nil }
+        guard (1...containsBytesMax).contains(text.utf8.count) else {
+            let detail = "The parameter contains has \(text.utf8.count) bytes; use 1 to \(containsBytesMax)."
+            throw Problem(.invalidParameter, detail, .init(parameter: "contains"))
+        }
+        if let other = ["consumer", "via"].first(where: { !query.all($0).isEmpty }) { throw searchConflict(other) }
+        return ExactText(text)
+    }
+
+    private static func searchConflict(_ other: String) -> Problem {
+        let detail =
+            "contains searches stored messages, so it can't be combined with \(other). To select messages as they "
+            + "arrive, send them with an attribute, and filter by attribute=NAME=VALUE."
+        return conflict("contains", detail)
+    }
+
     private static func start(_ query: Query, since: Timestamp?) throws(Problem) -> Start {
         if let moment = since {
             guard try query.one("after") == nil else {
@@ -96,6 +118,7 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     private func requireCompatibleParameters() throws(Problem) {
+        if contains != nil, wait != nil { throw Self.searchConflict("wait") }
         switch start {
         case .latest where order == .descending:
             throw Self.conflict(
@@ -127,6 +150,7 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// - Throws: a problem if a parameter can't be used with a stream.
     func requireEndless() throws(Problem) {
+        guard contains == nil else { throw Self.searchConflict("a stream") }
         let others: [(String, Bool)] = [
             ("before", before != nil), ("order", order == .descending), ("limit", limit != nil),
             ("consistency", consistency != nil), ("min_id", minimumID != nil), ("wait", wait != nil),
@@ -146,6 +170,14 @@ package struct MessageSelection: Hashable, Sendable {
         Problem(.conflictingParameters, detail, .init(parameter: parameter))
     }
 
+    /// Whether the list may have to read many messages for each one that it returns.
+    private var isScan: Bool {
+        guard contains == nil else { return true }
+        let hasNames = filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty
+        // A long poll usually reads only the newest entries, and must not queue behind scans.
+        return !filter.match.isEmpty && !hasNames && wait == nil
+    }
+
     /// The query for a reader, limited to entries up to `index`.
     func query(through index: UInt64, listLimit: Int) -> MessageQuery {
         let after =
@@ -161,13 +193,17 @@ package struct MessageSelection: Hashable, Sendable {
             order: order ?? .ascending,
             limit: limit ?? listLimit
         )
+        query.contains = contains
+        query.isForFollower = isScan
         query.endsBeforeGap = missesMessages
         query.excess = missesMessages ? .reportedAsGap : .hidden
         return query
     }
 
     /// The target of the request that continues after `page`, with all other parameters unchanged.
-    func next(after page: QueryResult) -> String {
+    func next(after page: QueryResult) -> String { continuing(after: page).target }
+
+    func continuing(after page: QueryResult) -> MessageSelection {
         var next = self
         next.skipsGaps = page.precedesGap && !missesMessages
         if order == .descending {
@@ -178,7 +214,7 @@ package struct MessageSelection: Hashable, Sendable {
             let after = if case .after(let id) = start { id } else { UInt64(0) }
             next.start = .after(max(after, page.scannedThrough))
         }
-        return next.target
+        return next
     }
 
     /// The request target for the page before `page`, in the opposite order; nil if there can't be one.
@@ -218,6 +254,7 @@ package struct MessageSelection: Hashable, Sendable {
             filter.appendQuery(to: &target)
             if let via { target.append(contentsOf: "via=\(via.percentEncoded())&".utf8) }
         }
+        if let contains { target.appendParameter("contains=", contains.text) }
         switch start {
         case .after(0) where order == .descending: break
         case .after(let id): target.appendParameter("after=", id)

@@ -27,7 +27,7 @@ extension ProblemType {
             + "shell removed the quotes, send a file: `curl --data-binary @FILE`."
     )
 
-    static let unknownParameter = ProblemType(
+    package static let unknownParameter = ProblemType(
         "unknown-parameter",
         .badRequest,
         "Unknown query parameter",
