@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator
 
 import data
 import loads
+import search
 from postgres import Postgres
 from rabbit import Rabbit
 from security import Plain, Secured
@@ -59,6 +60,7 @@ class Peers:
                 {"no groups": lambda: self.tandem_queue(100)},
             ),
             "latest 10": (self.tandem_pages, {"PostgreSQL": self.postgres_pages}),
+            "a word in 2,000,000 messages": (search.in_tandem, {"PostgreSQL": search.in_postgres}),
             "1000 event streams": (self.tandem_streams, {"nchan": self.nchan_streams}),
             "10 ms apart, 1 sender": self.distant_senders(1),
             "10 ms apart, 8 senders": self.distant_senders(8),

@@ -38,10 +38,11 @@ SELECT json_agg(page) FROM (SELECT * FROM messages WHERE recipient = 'user' || :
 class Postgres(Servers):
     """A primary that waits for any one of its standbys, if it has some."""
 
-    def __init__(self, standbys: int = 2, port: int = 14541) -> None:
+    def __init__(self, standbys: int = 2, port: int = 14541, locale: str = "C") -> None:
         super().__init__()
         self.standbys = standbys
         self.port = port
+        self.locale = locale
         self.connection = ["--host=127.0.0.1", f"--port={port}", "--username=benchmark"]
         self.options: dict[str, Any] = {"cwd": self.folder}
         if os.geteuid() == 0:
@@ -58,8 +59,9 @@ class Postgres(Servers):
             raise Failure(f"{command[0]} failed: {done.stderr[-500:]}")
         return str(done.stdout)
 
-    def sql(self, statements: str) -> str:
-        return self.tool("psql", *self.connection, "--no-psqlrc", "-At", "--command", statements, "postgres").strip()
+    def sql(self, statements: str, text: str = "") -> str:
+        options = ["--no-psqlrc", "-At", "--command", statements]
+        return self.tool("psql", *self.connection, *options, "postgres", text=text).strip()
 
     def launch(self, number: int) -> None:
         settings = ["--shared_buffers=512MB", "--max_connections=300"]
@@ -69,7 +71,7 @@ class Postgres(Servers):
         self.wait(lambda: "ready to accept" in (self.folder / f"p{number}.log").read_text())
 
     def start(self) -> None:
-        self.tool("initdb", "--username=benchmark", "--auth=trust", "--no-locale", "--no-sync", "0")
+        self.tool("initdb", "--username=benchmark", "--auth=trust", f"--locale={self.locale}", "--no-sync", "0")
         self.launch(0)
         for number in range(1, self.standbys + 1):
             self.tool("pg_basebackup", *self.connection, f"--pgdata={number}", "-R", "--checkpoint=fast", "--no-sync")
