@@ -55,6 +55,8 @@ package final class FakeReplica: ReplicaService {
         package var pageReadings: [MessageQuery] = []
         /// If set, replaces the page that would be built from `messages`.
         package var page: QueryResult?
+        /// If set, `page` adds its completion here instead of calling it.
+        package var heldPages: [@Sendable (Result<QueryResult, ReadFailure>) -> Void]?
         /// How many ids one count checks.
         package var countBudget: UInt64?
         /// If true, a count finds a message at every id, without reading any.
@@ -335,14 +337,16 @@ package final class FakeReplica: ReplicaService {
     package func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
     {
         let now = query.time ?? time
-        let result = state.withLock { state -> Result<QueryResult, ReadFailure> in
+        let result = state.withLock { state -> Result<QueryResult, ReadFailure>? in
             state.pageReadings.append(query)
+            state.heldPages?.append(completion)
+            guard state.heldPages == nil else { return nil }
             if let failure = state.readFailure { return .failure(failure) }
             if let page = state.page { return .success(page) }
             let messages = state.candidates(for: query)
             return Result { try Self.page(query, of: messages, at: now) }.mapError { .storage("\($0)") }
         }
-        completion(result)
+        if let result { completion(result) }
     }
 
     /// Offers encoded payloads as a node does, so that the tests take the same shortcuts in matching.
