@@ -6,6 +6,7 @@ import shlex
 import textwrap
 import threading
 import time
+from subprocess import PIPE
 
 import pytest
 import requests
@@ -269,8 +270,8 @@ def test_a_restore_on_every_machine_is_reported(sandbox, node):
     for each in (kept, *others):
         detail = wait_until("the problem", lambda each=each: problems(each).get("different-members"))
         assert "tandem doctor" in detail and each.status()["health"] != "ok"
-    status, errors = sandbox.attempt(TANDEM, "doctor", *(f"--url={each.url}" for each in (kept, *others)))
-    assert status == 1 and "the next step is: choose" in errors
+    doctor = sandbox.start(TANDEM, "doctor", *(f"--url={each.url}" for each in (kept, *others)), stdout=PIPE)
+    assert "choose the one to keep" in doctor.communicate(timeout=TIMEOUT)[0] and doctor.returncode == 1
 
     for name, other in zip("bc", others, strict=True):
         kill(other.process)

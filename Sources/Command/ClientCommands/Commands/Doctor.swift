@@ -1,13 +1,16 @@
 import ArgumentParser
+import Dispatch
+import Glibc
 import TandemClient
 import TandemCommandSupport
+import TandemHTTPClient
 
 /// `tandem doctor`
 struct Doctor: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show the next step of a recovery, and what it can lose.",
         discussion: """
-            Use this when a cluster has no primary, or a node has lost data. The command compares the nodes, and \
+            Use this when a cluster has no primary, refuses writes, or has lost data. It compares the nodes, and \
             changes nothing. Run it again after each step. It suggests no step that can lose a message until every \
             member responds, or is named in --lost or --stopped.
 
@@ -54,11 +57,45 @@ struct Doctor: AsyncParsableCommand {
         let call = DoctorCall(urls: urls, credentials: credentialFiles, lost: lost.map(\.text), stopped: stopped)
         var planner = RecoveryPlanner(reports: first, earlier: first, call: call)
         if planner.nextStep.action != .nothing {
+            async let probes = Self.listeningURLs(among: first, within: timeout)
             try await Task.sleep(for: Self.pause)
-            planner = RecoveryPlanner(reports: await survey.everyReport(within: timeout), earlier: first, call: call)
+            // The probes precede the second survey, so that a node that has just begun to listen does not seem to hang.
+            let listening = await probes
+            let second = await Self.repetition(of: survey, after: first).everyReport(within: timeout)
+            planner = RecoveryPlanner(reports: second, earlier: first, listening: listening, call: call)
         }
         try requireKnownNames(in: planner.evidence)
         try report(planner.nextStep)
+    }
+
+    /// Also asks each node's own address, because a load balancer may choose a node that lists no members next time.
+    private static func repetition(of survey: ClusterSurvey, after reports: [NodeReport]) -> ClusterSurvey {
+        let found = reports.compactMap(\.status?.node.url)
+        // The client sends the token unencrypted only if it is given such a URL.
+        let isSecure = survey.urls.allSatisfy { $0.hasPrefix("https://") }
+        let urls = survey.urls + found.filter { !isSecure || $0.hasPrefix("https://") }
+        return ClusterSurvey(urls: urls, areGuesses: survey.areGuesses, configuration: survey.configuration)
+    }
+
+    /// The URLs that timed out, although their ports accept connections.
+    private static func listeningURLs(among reports: [NodeReport], within timeout: Duration) async -> Set<String> {
+        await withTaskGroup(of: String?.self) { group in
+            for report in reports where FailedRequest(report)?.kind == .timedOut {
+                group.addTask { await isListening(report.url, within: timeout) ? report.url : nil }
+            }
+            var urls: Set<String> = []
+            for await case let url? in group { urls.insert(url) }
+            return urls
+        }
+    }
+
+    private static func isListening(_ url: String, within timeout: Duration) async -> Bool {
+        await withCheckedContinuation { continuation in
+            // The probe blocks its thread.
+            DispatchQueue.global().async {
+                continuation.resume(returning: PortProbe.probe(url: url, timeout: timeout) == .connected)
+            }
+        }
     }
 
     private var credentialFiles: [String] {
@@ -79,10 +116,10 @@ struct Doctor: AsyncParsableCommand {
         try StandardOutput.print(json ? try JSONLine.text(of: step) : step.text)
         guard step.action != .nothing else { return }
         let hasToken = cluster.credentials.token != nil || cluster.credentials.tokenFile != nil
-        let token = hasToken && step.needsAdmin ? ". Its commands need a token with the scope admin" : ""
-        throw CommandFailure(
-            status: step.action == .wait ? .tryAgain : .refused,
-            message: "the next step is: \(step.action.rawValue)\(token)"
-        )
+        if hasToken, step.needsAdmin { StandardError.write("These commands need a token with the scope admin.") }
+        // An error would end the output with a message, and the step has said everything.
+        try StandardOutput.close()
+        let status: ExitStatus = step.action == .wait ? .tryAgain : .refused
+        Glibc.exit(status.rawValue)
     }
 }

@@ -50,6 +50,27 @@ struct ObservedNode: Sendable {
         status?.problems.contains { $0.name == problem.rawValue } ?? false
     }
 
+    /// The details of the node's problems with disk space.
+    var spaceProblems: [String] {
+        let names = [StatusProblemName.diskFull, .diskFilling].map(\.rawValue)
+        return (status?.problems ?? []).filter { names.contains($0.name) }.map(\.detail)
+    }
+
+    /// A primary also reports `disk-full` for the disks of other voters. Only the detail says so.
+    var reportsOwnFullDisk: Bool { reports(.diskFull) && !spaceProblems.contains { $0.hasPrefix("The disk of ") } }
+
+    func reportsLackOfSpace(on member: String) -> Bool {
+        spaceProblems.contains { $0.hasPrefix("Node \(member) has too little disk space") }
+    }
+
+    /// The node's summary, if its health is `unavailable`.
+    var outage: String? { status?.health == "unavailable" ? status?.summary : nil }
+
+    /// Whether the node responded at the URL that it advertises.
+    var isAtOwnAddress: Bool {
+        url.map(ClusterSurvey.normalized) == status.map { ClusterSurvey.normalized($0.node.url) }
+    }
+
     var runsWithData: Bool { status != nil && cluster != nil }
     var isDamaged: Bool { line != nil || reports(.repairing) }
     var runsUndamaged: Bool { runsWithData && !isDamaged }

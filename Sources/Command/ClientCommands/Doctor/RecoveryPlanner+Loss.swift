@@ -18,7 +18,12 @@ extension RecoveryPlanner {
         lines.append(.text("Save the survivors first. The promotion needs free space for a copy of the log:"))
         lines += backups(of: evidence.sources)
         lines.append(.command(promoteCommand(for: node) + ["--accept-loss"]))
+        lines += [lossDuty, joinListDuty]
         return step(.promote, [node.name], lines, mayLose: loss, next: callAfterPromotion(of: node))
+    }
+
+    private var lossDuty: RecoveryStep.Line {
+        duty("Afterwards, repeat recent token revocations and message deletions", section: "After a loss")
     }
 
     /// The step for a damaged node that has the most messages.
@@ -54,10 +59,13 @@ extension RecoveryPlanner {
             lines.append(.text("Stop \(others.inWords), move each data directory aside, and leave them stopped."))
         }
         lines += [
-            .text("Stop \(node.name), salvage its data directory, and start it as usual:"),
+            .text("Stop \(node.name), and salvage its data directory:"),
             .command(["tandem", "salvage", "--data", "DIR", "--accept-loss", "--alone"]),
-            .command(["tandem", "serve", "--id", node.name]),
+            .text("Start \(node.name) as before, with the same options and that directory."),
+            .template(["tandem", "serve", "--id", node.name, "--data", "DIR"]),
+            lossDuty,
         ]
+        if evidence.members.count > 1 { lines.append(joinListDuty) }
         if node.url?.isKnownAddress != true {
             lines.append(.text("Add the --url of \(node.name) to the next command."))
         }
@@ -86,13 +94,25 @@ extension RecoveryPlanner {
 
     func restore(because reason: String) -> RecoveryStep {
         var lines = warnings
-        lines.append(.text("\(reason) Look for a data directory on a detached volume, and start a node on it."))
+        let search = "for a data directory on a detached volume, and start a node on it."
+        // Without a member list, the URLs may be those of the lost nodes of a healthy cluster.
+        if evidence.members.isEmpty {
+            lines += [
+                .text("The members are unknown, and only \(reports.map(\.url).with("was", "were")) tried."),
+                .text("Next: ask again with a --url for every other node of the cluster. Also look \(search)"),
+            ]
+        } else {
+            lines.append(.text("\(reason) Look \(search)"))
+        }
         let saves = backups(of: evidence.answers)
         if !saves.isEmpty { lines += [.text("Save the running nodes, which may be newer than your files:")] + saves }
+        let condition = evidence.members.isEmpty ? "Only if the cluster has no other node," : "Next: otherwise"
         lines += [
-            .text("Next: otherwise restore the newest backup file. That loses everything since that file."),
+            .text("\(condition) restore the newest backup file. That loses everything since that file."),
             .text("Keep all data directories, and follow \"Restore a cluster\" in \(Self.manual):"),
             .command(["tandem", "restore", "FILE", "--id", "NAME", "--data", "DIR"]),
+            lossDuty,
+            joinListDuty,
         ]
         let next = DoctorCall(urls: call.urls, credentials: call.credentials)
         return step(.restore, [], lines, mayLose: RecoveryStep.Loss(after: 0), next: next)

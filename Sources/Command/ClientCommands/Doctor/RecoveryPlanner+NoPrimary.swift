@@ -9,7 +9,11 @@ extension RecoveryPlanner {
         let isSteady =
             earlier.count == evidence.answers.count
             && evidence.answers.allSatisfy { node in earlier.contains { node.isUnchanged(since: $0) } }
-        guard isSteady else { return wait(for: [], because: "the nodes are still changing") }
+        guard isSteady else {
+            // A load balancer may have hidden some of them from the earlier survey, and could do so every time.
+            let unseen = evidence.answers.filter { node in !earlier.contains { $0.name == node.name } }
+            return wait(for: [], because: "the nodes are still changing", next: call.asking(unseen.map(\.url)))
+        }
         if let step = startOfSilentMembers ?? startOfFailedMembers { return step }
         if evidence.answers.contains(where: { $0.reports(.historyDiffers) }) {
             return choose("The nodes have different entries under the same id.")
@@ -17,14 +21,8 @@ extension RecoveryPlanner {
         if let step = election ?? awaitedRepair ?? inspectionOfHiddenLog { return step }
         if let step = losslessPromotion ?? searchForMembers { return step }
         precondition(evidence.silent.isEmpty, "a step that can lose messages, although \(evidence.silent) are silent")
-        guard let best = evidence.best else { return restore(because: absenceOfSources) }
+        guard let best = evidence.best else { return restore(because: "No node can continue the cluster.") }
         return best.isDamaged ? stepFor(damaged: best) : forcedPromotion(of: best)
-    }
-
-    /// Without a member list, the only URL may be that of the one lost node of a healthy cluster.
-    private var absenceOfSources: String {
-        guard evidence.members.isEmpty else { return "No node can continue the cluster." }
-        return "The members are unknown. If the cluster has any other node, don't restore: ask again with its --url."
     }
 
     /// Their directories show no damage, so they may complete a majority.
@@ -32,18 +30,6 @@ extension RecoveryPlanner {
         let failed = evidence.stopped.filter { $0.line?.fault == .failed && evidence.isMember($0) }.map(\.name)
         guard !failed.isEmpty else { return nil }
         return start(failed, "start \(failed.inWords) again. If a disk fails, copy the data directory to another.")
-    }
-
-    /// Without a member list, each URL stands for a member.
-    private var searchForMembers: RecoveryStep? {
-        guard evidence.members.isEmpty else { return nil }
-        let named = Set(evidence.lost + (evidence.stopped + evidence.answers.filter(\.runsWithData)).map(\.name))
-        guard named.count < max(1, call.urls.withoutRepeats.count) else { return nil }
-        let lines: [RecoveryStep.Line] = [
-            .text("Next: pass a --url for each node, and start those that are down. That loses nothing."),
-            .text("If a node exits, follow its message. If all are gone for good, name each of them in --lost."),
-        ]
-        return step(.start, [], lines)
     }
 
     /// Applies the rule of an election: a majority of the candidate's voters runs, and none of them has a longer log.
@@ -54,7 +40,8 @@ extension RecoveryPlanner {
                     && candidate.voters.contains { node.matches($0) }
             }
             guard supporters.count > candidate.voters.count / 2 else { continue }
-            return connect(supporters.map(\.name).sorted(), because: "an election should succeed")
+            let reason = "Enough voters run for an election, but they don't reach each other."
+            return freeingOfSpace(among: supporters) ?? connect(supporters.map(\.name).sorted(), because: reason)
         }
         return nil
     }
@@ -64,7 +51,10 @@ extension RecoveryPlanner {
         let candidates = evidence.sources.filter { $0.runsUndamaged && $0.hasEveryCommit && !isOutdated($0) }
         guard let node = candidates.max(by: { $0.position < $1.position }) else { return nil }
         var lines: [RecoveryStep.Line] = [
-            .text("Next: promote \(node.name). Every write needed it, so that loses nothing."),
+            .text("Next: promote \(node.name). Every write needed it, so that loses nothing.")
+        ]
+        lines += addressWarnings(for: [node])
+        lines += [
             .text("Unless its data directory is an old copy, or another node was promoted earlier, run:"),
             .command(promoteCommand(for: node)),
         ]
@@ -72,6 +62,7 @@ extension RecoveryPlanner {
             lines.append(.text("If it refuses because of a change of members, it names the possible loss. Then run:"))
             lines.append(.declaration(promoteCommand(for: node) + ["--accept-loss"]))
         }
+        lines.append(joinListDuty)
         return step(.promote, [node.name], lines, next: callAfterPromotion(of: node))
     }
 

@@ -6,6 +6,8 @@ extension RecoveryPlanner {
     func stepWith(primary: ObservedNode) -> RecoveryStep {
         // A damaged primary may have the only copy of its other entries, so no node is replaced while it leads.
         guard !primary.isDamaged else { return startOfSilentMembers ?? awaitedRepair ?? stepFor(damaged: primary) }
+        // A full disk can keep a node from joining, repairing its log or catching up.
+        if let step = freeingOfSpace(among: evidence.answers) { return step }
         let joining = evidence.answers.filter { $0.reports(.joining) && $0.uptimeSeconds < Self.settlingSeconds }
         if let node = joining.first { return wait(for: [node.name], because: "\(node.name) is joining") }
         let present = primary.voters.count { voter in evidence.running.contains { $0.matches(voter) } }
@@ -14,7 +16,10 @@ extension RecoveryPlanner {
         }
         if let step = awaitedRepair ?? inspectionOfHiddenLog { return step }
         if let name = nodesToReplace(under: primary).first { return replace(name, under: primary) }
-        return startOfSilentMembers ?? awaitedFollowers ?? step(.nothing, [], [.text("There is nothing to recover.")])
+        if let step = startOfSilentMembers ?? awaitedFollowers { return step }
+        guard primary.outage != nil else { return step(.nothing, [], [.text("There is nothing to recover.")]) }
+        let text = "Next: remove the cause for which writes fail. tandem status shows the problems of each node."
+        return step(.connect, [primary.name], [.text(text)])
     }
 
     /// The witness comes last, because the cluster admits it only once there are two voters.
@@ -54,18 +59,21 @@ extension RecoveryPlanner {
         let listed = evidence.member(named: name)
         let url = listed?.url ?? node?.status?.node.url ?? node?.url
         let primaryURL = primary.status?.node.url ?? ""
-        var serve = ["tandem", "serve", "--id", name, "--join", primaryURL, "--rejoin"]
+        var options = ["--join", primaryURL, "--rejoin"]
         switch kind(of: name, under: primary) {
         case .voter: break
-        case .learner: serve.append("--learner")
-        case .witness: serve += ["--witness", "\(name)=\(url ?? "URL")"]
+        case .learner: options.append("--learner")
+        case .witness: options += ["--witness", "\(name)=\(url ?? "URL")"]
         }
         var lines: [RecoveryStep.Line] = []
         if let advice = node.flatMap({ alternativeToReplacing($0) }) { lines.append(.text(advice)) }
         lines += [
             .text("Next: replace \(name). That loses nothing that the primary has acknowledged."),
-            .text("Stop it, and move its data directory aside. Start it with these options instead of --voter:"),
-            .command(serve),
+            .text("Stop it, and move its data directory aside."),
+            .text("Start it as before, but without any --voter, --witness, --learner and --join that it had."),
+            .text("Add \(RecoveryStep.shellLine(options)) instead."),
+            .template(["tandem", "serve", "--id", name] + options + ["--data", "DIR"]),
+            duty("Once it has caught up, remove --rejoin", section: "Replace a node"),
         ]
         let wasPromoted = primary.epoch != 0
         let mayBeOfAnotherEpoch = node?.line?.fault == .unreadable || (wasPromoted && node?.epoch != primary.epoch)
@@ -97,16 +105,17 @@ extension RecoveryPlanner {
 
     private var awaitedFollowers: RecoveryStep? {
         let cutOff = evidence.running.filter { $0.reports(.noPrimary) }.map(\.name)
-        guard cutOff.isEmpty else { return connect(cutOff, because: cutOff.with("knows", "know") + " no primary") }
+        guard cutOff.isEmpty else { return connect(cutOff, because: cutOff.with("knows", "know") + " no primary.") }
         let behind = evidence.running.filter { $0.status?.leader == nil || $0.status?.catchUp != nil }.map(\.name)
         guard !behind.isEmpty else { return nil }
         return wait(for: behind, because: behind.with("is", "are") + " catching up")
     }
 
+    /// - Parameter reason: a sentence.
     func connect(_ names: [String], because reason: String) -> RecoveryStep {
         let text =
-            "Next: \(reason), so check the links, addresses, secrets and disks of \(names.inWords). tandem status "
-            + "shows the problems that they report. That loses nothing."
-        return step(.connect, names, [.text(text)])
+            "Next: check the links, addresses, secrets and disks of \(names.inWords). tandem status shows the "
+            + "problems that they report. That loses nothing."
+        return step(.connect, names, [.text(reason), .text(text)])
     }
 }

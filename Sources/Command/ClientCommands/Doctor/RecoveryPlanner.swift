@@ -12,14 +12,15 @@ struct RecoveryPlanner {
     let earlier: [ObservedNode]
     /// This run's arguments, without the lines that no longer apply.
     let call: DoctorCall
-    private let reports: [NodeReport]
+    let reports: [NodeReport]
 
     /// Within this time of a start, a node has joined, and every peer has asked it for the entries that it lacks.
     static let settlingSeconds: UInt64 = 12
     static let manual = "docs/operate/recovery.md"
 
-    init(reports: [NodeReport], earlier: [NodeReport], call: DoctorCall) {
-        let evidence = ClusterEvidence(reports: reports, call: call)
+    /// - Parameter listening: the URLs that timed out in the earlier survey, but then accepted a connection.
+    init(reports: [NodeReport], earlier: [NodeReport], listening: Set<String> = [], call: DoctorCall) {
+        let evidence = ClusterEvidence(reports: reports, listening: listening, call: call)
         // No member list would lead the next run to these nodes.
         let unlisted = evidence.answers.filter { !evidence.isMember($0) }
         var next = call.asking(unlisted.map(\.url))
@@ -31,7 +32,8 @@ struct RecoveryPlanner {
     }
 
     var nextStep: RecoveryStep {
-        if let step = accessCorrection ?? awaitedStart ?? choice ?? statementCorrection { return step }
+        if let step = accessCorrection ?? gatewayCorrection ?? awaitedStart { return step }
+        if let step = choice ?? statementCorrection { return step }
         guard let primary = evidence.primaries.first else { return stepWithoutPrimary }
         return stepWith(primary: primary)
     }
@@ -52,73 +54,59 @@ struct RecoveryPlanner {
         return RecoveryStep(action: action, nodes: nodes, mayLose: mayLose, lines: all)
     }
 
-    func wait(for nodes: [String], because reason: String) -> RecoveryStep {
-        step(.wait, nodes, [.text("Next: wait a few seconds, because \(reason).")])
+    func wait(for nodes: [String], because reason: String, next: DoctorCall? = nil) -> RecoveryStep {
+        step(.wait, nodes, [.text("Next: wait a few seconds, because \(reason).")], next: next)
     }
 
-    /// - Parameter instruction: a sentence that says how to start the nodes.
-    func start(_ names: [String], _ instruction: String) -> RecoveryStep {
-        var declared = call.forgetting(names)
-        declared.lost += names
-        let (subject, object) = names.count == 1 ? ("it is", "it") : ("they are", "them")
-        let lines: [RecoveryStep.Line] = [
-            .text("Next: \(instruction) That loses nothing."),
-            .text("If a node exits, add the --stopped option that it prints."),
-        ]
-        var result = step(.start, names, lines, next: call.forgetting(names))
-        result.lines += [
-            .text("Only if \(subject) gone for good, and no client reaches \(object), add --lost:"),
-            .declaration(declared.arguments),
-        ]
-        return result
+    /// Names a duty that follows from a step, and the section of the manual that explains it.
+    func duty(_ sentence: String, section: String) -> RecoveryStep.Line {
+        .text("\(sentence): see \"\(section)\" in \(Self.manual).")
     }
 
-    var startOfSilentMembers: RecoveryStep? {
-        if let step = connectionFromThisMachine { return step }
-        let silent = evidence.silent
-        guard !silent.isEmpty else { return nil }
-        let volumes = silent.count == 1 ? "its data directory" : "their data directories"
-        return start(silent, "start \(silent.inWords) with \(volumes).")
+    var joinListDuty: RecoveryStep.Line {
+        duty("Afterwards, give every node a --join for each address", section: "Give every node the join list")
     }
 
-    /// The step for silent members that need no start, as behind a firewall or with only one port forwarded.
-    var connectionFromThisMachine: RecoveryStep? {
-        let names = evidence.silent.filter { evidence.isReachedOnlyByMembers($0) }
+    /// Nil if none of these nodes has a full disk.
+    func freeingOfSpace(among nodes: [ObservedNode]) -> RecoveryStep? {
+        let names = evidence.full.filter { name in nodes.contains { $0.name == name } }
         guard !names.isEmpty else { return nil }
+        let details = evidence.answers.flatMap { node in node.spaceProblems.map { "\(node.name) reports: \($0)" } }
         let lines: [RecoveryStep.Line] = [
-            .text("Another member reaches \(names.inWords), but this machine doesn't."),
-            .text("Next: run this command on a machine that reaches every member, or add a --url for each."),
+            .text("Next: free disk space on \(names.inWords). Keep the files of each data directory."),
+            .text("See \"The disk fills up\" in docs/use/troubleshooting.md. A node needs some seconds to notice."),
         ]
-        return step(.connect, names, lines)
+        return step(.free, names, details.map { .text($0) } + lines)
+    }
+
+    /// The warnings for commands that must reach one node, but can't use its own address.
+    func addressWarnings(for nodes: [ObservedNode]) -> [RecoveryStep.Line] {
+        nodes.filter { !$0.isAtOwnAddress }.compactMap { node in
+            guard let url = node.url, let own = node.status?.node.url else { return nil }
+            return .text(
+                "\(url) must reach only \(node.name), whose own address is \(own). If it is a load balancer, ask "
+                    + "again with a --url for each node."
+            )
+        }
     }
 
     /// The commands that save the messages of these nodes. A witness has none, a damaged log can't be saved, and a
     /// removed node accepts no token.
     func backups(of nodes: [ObservedNode]) -> [RecoveryStep.Line] {
-        nodes.filter { $0.runsUndamaged && !evidence.isWitness($0) && !$0.reports(.notAMember) }.compactMap { node in
+        let saved = nodes.filter { $0.runsUndamaged && !evidence.isWitness($0) && !$0.reports(.notAMember) }
+        let commands: [RecoveryStep.Line] = saved.compactMap { node in
             guard let url = node.url else { return nil }
             // A new name for each state of each directory, so that no file replaces another.
             let name = "tandem-\(node.name)-\(node.incarnation?.prefix(8) ?? "")-\(node.lastIndex).backup"
             let file = name.replacing("/", with: "_")
             return .command(["tandem", "backup", "--stale", "--url", url] + call.credentials + [file])
         }
+        return addressWarnings(for: saved) + commands
     }
 
     // MARK: Steps that precede any comparison
 
-    private var accessCorrection: RecoveryStep? {
-        if let denied = reports.first(where: { $0.denial != nil }), let denial = denied.denial {
-            let name = evidence.members.first { $0.url == denied.url }?.name
-            let lines: [RecoveryStep.Line] = [
-                .text("\(denied.url) denies access: \(denial.message)"),
-                .text("Next: correct the credentials."),
-                .text("A secured cluster needs --secret, or --ca and a token with the scope status."),
-            ]
-            var result = step(.correct, [name].compactMap { $0 }, lines)
-            // A node that denies access is not silent, so the usual description would be wrong.
-            result.lines.removeFirst(evidence.description.count)
-            return result
-        }
+    private var gatewayCorrection: RecoveryStep? {
         guard evidence.answers.isEmpty, let gateway = reports.first(where: { $0.gateway != nil }) else { return nil }
         return step(.correct, [], [.text("Next: set --url to a node. \(gateway.url) is a gateway.")])
     }
@@ -138,15 +126,10 @@ struct RecoveryPlanner {
             let text = "Next: stop one of the processes that respond as \(node.name), at \(urls.inWords)."
             return step(.correct, [node.name], [.text(text + " Keep both data directories.")])
         }
-        let alive = (evidence.lost + evidence.stopped.map(\.name)).withoutRepeats.filter { isAlive($0) }
+        let alive = (evidence.lost + evidence.stopped.map(\.name)).withoutRepeats.filter { evidence.isAlive($0) }
         guard !alive.isEmpty else { return nil }
-        let reason = alive.count == 1 ? "it still runs" : "they still run"
-        let text = "Next: don't name \(alive.inWords) as lost or stopped, because \(reason)."
+        let text = "Next: don't name \(alive.inWords) as lost or stopped, because \(Self.stillRun(alive))."
         return step(.correct, alive, [.text(text)], next: call.forgetting(alive))
-    }
-
-    private func isAlive(_ name: String) -> Bool {
-        evidence.running.contains { $0.name == name } || evidence.isReachedOnlyByMembers(name)
     }
 
     // MARK: Sides

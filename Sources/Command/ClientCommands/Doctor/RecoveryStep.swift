@@ -4,7 +4,7 @@ import TandemHTTPAPI
 /// What an operator should do next, and what that can lose.
 struct RecoveryStep: Sendable {
     enum Action: String, Encodable, Sendable {
-        case correct, wait, choose, replace, start, connect, inspect, promote, salvage, restore
+        case correct, wait, choose, replace, start, restart, connect, free, inspect, promote, salvage, restore
         case nothing = "none"
     }
 
@@ -21,6 +21,9 @@ struct RecoveryStep: Sendable {
         case command([String])
         /// A command that declares a loss. Only a person may decide to run it, so `--json` omits it.
         case declaration([String])
+        /// A command that a script completes with the node's usual options. Pasted as it is, it would start a node on
+        /// another directory, so only `--json` has it.
+        case template([String])
     }
 
     var action: Action
@@ -31,8 +34,10 @@ struct RecoveryStep: Sendable {
 
     var commands: [[String]] {
         lines.compactMap { line in
-            guard case .command(let words) = line else { return nil }
-            return words
+            switch line {
+            case .command(let words), .template(let words): words
+            case .text, .declaration: nil
+            }
         }
     }
 
@@ -50,10 +55,11 @@ struct RecoveryStep: Sendable {
     }
 
     var text: String {
-        let shown: [String] = lines.map { line in
+        let shown: [String] = lines.compactMap { line in
             switch line {
             case .text(let text): PlainText.line(text)
             case .command(let words), .declaration(let words): "  " + Self.shellLine(words)
+            case .template: nil
             }
         }
         return shown.joined(separator: "\n")

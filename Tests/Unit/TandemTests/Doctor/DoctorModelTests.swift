@@ -12,8 +12,9 @@ final class DoctorModelTests: XCTestCase {
         var broken: Set<String> = []
         // These seeds found faults that the first 1,500 miss.
         let rare: [UInt64] = [2137, 11_679, 15_287]
-        for seed in rare + Array(0..<seeds) {
-            var recovery = ModelRecovery(seed: seed)
+        let troubled = seeds..<seeds * 3 / 2
+        for seed in rare + Array(0..<troubled.upperBound) {
+            var recovery = ModelRecovery(seed: seed, hasTroubles: troubled.contains(seed))
             do {
                 try recovery.run()
             } catch let violation as ModelRecovery.Violation {
@@ -23,9 +24,10 @@ final class DoctorModelTests: XCTestCase {
             }
             taken.formUnion(recovery.steps.map(\.action))
         }
-        XCTAssertTrue(
-            taken.isSuperset(of: [.nothing, .choose, .replace, .start, .inspect, .promote, .salvage, .restore])
-        )
+        let expected: Set<RecoveryStep.Action> = [
+            .nothing, .choose, .replace, .start, .inspect, .promote, .salvage, .restore, .restart, .free, .correct,
+        ]
+        XCTAssertEqual(expected.subtracting(taken), [])
     }
 }
 
@@ -39,15 +41,17 @@ private struct ModelRecovery {
     private(set) var steps: [RecoveryStep] = []
     private var call: DoctorCall
 
-    init(seed: UInt64) {
+    init(seed: UInt64, hasTroubles: Bool) {
         cluster = ModelCluster(seed: seed)
-        call = DoctorCall(urls: cluster.nodes.map(\.url))
+        if hasTroubles { cluster.addTroubles() }
+        call = DoctorCall(urls: (cluster.hasBalancer ? [ModelCluster.balancerURL] : []) + cluster.nodes.map(\.url))
     }
 
     mutating func run() throws {
         while steps.count < 25 {
-            let reports = cluster.reports
-            let planner = RecoveryPlanner(reports: reports, earlier: reports, call: call)
+            let (earlier, reports) = (cluster.survey(), cluster.survey())
+            let listening = Set(cluster.nodes.filter { $0.process == .hung }.map(\.url))
+            let planner = RecoveryPlanner(reports: reports, earlier: earlier, listening: listening, call: call)
             let step = planner.nextStep
             steps.append(step)
             let unknown = call.lost.filter { planner.evidence.knownNames?.contains($0) == false }
@@ -60,6 +64,8 @@ private struct ModelRecovery {
             }
             try require(!["delete", "empty"].contains { step.summary.contains($0) }, "no directory is deleted")
             if step.mayLose != nil, step.action != .choose { try requireEveryMemberIsAccountedFor() }
+            try requireSafeCommands(in: step)
+            if let outage = cluster.outage { try require(step.summary.contains(outage), "an outage is shown") }
             guard try follow(step) else { return }
             cluster.settle()
         }
@@ -68,6 +74,19 @@ private struct ModelRecovery {
 
     private func require(_ condition: Bool, _ rule: String) throws {
         if !condition { throw Violation(rule: rule) }
+    }
+
+    private func requireSafeCommands(in step: RecoveryStep) throws {
+        for command in step.commands {
+            switch command[1] {
+            case "backup", "promote":
+                try require(!command.contains(ModelCluster.balancerURL), "a command for one node reaches only that")
+            case "serve":
+                try require(command.suffix(2) == ["--data", "DIR"], "a script must name the directory")
+                try require(!step.text.contains("tandem serve"), "no printed command starts a node")
+            default: break
+            }
+        }
     }
 
     private func requireEveryMemberIsAccountedFor() throws {
@@ -90,10 +109,22 @@ private struct ModelRecovery {
     private mutating func follow(_ step: RecoveryStep) throws -> Bool {
         if let next = step.commands.last { call = try Self.parse(next) }
         switch step.action {
-        case .nothing: try requireNothingIsMissing()
+        case .nothing:
+            try requireNothingIsMissing()
+            try require(cluster.outage == nil, "a cluster that refuses writes needs a step")
         case .choose: try require(newestEpoch > 0, "only a promotion creates two sides")
         case .restore: try require(!usable.contains { $0.epoch == newestEpoch }, "a restore is the last resort")
-        case .start: start(step.nodes.isEmpty ? cluster.nodes.map(\.name) : step.nodes)
+        case .start where step.nodes.isEmpty: startEveryNode(after: step)
+        case .start:
+            try require(step.nodes.allSatisfy { cluster[$0].process != .hung }, "a hung node can't be started")
+            start(step.nodes)
+        case .restart:
+            try require(step.nodes.allSatisfy { cluster[$0].process == .hung }, "only a hung node is restarted")
+            start(step.nodes)
+        case .free:
+            try require(step.nodes.allSatisfy { cluster[$0].isFull }, "only a full disk needs space")
+            for name in step.nodes { cluster[name].isFull = false }
+        case .correct: try correct(step)
         case .inspect:
             cluster[step.nodes[0]].process = .down
             call.stopped.append(try StoppedNode(parsing: cluster[step.nodes[0]].line.text))
@@ -102,8 +133,9 @@ private struct ModelRecovery {
         case .salvage: try salvage(step)
         case .connect:
             // The model's links work, so only a candidate in the middle of a snapshot fails to be elected.
-            try require(cluster.nodes.contains(where: \.isInSnapshot), "an election that should succeed does")
-        case .wait, .correct: throw Violation(rule: "a settled cluster and a truthful operator get a real step")
+            let hasCause = cluster.outage != nil || cluster.nodes.contains(where: \.isInSnapshot)
+            try require(hasCause, "an election that should succeed does")
+        case .wait: throw Violation(rule: "a settled cluster gets a real step")
         }
         return ![.nothing, .choose, .restore, .connect].contains(step.action)
     }
@@ -112,6 +144,22 @@ private struct ModelRecovery {
         func values(of option: String) -> [String] { zip(words, words.dropFirst()).filter { $0.0 == option }.map(\.1) }
         let stopped = try values(of: "--stopped").map { try StoppedNode(parsing: $0) }
         return DoctorCall(urls: values(of: "--url"), lost: values(of: "--lost"), stopped: stopped)
+    }
+
+    private mutating func correct(_ step: RecoveryStep) throws {
+        let denying = cluster.nodes.filter { $0.process == .denying }
+        try require(!denying.isEmpty, "a truthful operator is corrected only if a node denies access")
+        try require(step.nodes.allSatisfy { cluster[$0].process == .denying }, "only such a node is named")
+        try require(denying.allSatisfy { step.summary.contains("\($0.url): access denied") }, "each denial is shown")
+        for node in denying { cluster[node.name].process = .running }
+    }
+
+    /// Follows the step for unknown members, which asks for the nodes' own URLs.
+    private mutating func startEveryNode(after step: RecoveryStep) {
+        cluster.hasBalancer = false
+        call.urls = cluster.nodes.map(\.url)
+        let restarts = step.summary.firstMatch(of: /restart what listens at [^.]+/)?.output ?? ""
+        start(cluster.nodes.filter { $0.process != .hung || restarts.contains($0.url) }.map(\.name))
     }
 
     private mutating func start(_ names: [String]) {
@@ -140,6 +188,7 @@ private struct ModelRecovery {
     private mutating func replace(_ step: RecoveryStep) throws {
         let primary = try requireNothingIsMissing()
         let name = step.nodes[0]
+        try require(!cluster.nodes[primary].isFull, "no node can join a full primary")
         try require(!(cluster[name].takesPart && cluster[name].holes.isEmpty) || newestEpoch > 0, "a sound node stays")
         let options = step.commands[0]
         let isWitness = options.contains("--witness")

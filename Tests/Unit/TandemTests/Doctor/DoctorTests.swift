@@ -77,12 +77,6 @@ final class DoctorTests: XCTestCase {
         XCTAssertEqual(step([primary, backup]).action, .start)
     }
 
-    func testARestoreWarnsIfTheMembersAreUnknown() {
-        let restore = step([], lost: ["b"])
-        XCTAssertEqual(restore.action, .restore)
-        XCTAssertTrue(restore.summary.contains("If the cluster has any other node, don't restore"), restore.summary)
-    }
-
     func testTheAddressThatASalvageStoresIsNeverAsked() throws {
         let placeholder = "http://127.0.0.1:0"
         var line = voters[0].line
@@ -115,6 +109,12 @@ final class DoctorTests: XCTestCase {
         var newPeer = report(voters[1])
         newPeer.status?.node.uptimeSeconds = 1
         XCTAssertEqual(step([report(damaged), newPeer], lost: ["c"]).action, .wait)
+    }
+
+    func testANodeThatOnlyTheSecondSurveyFoundIsAskedDirectlyNextTime() {
+        let wait = step([report(voters[1]), report(voters[2])], earlier: [report(voters[1])])
+        XCTAssertEqual(wait.action, .wait)
+        XCTAssertEqual(wait.commands.last?.contains(voters[2].url), true)
     }
 
     func testAPrimaryOfAnotherClusterReplacesNoNode() {

@@ -9,8 +9,14 @@ struct ModelCluster {
     /// The term of each acknowledged id.
     var acknowledged: [Int: UInt64] = [:]
     private(set) var primary: Int?
+    /// Whether the doctor also asks a load balancer, which chooses another node each time.
+    var hasBalancer = false
+    /// Whether writes need two copies, as with `--min-copies 2`.
+    private var needsTwoCopies = false
     private var term: UInt64 = 0
     private var random: SplitMix64
+
+    static let balancerURL = "http://balancer:12345"
 
     private static let layouts: [[Membership.Member.Kind]] = [
         [.voter], [.voter, .learner], [.voter, .voter], [.voter, .voter, .learner], [.voter, .voter, .witness],
@@ -50,13 +56,45 @@ struct ModelCluster {
         return index
     }
 
-    var reports: [NodeReport] {
-        nodes.map { node in
-            guard node.process == .running || node.process == .empty else {
-                return NodeReport(url: node.url, error: "connection refused")
-            }
-            return NodeReport(url: node.url, status: node.status(under: primary.map { nodes[$0] }))
+    mutating func survey() -> [NodeReport] {
+        let reports = nodes.map { $0.failure ?? NodeReport(url: $0.url, status: status(of: $0)) }
+        let statuses = reports.compactMap(\.status)
+        guard hasBalancer, !statuses.isEmpty else { return reports }
+        return [NodeReport(url: Self.balancerURL, status: statuses[draw(below: statuses.count)])] + reports
+    }
+
+    /// Why the primary refuses writes, if it does.
+    var outage: String? {
+        guard let primary else { return nil }
+        if nodes[primary].isFull { return "its disk is full" }
+        let copies = nodes[primary].members.count { $0.kind != .witness && self[$0.name].takesPart }
+        return needsTwoCopies && copies < 2 ? "it can't store two copies" : nil
+    }
+
+    private func status(of node: ModelNode) -> ClusterStatus {
+        var status = node.status(under: primary.map { nodes[$0] })
+        if status.state == "leader", let outage {
+            status.health = "unavailable"
+            status.summary = outage
         }
+        return status
+    }
+
+    /// Adds troubles that destroy no data.
+    mutating func addTroubles() {
+        hasBalancer = draw(below: 2) == 0
+        needsTwoCopies = draw(below: 4) == 0
+        for index in nodes.indices {
+            nodes[index].dropsPackets = draw(below: 2) == 0
+            guard nodes[index].process == .running else { continue }
+            switch draw(below: 8) {
+            case 0: nodes[index].process = .hung
+            case 1: nodes[index].process = .denying
+            case 2: nodes[index].isFull = true
+            default: break
+            }
+        }
+        settle()
     }
 
     // MARK: The history

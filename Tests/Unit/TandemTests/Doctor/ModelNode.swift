@@ -1,4 +1,5 @@
 import TandemAPI
+import TandemClient
 import TandemRaft
 
 @testable import TandemClientCommands
@@ -12,6 +13,10 @@ struct ModelNode {
         /// It runs without its data directory.
         case empty
         case gone
+        /// It accepts connections, but responds to nobody.
+        case hung
+        /// It runs with another secret, so nobody can talk to it.
+        case denying
     }
 
     let name: String
@@ -33,6 +38,9 @@ struct ModelNode {
     /// Whether it reports only what 0.12.0 does.
     var isOlderVersion = false
     var isApart = false
+    var isFull = false
+    /// Whether requests time out while the node does not run, as they do if its machine is off.
+    var dropsPackets = false
 
     var url: String { "http://\(name):12345" }
     var kind: Membership.Member.Kind { members.first { $0.name == name }?.kind ?? .learner }
@@ -52,6 +60,18 @@ struct ModelNode {
             index > log.count || log[index - 1] != term || holes.contains(index) || (isInSnapshot && index == 1)
         }
         return Set(missing.keys)
+    }
+
+    /// What a request for its status returns; nil if it returns one.
+    var failure: NodeReport? {
+        let cause: String
+        switch process {
+        case .running, .empty: return nil
+        case .denying: return NodeReport(url: url, error: "untrusted", denial: TandemError(.rejected, "untrusted"))
+        case .hung: cause = "request timed out"
+        case .down, .gone: cause = dropsPackets ? "Connection timed out after 2001 milliseconds" : "connection refused"
+        }
+        return NodeReport(url: url, error: "GET \(url)/status: \(cause)")
     }
 
     /// - Parameter primary: the primary of the cluster, if any.
@@ -76,6 +96,7 @@ struct ModelNode {
         addLog(to: &status)
         guard !isRepairingAtStartup else { return status }
         status.commitIndex = UInt64(commit)
+        if isFull { status.problems.append(.init(name: "disk-full", detail: "The disk is full.")) }
         if isApart {
             status.problems.append(.init(name: "promoted-apart", detail: ""))
         } else if let primary, primary.members.contains(where: { $0.name == name }) {
