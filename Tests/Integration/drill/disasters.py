@@ -52,6 +52,20 @@ class Disaster:
         log_files.cut_before(record)
         self.cut_machines.append(machine)
 
+    def fill_disks(self, machines):
+        """Returns once a write is refused, or each of the nodes has used up the space that it had reserved."""
+        self.cluster.note("full disks: " + " ".join(machine.name for machine in machines))
+        primary = self.cluster.primary()
+        for machine in machines:
+            machine.fill_disk()
+
+        def is_full():
+            response = primary.request("POST", "/messages?sender=alice&recipient=archive", data="x" * 200_000)
+            assert response.status_code in (201, 503, 504, 507), response.text
+            return response.status_code == 507 or all("disk-full" in machine.problems() for machine in machines)
+
+        wait_until("full disks", is_full, pause=POLL_SECONDS)
+
     def corrupt(self, machine, record):
         self.cluster.note(f"{machine.name}: the entry with {min(record.contents)} is corrupt")
         self.corrupted |= record.contents
@@ -170,6 +184,30 @@ class RandomDisaster(Disaster):
         self.lost_majority()
         self.returning_machine = self.random.choice(self.unusable_machines)
 
+    def running(self, machines):
+        return [machine for machine in machines if machine.is_running()]
+
+    def full_disks(self):
+        """Sometimes another machine is lost too, whose replacement a full disk can block."""
+        victims = self.cluster.data_machines() if self.random.random() < 0.4 else self.victims()
+        full = self.running(victims) or [self.leader]
+        self.fill_disks(full)
+        others = [machine for machine in self.cluster.machines if machine not in full]
+        if others and self.random.random() < 0.5:
+            lost = self.random.choice(others)
+            self.strike(lost)
+            self.lose_machine(lost)
+
+    def hung_nodes(self):
+        victim, *others = self.running(self.victims()) or [self.leader]
+        hung = [victim, *others] if self.random.random() < 0.5 else [victim]
+        self.cluster.note("hung: " + " ".join(machine.name for machine in hung))
+        # A request that has reached one of them would stop the traffic.
+        with self.ledger.sending:
+            for machine in hung:
+                machine.hang()
+        self.add_second_fault([machine for machine in others if machine not in hung])
+
 
 KINDS = [
     RandomDisaster.power_failure,
@@ -178,4 +216,6 @@ KINDS = [
     RandomDisaster.corruption,
     RandomDisaster.lost_majority,
     RandomDisaster.old_node_returns,
+    RandomDisaster.full_disks,
+    RandomDisaster.hung_nodes,
 ]

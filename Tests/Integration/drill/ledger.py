@@ -43,7 +43,8 @@ class Ledger:
                 if self.is_stopped.wait(PAUSE_SECONDS):
                     return
                 with self.sending:
-                    is_sent = machine.has_clients and self.send(session, machine, f"<message {number}>")
+                    is_available = machine.has_clients and not machine.is_hung
+                    is_sent = is_available and self.send(session, machine, f"<message {number}>")
                 if not is_sent:
                     machine = next(machines)
 
@@ -53,7 +54,7 @@ class Ledger:
             response = session.post(url, content, timeout=TIMEOUT, **machine.options)
         except requests.RequestException:
             return False
-        if response.status_code in (503, 504):
+        if response.status_code in (503, 504, 507):
             return False
         assert response.status_code == 201, response.text
         self.record(response.json()["id"], content)

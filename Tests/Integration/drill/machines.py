@@ -1,7 +1,11 @@
 """The machines of one cluster, and what an operator can do with them without choosing between nodes."""
 
+import errno
+import functools
 import os
 import signal
+import subprocess
+import tempfile
 import time
 
 import requests
@@ -22,6 +26,17 @@ TUNING = (
 POLL_SECONDS = 0.25
 # The machine w is a witness, and l is a learner.
 KINDS = {"w": "witness", "l": "learner"}
+MOUNT = ("mount", "-t", "tmpfs", "-o", "size=96M", "tmpfs")
+
+
+@functools.cache
+def can_mount():
+    """Whether machines can have disks of their own, which needs root."""
+    with tempfile.TemporaryDirectory() as path:
+        if subprocess.run([*MOUNT, path], capture_output=True, timeout=TIMEOUT).returncode != 0:
+            return False
+        subprocess.run(["umount", path], check=True, timeout=TIMEOUT)
+    return True
 
 
 def direct_session():
@@ -36,7 +51,13 @@ class Machine(Node):
         self.cluster = cluster
         self.name = name
         self.kind = KINDS.get(name, "voter")
-        self.directory = cluster.sandbox.directory / name
+        self.disk = cluster.sandbox.directory / name
+        self.disk.mkdir()
+        if cluster.has_small_disks:
+            cluster.sandbox.run(*MOUNT, self.disk)
+            cluster.sandbox.callback(cluster.sandbox.run, "umount", self.disk)
+        self.directory = self.disk / "data"
+        self.is_hung = False
         # Whether the machine or its directory is gone for good, as far as the operator can tell.
         self.is_lost = False
         self.has_clients = True
@@ -50,6 +71,16 @@ class Machine(Node):
 
     def use_options(self, *membership):
         self.flags = ["--listen", self.address, *self.own_flags(), *membership]
+
+    def remove_options(self, *names):
+        kept = []
+        is_removed = False
+        for word in self.flags:
+            if word.startswith("--"):
+                is_removed = word.partition("=")[0] in names
+            if not is_removed:
+                kept.append(word)
+        self.flags = kept
 
     def join_list(self):
         roles = {"witness": [f"--witness=w={self.url}"], "learner": ["--learner"], "voter": []}
@@ -88,6 +119,8 @@ class Machine(Node):
         return self.process.poll() not in (None, -signal.SIGKILL)
 
     def try_status(self):
+        if self.is_hung:
+            return None
         try:
             response = self.request("GET", "/status")
         except requests.RequestException:
@@ -99,6 +132,7 @@ class Machine(Node):
 
     def start(self):
         """Returns once the node listens, or has exited."""
+        assert not self.is_hung, f"{self.name} can't start, because its hung process has locked the directory"
         if not self.is_running():
             self.launch()
         wait_until(f"{self.name} to listen or exit", self.has_started, pause=POLL_SECONDS)
@@ -111,6 +145,24 @@ class Machine(Node):
 
     def stop(self):
         kill(self.process)
+        self.is_hung = False
+
+    def hang(self):
+        """The kernel still accepts connections for the process."""
+        self.is_hung = True
+        self.process.send_signal(signal.SIGSTOP)
+
+    def fill_disk(self):
+        assert self.cluster.has_small_disks
+        with (self.disk / "ballast").open("ab", buffering=0) as file:
+            try:
+                while True:
+                    file.write(bytes(1 << 20))
+            except OSError as error:
+                assert error.errno == errno.ENOSPC, error
+
+    def free_disk(self):
+        (self.disk / "ballast").unlink(missing_ok=True)
 
     def lose(self):
         """The directory stays as it is, so the machine can return."""
@@ -124,20 +176,20 @@ class Machine(Node):
         if self.directory.exists():
             self.directory.rename(f"{self.directory}.{time.monotonic_ns()}")
 
-    def replace(self, *options):
+    def replace(self):
         """Starts a new node under the old name, on a new machine if the old one is gone."""
         self.move_directory_aside()
         self.is_lost = False
         self.has_clients = True
-        self.use_options(*options)
         self.start()
 
 
 class Cluster:
     """Each letter of `names` is a machine."""
 
-    def __init__(self, sandbox, names, is_secured=False):
+    def __init__(self, sandbox, names, is_secured=False, has_small_disks=False):
         self.sandbox = sandbox
+        self.has_small_disks = has_small_disks
         self.secret = Secret(sandbox) if is_secured else None
         self.credentials = [f"--secret={self.secret.path}"] if self.secret else []
         addresses = {name: f"127.0.0.1:{sandbox.port()}" for name in names}

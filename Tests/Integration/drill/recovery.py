@@ -1,11 +1,12 @@
-"""An operator who does what `tandem doctor --json` says, and never compares nodes."""
+"""An operator who does only what the text of `tandem doctor` says, and never compares nodes."""
 
-import json
 import re
+import shlex
 import subprocess
 import time
 
 from harness import TANDEM, TIMEOUT
+from steps import NAMES, Step
 
 BACKUP_FILE = "tandem.backup"
 DEADLINE_SECONDS = 3 * TIMEOUT
@@ -19,6 +20,7 @@ class Operator:
         # The arguments of the next `tandem doctor`, and what the operator has to add to them.
         self.question = ["doctor", *self.connection]
         self.steps = []
+        self.salvage_losses = []
         self.explained = set()
         self.promoted = None
         # A lost machine that starts by itself after a promotion.
@@ -45,30 +47,48 @@ class Operator:
         (self.sandbox.directory / BACKUP_FILE).unlink(missing_ok=True)
         self.run("backup", BACKUP_FILE, *self.connection)
 
+    def use_urls(self, *urls):
+        """Replaces the URLs of the next question."""
+        self.question = [word for word in self.question if not re.match(r"--url|https?://", word)]
+        self.question += [f"--url={url}" for url in urls]
+
+    def use_own_urls(self):
+        """Returns whether the question had other URLs."""
+        own = {machine.url for machine in self.cluster.machines}
+        asked = {word.removeprefix("--url=") for word in self.question if re.match(r"(--url=)?https?://", word)}
+        self.use_urls(*sorted(own))
+        return asked != own
+
     def ask(self):
-        status, output, errors = self.attempt(*self.question, "--json")
-        assert output, errors
-        step = json.loads(output)
-        assert (status == 0) == (step["action"] == "none")
-        self.steps.append(step)
+        status, output, errors = self.attempt(*self.question)
+        assert output and not errors, errors
+        step = Step(output)
+        assert status == {"none": 0, "wait": 75}.get(step.action, 1)
         return step
 
     def follow(self, step):
-        *commands, self.question = [command[1:] for command in step["commands"]]
-        machines = [self.cluster[name] for name in step["nodes"]]
-        getattr(self, step["action"])(machines, commands)
+        asks_for_urls = re.search(r"Next: (pass one|ask again with a) --url|If it is a load balancer", step.text)
+        if asks_for_urls and self.use_own_urls():
+            return
+        assert "must reach only" not in step.text, "a node did not respond at its own address"
+        self.steps.append(step)
+        self.question = step.questions[0]
+        getattr(self, step.action)(step, [self.cluster[name] for name in step.nodes])
 
     def recover(self):
         deadline = time.monotonic() + DEADLINE_SECONDS
-        while (step := self.ask())["action"] != "none":
+        while (step := self.ask()).action != "none":
             assert time.monotonic() < deadline, "the doctor's steps lead nowhere"
             self.follow(step)
 
     def actions(self):
-        return [step["action"] for step in self.steps]
+        return [step.action for step in self.steps]
 
     def announced_losses(self):
-        return [step["mayLose"] for step in self.steps if step["mayLose"]]
+        return [loss for step in self.steps if (loss := step.announced_loss())] + self.salvage_losses
+
+    def was_told(self, words):
+        return any(words in step.text for step in self.steps)
 
     def report(self, machine, option, value):
         """Adds --lost or --stopped to the next question, instead of what it said about that node."""
@@ -92,16 +112,41 @@ class Operator:
 
     # Each of the following methods is an action of the doctor.
 
-    def wait(self, machines, commands):
+    def wait(self, step, machines):
+        assert not step.commands
         time.sleep(0.5)
 
     connect = wait
 
-    def correct(self, machines, commands):
+    def correct(self, step, machines):
         """The next question no longer calls a node lost that has returned."""
 
-    def start(self, machines, commands):
-        for machine in machines or self.cluster.machines:
+    def free(self, step, machines):
+        for machine in machines:
+            machine.free_disk()
+
+    def search(self, step, machines):
+        hung = step.find(r"restart what listens at (.+)\.").split()
+        for machine in self.cluster.machines:
+            if {machine.url, f"{machine.url},"} & set(hung):
+                machine.stop()
+        self.start_each([machine for machine in self.cluster.machines if not machine.is_hung])
+
+    def start(self, step, machines):
+        assert not step.commands
+        if all(machine.is_lost for machine in machines):
+            self.question = step.questions[1]
+        else:
+            self.start_each(machines)
+
+    def restart(self, step, machines):
+        for machine in machines:
+            assert machine.is_hung, f"{machine.name} does not hang"
+            machine.stop()
+        self.start(step, machines)
+
+    def start_each(self, machines):
+        for machine in machines:
             if machine.is_lost:
                 self.report(machine, "--lost", machine.name)
                 continue
@@ -135,25 +180,31 @@ class Operator:
         assert end, report
         # The report says so if the lost entries can hold older messages.
         after = 0 if "older messages" in report else int(end[1]) - 1
-        self.steps.append({"action": "salvage", "mayLose": {"after": after, "unreadableEntries": False}})
+        self.salvage_losses.append({"after": after, "unreadableEntries": False})
         self.run_salvage(["salvage", "--data", machine.directory, "--accept-loss"])
         machine.start()
 
-    def replace(self, machines, commands):
-        [machine], [(serve, _, name, *options)] = machines, commands
-        assert (serve, name) == ("serve", machine.name)
-        machine.replace(*options)
+    def replace(self, step, machines):
+        [machine] = machines
+        assert not step.commands
+        machine.remove_options(*re.findall(r"--\w+", step.find(r"Start it as before, but without (.+)")))
+        machine.flags += shlex.split(step.find(r"Add (.+) instead\."))
+        machine.replace()
 
-    def inspect(self, machines, commands):
-        [machine], [command] = machines, commands
+    def inspect(self, step, machines):
+        [machine], [command] = machines, step.commands
         machine.stop()
         _, _, errors = self.attempt(*self.with_directory(command, machine))
         self.report_stopped(machine, errors)
 
-    def promote(self, machines, commands):
+    def promote(self, step, machines):
+        # The last command is only for a refusal, which no drill causes.
+        commands = step.commands[:-1] if "If it refuses" in step.text else step.commands
         [self.promoted], (*backups, promotion) = machines, commands
         for backup in backups:
             self.run(*backup)
+        if "The promotion needs free space" in step.text:
+            self.promoted.free_disk()
         self.run_promotion(promotion)
 
     def run_promotion(self, command):
@@ -164,34 +215,36 @@ class Operator:
             machine.is_lost = False
             machine.start()
 
-    def salvage(self, machines, commands):
-        (salvaged, *others), (*backups, salvage, serve) = machines, commands
-        assert serve == ["serve", "--id", salvaged.name]
+    def salvage(self, step, machines):
+        [salvaged], (*backups, salvage) = machines, step.commands
+        others = [self.cluster[name] for name in step.names(rf"Stop {NAMES}, move each data directory aside")]
         for backup in backups:
             self.run(*backup)
-        for machine in machines:
+        for machine in [salvaged, *others]:
             machine.stop()
         for machine in others:
             machine.move_directory_aside()
         self.run_salvage(self.with_directory(salvage, salvaged))
+        assert f"Start {salvaged.name} as before" in step.text
         salvaged.start()
 
     def run_salvage(self, command):
         self.run(*command)
 
-    def choose(self, machines, commands):
+    def choose(self, step, machines):
         """The doctor leaves this to a person, who keeps the promoted node."""
         assert self.promoted, "the cluster has split without a promotion"
-        for command in commands:
+        for command in step.commands:
             self.run(*command)
-        for machine in machines:
+        for machine in [self.cluster[name] for name in re.findall(r"(?m)^(\w): cluster ", step.text)]:
             is_apart = not machine.has_clients or "promoted-apart" in machine.problems()
             if is_apart and machine is not self.promoted:
                 machine.move_directory_aside()
                 self.report(machine, "--lost", machine.name)
 
-    def restore(self, machines, commands):
-        *backups, command = commands
+    def restore(self, step, machines):
+        """The step refers to the manual for everything but its commands."""
+        *backups, command = step.commands
         for backup in backups:
             self.run(*backup)
         first = self.cluster.machines[0]
@@ -209,10 +262,13 @@ class Operator:
         for machine in self.cluster.machines:
             if machine.kind in kinds and machine.name not in self.cluster.kinds():
                 self.cluster.note(f"adding {machine.name}")
-                machine.replace(*machine.join_list())
+                machine.use_options(*machine.join_list())
+                machine.replace()
 
     def rebuild(self):
         """After the recovery, gives the cluster its former size and roles, as the manual describes."""
+        for machine in self.cluster.machines:
+            machine.free_disk()
         self.add_missing("voter", "learner")
         self.cluster.wait_for_voters()
         for machine in self.cluster.machines:
@@ -223,8 +279,9 @@ class Operator:
         self.cluster.wait_until_healthy()
         for machine in self.cluster.machines:
             machine.has_clients = True
-        if set(self.actions()) & {"replace", "promote", "salvage", "restore"}:
-            for machine in self.cluster.machines:
+            if self.was_told("remove --rejoin"):
+                machine.remove_options("--rejoin")
+            if self.was_told("give every node a --join for each address"):
                 machine.use_options(*machine.join_list())
 
 
@@ -256,8 +313,8 @@ class UnluckyOperator(Operator):
             self.interrupt(command, None)
         super().run_salvage(command)
 
-    def replace(self, machines, commands):
-        super().replace(machines, commands)
+    def replace(self, step, machines):
+        super().replace(step, machines)
         if self.is_kill_due:
             self.is_kill_due = False
             victim = self.random.choice([machine for machine in self.cluster.machines if machine.is_running()])

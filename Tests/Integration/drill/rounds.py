@@ -10,11 +10,11 @@ from recovery import BACKUP_FILE
 
 
 @contextlib.contextmanager
-def cluster_under_traffic(directory, names, is_secured=False):
+def cluster_under_traffic(directory, names, **options):
     """Adds the story of the last round to a failure. The nodes' logs stay in the directory."""
     directory.mkdir(exist_ok=True)
     with Sandbox(directory) as sandbox:
-        cluster = Cluster(sandbox, names, is_secured)
+        cluster = Cluster(sandbox, names, **options)
         try:
             with Ledger(cluster) as ledger:
                 yield cluster, ledger
@@ -32,6 +32,9 @@ def recover_and_check(disaster, operator, ledger):
     cluster = disaster.cluster
     unavoidable = disaster.unavoidable_loss()
     operator.recover()
+    # The doctor has found nothing to recover, so writes must succeed before the operator does anything else.
+    if cluster.has_small_disks:
+        ledger.advance(1)
     operator.rebuild()
     ledger.advance()
 

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 
+import advice_cases
 import log_files
 import pytest
 from disasters import Disaster
@@ -37,7 +38,7 @@ def a_slow_boot_is_not_taken_for_a_loss(directory):
         operator.explain_exit(damaged)
 
         step = operator.ask()
-        assert (step["action"], step["nodes"], step["mayLose"]) == ("start", [booting.name], None)
+        assert (step.action, step.nodes, step.announced_loss()) == ("start", [booting.name], None)
         assert recover_and_check(disaster, operator, ledger) == {}
         assert operator.announced_losses() == []
 
@@ -51,11 +52,11 @@ def the_only_copy_is_not_replaced_without_a_warning(directory):
 
         lost = recover_and_check(disaster, operator, ledger)
         assert len(lost) >= 9
-        [warning] = [step for step in operator.steps if step["mayLose"]]
-        assert warning["action"] == "promote"
+        [warning] = [step for step in operator.steps if step.announced_loss()]
+        assert warning.action == "promote"
         # For a released node, the operator has checked that salvage gives this advice.
-        assert "Keep that directory" in warning["summary"] or primary.program != TANDEM, warning["summary"]
-        [kept] = directory.glob(f"{primary.name}.*/log")
+        assert "Keep that directory" in warning.text or primary.program != TANDEM, warning.text
+        [kept] = primary.disk.glob("data.*/log")
         assert lost.keys() <= log_files.readable_contents(kept.parent)
 
 
@@ -100,6 +101,7 @@ CASES = [
     a_learner_with_every_message_is_promoted,
     a_degraded_primary_keeps_its_log_if_the_scrubber_finds_corruption,
     a_degraded_primary_that_restarts_loses_only_its_corrupt_entry,
+    *advice_cases.CASES,
 ]
 
 

@@ -6,7 +6,9 @@ import os
 import random
 import time
 
+from balancer import Balancer
 from disasters import KINDS, RandomDisaster
+from machines import can_mount
 from recovery import Operator, UnluckyOperator
 from rounds import cluster_under_traffic, recover_and_check
 
@@ -21,14 +23,21 @@ ROUNDS = int(os.environ.get("DRILL_ROUNDS", 5 if IS_LONG else 2))
 def drill(directory, seed):
     """Returns how often each disaster and each action occurred."""
     counts: collections.Counter[str] = collections.Counter()
-    with cluster_under_traffic(directory, SHAPES[seed % len(SHAPES)], is_secured=seed % 3 == 0) as (cluster, ledger):
-        for number in range(ROUNDS):
-            # Each round has its own generator, so the timing of one does not change the choices of the next.
-            choices = random.Random(f"{seed} {number}")
-            # A few consecutive seeds cover every kind in their first rounds.
-            kind = choices.choice(KINDS) if number else KINDS[seed % len(KINDS)]
+    # Each round has its own generator, so the timing of one does not change the choices of the next.
+    generators = [random.Random(f"{seed} {number}") for number in range(ROUNDS)]
+    # A few consecutive seeds cover every kind in their first rounds.
+    kinds = [KINDS[seed % len(KINDS)], *(choices.choice(KINDS) for choices in generators[1:])]
+    if not can_mount():
+        kinds = [RandomDisaster.hung_nodes if kind is RandomDisaster.full_disks else kind for kind in kinds]
+    options = {"is_secured": seed % 3 == 0, "has_small_disks": RandomDisaster.full_disks in kinds}
+    with cluster_under_traffic(directory, SHAPES[seed % len(SHAPES)], **options) as (cluster, ledger):
+        balancer = Balancer(cluster)
+        for kind, choices in zip(kinds, generators, strict=True):
             is_unlucky = choices.random() < 0.3
             operator = UnluckyOperator(cluster, choices) if is_unlucky else Operator(cluster)
+            if choices.random() < 0.4:
+                operator.use_urls(balancer.url)
+                counts["rounds with a balancer"] += 1
             operator.save_backup()
             disaster = RandomDisaster(cluster, ledger, choices)
             disaster.happen(kind)
