@@ -37,7 +37,7 @@ import { may } from "./session.js"
  */
 
 /** @typedef {{stage: string, doneEntries: number, totalEntries: number, secondsLeft: number | null}} CatchUp */
-/** @typedef {{url: string, status: Status, time: number}} Report */
+/** @typedef {{url: string, status: Status, time: number, isRefusing: boolean}} Report */
 /** @typedef {{time: number, tone: import("./widgets.js").Tone, text: string}} ClusterEvent */
 
 /** A lag of more entries than this is not ordinary. */
@@ -116,9 +116,10 @@ export class Monitor extends EventTarget {
     for (const [id, { url, time }] of this.reports) {
       if (!this.responds.get(url) || performance.now() - time > 6000) this.reports.delete(id)
     }
-    const [best] = [...this.reports.values()].sort(byAuthority)
+    const ranked = [...this.reports.values()].sort(byAuthority)
+    const [best] = ranked
     if (best) {
-      client.node = best.url
+      client.node = (ranked.find(({ isRefusing }) => !isRefusing) ?? best).url
       this.adopt(best.status)
       this.history.sample(best)
     }
@@ -133,7 +134,8 @@ export class Monitor extends EventTarget {
       const hasStatus = may("status")
       const path = hasStatus ? "/status" : "/version"
       const body = await json(path, { node: url, timeout: PROBE_TIMEOUT, signal: this.signal })
-      this.responds.set(url, !hasStatus || this.accept(url, body))
+      const isRefusing = hasStatus && await this.isRefusing(url, body)
+      this.responds.set(url, !hasStatus || this.accept(url, body, isRefusing))
       if (!hasStatus) this.isUnavailable = await this.isUnready(url)
     } catch (error) {
       this.responds.set(url, isProblem(error, "rate-limited"))
@@ -152,15 +154,26 @@ export class Monitor extends EventTarget {
   }
 
   /**
-   * Stores a report, unless a node of another cluster sent it.
+   * A node at its connection limit still serves `/status`. Other paths work only if the browser has kept a connection.
    * @param {string} url
    * @param {Status} status
    */
-  accept(url, status) {
+  async isRefusing(url, status) {
+    if (!status.problems.some(({ name }) => name === "connections-full")) return false
+    return request("/version", { node: url, timeout: PROBE_TIMEOUT, signal: this.signal }).then(() => false, () => true)
+  }
+
+  /**
+   * Stores a report, unless a node of another cluster sent it.
+   * @param {string} url
+   * @param {Status} status
+   * @param {boolean} isRefusing
+   */
+  accept(url, status, isRefusing) {
     if (url === home) this.homeStatus = status
     const expected = this.homeStatus?.cluster.id
     if (expected && status.cluster.id && status.cluster.id !== expected) return false
-    this.reports.set(status.node.id, { url, status, time: performance.now() })
+    this.reports.set(status.node.id, { url, status, time: performance.now(), isRefusing })
     return true
   }
 

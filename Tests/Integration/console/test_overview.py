@@ -1,8 +1,9 @@
 """The console's first page."""
 
 import pytest
+import requests
 from browsing import MARKUP, call, card, name_of, press, previews, sign_in
-from harness import find_primary, kill
+from harness import TIMEOUT, find_primary, kill
 from playwright.sync_api import expect
 
 
@@ -31,6 +32,27 @@ def test_backup_names_itself_and_shows_the_cluster_and_messages_through_a_failov
     expect(page.get_by_label("Problems")).to_contain_text("A member is unreachable")
     expect(previews(page)).to_have_text(["after", MARKUP])
     assert page.evaluate("document.documentElement.scrollWidth") == width
+
+
+def test_backup_shows_new_messages_while_the_primary_refuses_connections(page, sandbox):
+    nodes = sandbox.cluster(3, "--connections-max=40")
+    primary = find_primary(nodes)
+    backup = next(node for node in nodes if node is not primary)
+    session = sandbox.enter_context(requests.Session())
+
+    def send(content):
+        message = {"sender": "alice", "recipient": "bob", "content": content}
+        session.post(f"{primary.url}/messages", json=message, timeout=TIMEOUT).raise_for_status()
+
+    send("hello")
+    for _ in range(41):
+        sandbox.enter_context(primary.request("GET", "/messages?follow=true", stream=True))
+    page.goto(backup.url)
+    expect(page.get_by_label("Problems")).to_contain_text("--connections-max")
+    # A poll that began before the console chose a node can deliver the first one.
+    for content in ("second", "third"):
+        send(content)
+        expect(previews(page).first).to_have_text(content)
 
 
 def test_messages_are_shown_without_a_primary(page, sandbox):
