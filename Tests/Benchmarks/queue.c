@@ -2,7 +2,7 @@
 //
 // All protocols use plain sockets, so that no side pays for a client library. Every ack is confirmed.
 //   tandem          drains the consumer `jobs`, which must exist. An ack also leases the next batch.
-//   gateway         the same, but sends the jobs first, one per request, because a gateway has no batches.
+//   gateway         the same, but sends the jobs first, one per request.
 //   nats            fills a stream first. A worker pulls the next batch once its acks are confirmed.
 //   nats-pipelined  the same, but a worker sends its acks and the next pull together.
 #include <arpa/inet.h>

@@ -22,7 +22,6 @@ export async function store(cluster, drafts, options) {
     return { ...draft, expires: time("expires", draft.expires), deliver };
   });
   if (body.length === 0) return [];
-  // A gateway accepts no batches.
   const call = { method: "POST", path: "/messages", body: body.length === 1 ? body[0] : body };
   return [await cluster.call({ ...call, ...options, key: options.key ?? cluster.randomKey() })].flat();
 }
