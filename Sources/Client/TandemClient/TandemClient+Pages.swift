@@ -92,14 +92,73 @@ extension TandemClient {
         return try await firstNonemptyPage(ListCall(filter: filter, after: fallback, since: since, limit: limit))
     }
 
-    /// Skips empty pages that are not the last, until the timeout.
+    /// Returns a page of the messages whose content contains a text, ignoring case.
+    ///
+    /// ```swift
+    /// let page = try await client.messages(contains: "invoice 17", order: .descending)
+    /// ```
+    ///
+    /// The call searches until it has a match, or for about `Configuration.timeout`. A page can therefore be short or
+    /// empty while `hasMore` is true: continue with `next`. It requires nodes of version 0.14.0 or newer.
+    ///
+    /// The text has 1 to 256 bytes, and is not a pattern. The other parameters are those of
+    /// ``messages(matching:after:limit:consistency:order:before:)``.
+    public func messages(
+        matching filter: ReadFilter = ReadFilter(),
+        contains text: String,
+        after: UInt64 = 0,
+        limit: Int? = nil,
+        consistency: ReadConsistency = .linearizable,
+        order: MessageOrder = .ascending,
+        before: UInt64? = nil
+    ) async throws(TandemError) -> MessagePage {
+        let list = ListCall(
+            filter: filter,
+            contains: text,
+            after: String(after),
+            before: before,
+            order: order,
+            limit: limit,
+            consistency: consistency
+        )
+        return try await firstNonemptyPage(list)
+    }
+
+    /// Like `messages`, but it also returns an empty page whose cursor has moved, so that a caller can show progress.
+    package func nextPage(
+        matching filter: ReadFilter,
+        contains text: String?,
+        after: UInt64,
+        limit: Int,
+        order: MessageOrder = .ascending,
+        before: UInt64? = nil
+    ) async throws(TandemError) -> MessagePage {
+        let list = ListCall(
+            filter: filter,
+            contains: text,
+            after: String(after),
+            before: before,
+            order: order,
+            limit: limit
+        )
+        return try await firstPage(list) { !$0.messages.isEmpty || $0.next != list.place }
+    }
+
     private func firstNonemptyPage(_ list: ListCall) async throws(TandemError) -> MessagePage {
+        try await firstPage(list) { !$0.messages.isEmpty }
+    }
+
+    /// Skips unwanted pages that are not the last, until the timeout.
+    private func firstPage(
+        _ list: ListCall,
+        where isWanted: (MessagePage) -> Bool
+    ) async throws(TandemError) -> MessagePage {
         let deadline = ContinuousClock.now + configuration.timeout
         var list = list
         var pause = CallPlan.firstPause
         while true {
             let page = try await page(list)
-            guard page.messages.isEmpty, page.hasMore, ContinuousClock.now + pause < deadline else { return page }
+            guard !isWanted(page), page.hasMore, ContinuousClock.now + pause < deadline else { return page }
             if !list.proceed(from: page.next) {
                 try await sleep(pause, because: "the node is rebuilding its index")
                 pause = min(pause * 2, CallPlan.lastPause)
@@ -162,7 +221,8 @@ extension TandemClient {
     ) throws(TandemError) -> MessagePage {
         let answer = try decode(MessageList.self, from: response, of: list.call)
         guard let next = list.place(in: answer.next) ?? answer.messages.last?.id ?? list.place else {
-            throw TandemError(.invalidResponse, "GET \(list.call.target): the response has no link to the next page")
+            let message = "GET \(list.call.target): the response has no link to the next page"
+            throw TandemError(.invalidResponse, list.call.redacting(message))
         }
         return MessagePage(
             messages: answer.messages,
@@ -182,6 +242,7 @@ enum PollResult {
 /// The parameters of `GET /messages`.
 private struct ListCall {
     var filter: ReadFilter
+    var contains: String?
     /// An id, or `latest`.
     var after: String
     /// Sent instead of `after`.
@@ -196,6 +257,7 @@ private struct ListCall {
         var call = Call(.get, "/messages", isWrite: false)
         call.isOfSubscription = isOfSubscription
         call.query(filter)
+        if let contains { call.search(for: contains) }
         call.query("since", since)
         // Omit `order` and `before` unless needed, because earlier releases don't support them.
         if since == nil, order == .ascending || after != "0" { call.query("after", after) }

@@ -53,6 +53,33 @@ class ReceiveTests: TandemClientTestCase {
         XCTAssertEqual(empty, MessagePage(messages: [], next: 7, hasMore: false, consistency: page.consistency))
     }
 
+    func testSearchKeepsItsTextAcrossEmptyPages() async throws {
+        let node = try node { number, _ in
+            let messages = number == 3 ? Message.example(id: 4).json : ""
+            return .json(#"{"messages":[\#(messages)],"next":"/messages?before=\#(10 - 2 * number)","more":true}"#)
+        }
+        let filter = ReadFilter(sender: "al")
+        let page = try await client(node.url).messages(matching: filter, contains: "ü &+", order: .descending)
+        XCTAssertEqual(page, MessagePage(messages: [.example(id: 4)], next: 4, hasMore: true))
+        let start = "GET /messages?sender=al&contains=%C3%BC%20%26%2B"
+        XCTAssertEqual(node.lines, ["", "&before=8", "&before=6"].map { "\(start)\($0)&order=desc HTTP/1.1" })
+    }
+
+    func testErrorsOmitTheSearchText() async throws {
+        let answers: [ScriptedNode.Answer] = [
+            .problem(403, "scope-missing"), .respond("404 Not Found"), .respond("200 OK", body: "a page"), .hangUp,
+            .json(#"{"messages":[],"more":false}"#),
+        ]
+        for answer in answers {
+            let client = client(try node { _, _ in answer }.url) { $0.timeout = .milliseconds(100) }
+            let error = try await failure { () throws(TandemError) in
+                try await client.messages(contains: "secret: secret?", order: .descending)
+            }
+            XCTAssertTrue(error.message.contains("/messages: "), error.message)
+            XCTAssertFalse(error.message.contains("secret"), error.message)
+        }
+    }
+
     func testDescendingPagesUseBeforeAsTheCursor() async throws {
         let node = try node { _, _ in
             let messages = [Message.example(id: 9), .example(id: 7)].map(\.json).joined(separator: ",")

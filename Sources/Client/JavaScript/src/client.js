@@ -62,7 +62,7 @@ export class Tandem {
     return messages.map((sent) => (sent.contentType ? { ...sent, content: decode(sent.content) } : sent));
   }
 
-  /** @param {import("../tandem-client").Filter} filter */
+  /** @param {import("../tandem-client").ListFilter} filter */
   messages(filter = {}) {
     return list(this.cluster, filter);
   }

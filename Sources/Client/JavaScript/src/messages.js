@@ -28,7 +28,7 @@ export async function store(cluster, drafts, options) {
 
 /**
  * @param {Cluster} cluster
- * @param {import("../tandem-client").Filter} filter
+ * @param {import("../tandem-client").ListFilter} filter
  * @returns {AsyncGenerator<Message, void>}
  */
 export async function* list(cluster, { signal, ...parameters }) {

@@ -36,6 +36,7 @@ export async function* subscribe(cluster, options) {
   const interval = Math.ceil(seconds("keepAlive", keepAlive));
   check(interval > 0, "keepAlive must be more than 0 seconds");
   check(onOpen === undefined || typeof onOpen === "function", "onOpen must be a function");
+  check((filter.contains ?? null) === null, "only messages() accepts contains; filter a subscription by attributes");
   const end = new AbortController();
   const { signal } = end;
   const removeListener = onAbort(stop, () => end.abort());

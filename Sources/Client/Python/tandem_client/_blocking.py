@@ -69,7 +69,10 @@ class Tandem:
         return run_inline(self._client.send_batch(messages, key=key))
 
     def messages(self, **filters: Any) -> Iterator[JSON]:
-        """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`."""
+        """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`.
+
+        `contains="invoice 17"` selects the messages whose content contains that text, ignoring case.
+        """
         return _iterate(self._client.messages(**filters))
 
     def conversations(self, participant: str, **filters: Any) -> JSON:

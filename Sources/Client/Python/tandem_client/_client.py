@@ -40,7 +40,10 @@ class Client:
         return [new if "scheduled" in new else _with_content(new, old["content"]) for new, old in zip(stored, batch)]
 
     async def messages(self, **filters: Any) -> AsyncGenerator[JSON, None]:
-        """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`."""
+        """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`.
+
+        `contains="invoice 17"` selects the messages whose content contains that text, ignoring case.
+        """
         page: JSON = {"next": target("/messages", _parameters(filters)), "more": True}
         while page["more"]:
             page = await self._transport.call("GET", page["next"])
@@ -77,6 +80,8 @@ class Client:
         An idle subscription gets a few bytes from its node every `keep_alive`. A longer interval saves power, and
         delays the detection of a silent connection.
         """
+        if filters.get("contains") is not None:
+            raise ValueError("Only messages() accepts contains. Filter a subscription by attributes.")
         subscription = Subscription(
             self._transport, _parameters(filters), Callbacks(on_gap, on_open, on_error), keep_alive
         )

@@ -256,7 +256,7 @@ class Transport:
             return _Failure(_connection_error(node, error.args[0]))
         except NoResponse as error:
             self.avoid(node)
-            cause = str(error) or f"timed out after {limit:.1f} s"
+            cause = _redacted(str(error)) or f"timed out after {limit:.1f} s"
             return self._doubt(call, _Failure(Unavailable(f"No response from {node}: {cause}")))
         self._record(node, response)
         if response.stream:
@@ -266,7 +266,8 @@ class Transport:
         value = _json(response)
         needs_body = response.status in (200, 201, 202) and call.method != "HEAD"
         if value is None and (response.body or needs_body):
-            text = f"{node}{call.path} returned {response.content_type or 'a response'}, not JSON. Check the URL."
+            url = _redacted(node + call.path)
+            text = f"{url} returned {response.content_type or 'a response'}, not JSON. Check the URL."
             return self._doubt(call, _Failure(Intercepted(text)))
         self._prefer(response.headers.get("primary", node))
         return value
@@ -348,12 +349,17 @@ def _json(response: Response) -> Any:
         return None
 
 
+def _redacted(text: str) -> str:
+    """Removes a search's query from any URL. The search text is content, and applications log errors."""
+    return re.sub(r"\?(\S*&)?contains=\S*", "", text)
+
+
 def _connection_error(node: str, cause: BaseException) -> TandemError:
     was_cut_off = isinstance(cause, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
     if isinstance(cause, ssl.SSLError) and not was_cut_off:
         advice = "Check that the node uses TLS, and that TANDEM_CA is the cluster's CA file"
         return Rejected(f"TLS with {node} failed. {advice}: {cause}")
-    return Unavailable(f"Can't connect to {node}: {str(cause) or 'timed out'}")
+    return Unavailable(f"Can't connect to {node}: {_redacted(str(cause)) or 'timed out'}")
 
 
 def _most_informative(errors: list[TandemError]) -> TandemError:

@@ -36,9 +36,12 @@ struct Call: Hashable, Sendable {
     /// Replaces the client's timeout.
     var timeout: Duration?
     private var hasQuery = false
+    private var isSearch = false
 
     /// The longest `wait` that a node accepts.
     static let waitMax = Duration.seconds(60)
+    /// About how long a node searches before it responds.
+    private static let searchTime = Duration.seconds(1)
 
     init(_ method: HTTPRequest.Method, _ path: String, isWrite: Bool) {
         self.method = method
@@ -66,6 +69,21 @@ struct Call: Hashable, Sendable {
         guard duration > .zero else { return }
         wait = .seconds((min(duration, Self.waitMax) / .seconds(1)).rounded(.up))
         query("wait", "\(wait.components.seconds)s")
+    }
+
+    /// Makes the call a search. As with a long poll, a response that takes a while is no sign of a failure.
+    mutating func search(for text: String) {
+        query("contains", text)
+        wait = Self.searchTime
+        isSearch = true
+    }
+
+    /// Removes a search's query from an error message of the form `GET URL: cause`. The search text is content, and
+    /// applications log errors.
+    func redacting(_ message: String) -> String {
+        guard isSearch, let start = message.firstIndex(of: "?") else { return message }
+        let end = message[start...].firstRange(of: ": ")?.lowerBound ?? message.endIndex
+        return String(message[..<start] + message[end...])
     }
 
     func headers(token: String?) -> HTTPFields {

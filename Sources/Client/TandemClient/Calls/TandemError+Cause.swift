@@ -15,7 +15,8 @@ extension TandemError {
         // A 4xx without problem details suggests that this is not a Tandem server. A 5xx may just come from a proxy.
         let hint = 400..<500 ~= status ? "; check that the URL points to Tandem" : ""
         let text = problem.map { "\($0.title): \($0.detail ?? "")" } ?? "status \(status)\(hint)"
-        self.init(Self.code(status, problem, call), "\(call.method.rawValue) \(url): \(text)", problem: problem)
+        let message = call.redacting("\(call.method.rawValue) \(url): \(text)")
+        self.init(Self.code(status, problem, call), message, problem: problem)
         lacksProblem = problem == nil
         isTooLarge = status == 413
         hints.pause = response.headers[.retryAfter].flatMap { UInt32($0) }.map { .seconds($0) } ?? .zero
@@ -48,7 +49,7 @@ extension TandemError {
     /// The error for a successful response that is unreadable. The outcome of a write is then unknown.
     init(unexpectedResponseTo call: Call) {
         let message = "\(call.method.rawValue) \(call.target): unexpected response; check that the URL points to Tandem"
-        self.init(call.isWrite ? .outcomeUnknown : .invalidResponse, message)
+        self.init(call.isWrite ? .outcomeUnknown : .invalidResponse, call.redacting(message))
         idempotencyKey = call.idempotencyKey
     }
 
@@ -64,7 +65,7 @@ extension TandemError {
             case .responseTooLarge: .invalidResponse
             default: .unavailable
             }
-        self.init(code, failure.message)
+        self.init(code, call.redacting(failure.message))
         isTLSFailure = failure.tlsFailure != nil
         isTooLarge = failure.code == .responseTooLarge
     }

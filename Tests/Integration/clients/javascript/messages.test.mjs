@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { env } from "node:process";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { OutcomeUnknown, Rejected, Tandem, Unavailable } from "./support.mjs";
 import { bounded, closedAddress, collect, proxy, serve, temporaryDirectory, uniqueName } from "./support.mjs";
 
@@ -21,6 +22,29 @@ test("texts stay texts, and JSON values stay values, across pages", bounded, asy
   assert.deepEqual(await collect(tandem.messages({ recipient, limit: 2, since: 3600 })), contents);
   assert.deepEqual(await collect(tandem.subscribe({ recipient }), contents.length), contents);
   assert.deepEqual(await collect(tandem.messages({ recipient, after: sent[5].id })), contents.slice(6));
+});
+
+test("contains searches a list, and a subscription refuses it", bounded, async () => {
+  const recipient = uniqueName();
+  const contents = ["MÜLLER & Co+", "Muller & Co+", { name: "Müller & co+" }];
+  await tandem.sendBatch(contents.map((content) => ({ sender: "alice", recipient, content })));
+  const filter = { recipient, contains: "müller & co+" };
+  assert.deepEqual(await collect(tandem.messages({ ...filter, limit: 1 })), [contents[0], contents[2]]);
+  await assert.rejects(collect(tandem.subscribe(filter)), { name: "TypeError", message: /by attributes/ });
+});
+
+test("a search continues after empty pages, and its errors omit the text", bounded, async (t) => {
+  const pages = [[], [], [{ content: "found" }]];
+  const url = await serve(t, (_, response) => {
+    if (pages.length === 0) return response.writeHead(200, { "Content-Type": "text/html" }).end("a page");
+    const page = { messages: pages.shift(), more: true, next: `/messages?contains=secret&before=${pages.length + 1}` };
+    response.writeHead(200, { "Content-Type": "application/json" }).end(JSON.stringify(page));
+  });
+  const found = new Tandem({ url, timeout: 1 }).messages({ contains: "secret" });
+  assert.deepEqual((await found.next()).value, { content: "found" });
+  const error = await found.next().catch(Object);
+  assert.match(error.message, /\/messages: /);
+  assert.doesNotMatch(inspect(error), /secret/);
 });
 
 test("no integer is rounded, and one that a number can hold stays a number", bounded, async () => {
