@@ -13,6 +13,7 @@ struct Receive: AsyncParsableCommand {
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
               tandem receive --to-prefix orders. --match kind=paid
+              tandem receive --contains 'invoice 17' --last 1
               tandem receive --participant alice --participant bob
               tandem receive --participant alice --to room-1 --to room-2
               tandem receive --consumer bob
@@ -31,6 +32,9 @@ struct Receive: AsyncParsableCommand {
         valueName: "name"
     )
     var participant: [String] = []
+
+    @Option("Only messages whose content contains this text, ignoring case. It is not a pattern.", valueName: "text")
+    var contains: String?
 
     @Option("Print the unread messages of this mailbox or queue, and acknowledge them.", valueName: "name")
     var consumer: String?
@@ -77,6 +81,12 @@ struct Receive: AsyncParsableCommand {
             throw ValidationError(
                 "A consumer has its own filter and position. Omit --to, --to-prefix, --match, --from, --after, --since "
                     + "and --last."
+            )
+        }
+        if contains != nil, follow || consumer != nil {
+            throw ValidationError(
+                "--contains searches stored messages, so it can't be combined with --follow or --consumer. To select "
+                    + "new messages, send them with --attribute, and filter with --match."
             )
         }
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
@@ -172,9 +182,12 @@ struct Receive: AsyncParsableCommand {
             var messages: [Message] = []
             var end = latest + 1
             var hasMore = last != nil
+            let progress = SearchProgress(isSearch: contains != nil)
+            defer { progress.clear() }
             while hasMore, let left = last.map({ $0 - messages.count }), left > 0 {
-                let page = try await client.messages(
+                let page = try await client.nextPage(
                     matching: filter,
+                    contains: contains,
                     after: start,
                     limit: min(left, Self.pageSize),
                     order: .descending,
@@ -182,7 +195,9 @@ struct Receive: AsyncParsableCommand {
                 )
                 messages += page.messages
                 (end, hasMore) = (page.next, page.hasMore)
+                if hasMore { progress.show("Searched back to id \(end), found \(messages.count)") }
             }
+            progress.clear()
             try printLines(messages.reversed())
             return latest
         } catch let error as TandemError
@@ -198,26 +213,33 @@ struct Receive: AsyncParsableCommand {
 
     private func printPages(with client: TandemClient) async throws {
         var left = limit ?? .max
-        let start = try await startID(with: client)
-        var place = start
+        var place = try await startID(with: client)
         var hasMore = true
+        var hasPrinted = false
+        let progress = SearchProgress(isSearch: contains != nil)
+        defer { progress.clear() }
         while hasMore && left > 0 {
             do {
-                let page = try await client.messages(
+                let page = try await client.nextPage(
                     matching: filter,
+                    contains: contains,
                     after: place,
                     limit: min(left, Self.pageSize)
                 )
+                progress.clear()
                 try printLines(page.messages)
                 left -= page.messages.count
+                hasPrinted = hasPrinted || !page.messages.isEmpty
                 (place, hasMore) = (page.next, page.hasMore)
-            } catch let error as TandemError where error.code == .unavailable && place > start {
+                if hasMore { progress.show("Searched up to id \(place)") }
+            } catch let error as TandemError where error.code == .unavailable && hasPrinted {
                 // Don't exit as retryable: rerunning the command would print these messages twice.
                 throw CommandFailure(
                     status: .uncertain,
                     message: "\(error.message)\nPrinted up to id \(place). Resume with --after \(place)."
                 )
             } catch let error as TandemError {
+                progress.clear()
                 place = try await passGap(error, with: client)
             }
         }

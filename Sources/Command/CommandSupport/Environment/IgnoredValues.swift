@@ -3,8 +3,8 @@
 package enum IgnoredValues {
     /// The options that a user may expect to accumulate, unlike a limit or a timeout.
     private static let listLike: Set<String> = [
-        "advertise", "backoff", "ca", "cron", "dead-to", "file", "gateway", "group", "listen", "nats-ca", "prefix",
-        "push", "push-ca", "push-proxy", "reason", "recipient", "state", "tls-cert", "tls-key", "to-prefix",
+        "advertise", "backoff", "ca", "contains", "cron", "dead-to", "file", "gateway", "group", "listen", "nats-ca",
+        "prefix", "push", "push-ca", "push-proxy", "reason", "recipient", "state", "tls-cert", "tls-key", "to-prefix",
     ]
 
     /// A warning for each such option. It quotes no value, because a URL may contain a password.
