@@ -29,6 +29,9 @@ static const struct {
     {"consumers.js", (const unsigned char[]){
 #embed "Web/consumers.js" suffix(, 0)
     }},
+    {"content.js", (const unsigned char[]){
+#embed "Web/content.js" suffix(, 0)
+    }},
     {"diagram.js", (const unsigned char[]){
 #embed "Web/diagram.js" suffix(, 0)
     }},
@@ -94,6 +97,9 @@ static const struct {
     }},
     {"scheduled.js", (const unsigned char[]){
 #embed "Web/scheduled.js" suffix(, 0)
+    }},
+    {"search.js", (const unsigned char[]){
+#embed "Web/search.js" suffix(, 0)
     }},
     {"send.js", (const unsigned char[]){
 #embed "Web/send.js" suffix(, 0)

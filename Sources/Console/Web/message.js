@@ -1,9 +1,10 @@
 // One message, as a row that expands to its full content.
 import { json, request } from "./api.js"
+import { MarkedText } from "./content.js"
 import { h, patch } from "./dom.js"
 import { bytes, count, time } from "./format.js"
 import { mayAny } from "./session.js"
-import { badge, button, confirmAndPerform, copyButton, directionOf, excerpt, failure } from "./widgets.js"
+import { badge, button, confirmAndPerform, copyButton, directionOf, failure } from "./widgets.js"
 
 /**
  * @typedef {object} Message
@@ -25,6 +26,7 @@ import { badge, button, confirmAndPerform, copyButton, directionOf, excerpt, fai
 /**
  * @typedef {object} RowOptions
  * @property {boolean} [isNew]
+ * @property {string} [searchText] The row highlights its matches.
  * @property {() => Promise<Message>} [loadWhole] The default reads the message with this ID.
  * @property {() => unknown} [afterDelete] Makes the row offer to delete the message.
  */
@@ -50,38 +52,40 @@ export function jsonError(text) {
 
 /**
  * Indents and colours JSON. It works on tokens, because parsing would round large numbers.
- * @param {string} text
+ * @param {MarkedText} content
  */
-function highlight(text) {
+function highlight(content) {
   const output = new DocumentFragment()
-  const tokens = text.match(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g) ?? []
+  const tokens = [...content.text.matchAll(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g)]
   let depth = 0
   const newline = (/** @type {number} */ change) => `\n${"  ".repeat(Math.min(depth += change, 20))}`
-  tokens.forEach((token, index) => {
-    if (token === "{" || token === "[") output.append(token + newline(1))
-    else if (token === "}" || token === "]") output.append(newline(-1) + token)
-    else if (token === ",") output.append(token + newline(0))
-    else if (token === ":") output.append(": ")
-    else if (tokens[index + 1] === ":") output.append(h("span", "toned accent", token))
-    else output.append(h("span", `toned ${token[0] === '"' ? "good" : "warn"}`, token))
+  tokens.forEach(({ 0: token, index: start = 0 }, index) => {
+    const parts = content.slice(start, start + token.length)
+    if (token === "{" || token === "[") output.append(parts, newline(1))
+    else if (token === "}" || token === "]") output.append(newline(-1), parts)
+    else if (token === ",") output.append(parts, newline(0))
+    else if (token === ":") output.append(parts, " ")
+    else if (tokens[index + 1]?.[0] === ":") output.append(h("span", "toned accent", parts))
+    else output.append(h("span", `toned ${token[0] === '"' ? "good" : "warn"}`, parts))
   })
+  output.normalize()
   return output
 }
 
-/** @param {Message} message @param {RowOptions["afterDelete"]} afterDelete */
-function details(message, afterDelete) {
+/** @param {Message} message @param {RowOptions} options */
+function details(message, { afterDelete, searchText }) {
   const { id, sender, recipient, content, contentBytes, timestamp, expires, contentType, group, priority } = message
   const isCut = content.length > SHOWN_MAX || contentBytes !== undefined
-  const shown = content.slice(0, SHOWN_MAX)
-  const text = h("pre", { tabindex: "0", dir: directionOf(shown) },
-    isCut || jsonError(content) ? shown : highlight(content))
+  const shown = new MarkedText({ content: content.slice(0, SHOWN_MAX), contentType }, searchText)
+  const text = h("pre", { tabindex: "0", dir: directionOf(shown.text) },
+    isCut || jsonError(content) ? shown.slice() : highlight(shown))
   const facts = [timestamp, bytes(contentBytes ?? new Blob([content]).size), contentType, group && `group ${group}`,
     priority !== undefined && `priority ${priority}`, expires && `expires ${time(expires)}`,
     message.recurring && `recurring ${message.recurring.name}, due ${time(message.recurring.due)}`]
   const attributes = Object.entries(message.attributes ?? {})
   return [
     text,
-    isCut && h("small", "", `Showing the first ${count(shown.length)} characters.`),
+    isCut && h("small", "", `Showing the first ${count(shown.text.length)} characters.`),
     h("div", "row optional", ...attributes.map((pair) => badge("neutral", pair.join(": ")))),
     h("div", "row", h("small", "", ...parties(sender, recipient), ` · ${facts.filter(Boolean).join(" · ")}`),
       afterDelete && mayAny("send") && button("Delete", () => confirmDelete(id, afterDelete), "small danger"),
@@ -112,13 +116,14 @@ export const parties = (sender, recipient) =>
   [h("bdi", "", sender), h("span", "muted", " → "), h("bdi", "", recipient)]
 
 /** @param {Message} message @param {RowOptions} options */
-export function messageRow(message, { isNew, loadWhole, afterDelete } = {}) {
+export function messageRow(message, { isNew, loadWhole, afterDelete, searchText } = {}) {
   const { id, sender, recipient, content, timestamp, group, priority } = message
   const row = h("details",
     { class: isNew ? "message arrived" : "message", "data-key": id + timestamp, "data-static": "" },
     h("summary", "", h("small", "", `#${id}`), h("span", "parties clip", ...parties(sender, recipient)),
       h("span", "preview clip", priority !== undefined && badge("accent", `Priority ${priority}`),
-        group && badge("neutral", group), excerpt("clip", content)),
+        group && badge("neutral", group),
+        h("code", { class: "clip", dir: directionOf(content) }, ...new MarkedText(message, searchText).excerpt())),
       h("time", { datetime: timestamp }, time(timestamp))))
   const body = h("div", "stack tight")
   row.append(body)
@@ -127,7 +132,7 @@ export function messageRow(message, { isNew, loadWhole, afterDelete } = {}) {
     if (!row.open || body.querySelector("pre")) return
     try {
       const whole = message.contentBytes === undefined ? message : await (loadWhole?.() ?? json(`/messages/${id}`))
-      patch(body, ...details(whole, afterDelete))
+      patch(body, ...details(whole, { afterDelete, searchText }))
     } catch (error) {
       patch(body, failure(error))
     }

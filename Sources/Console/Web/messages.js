@@ -3,6 +3,7 @@ import { poll, sleep, withQuery } from "./api.js"
 import { problemArea, problemList } from "./cluster.js"
 import { h, patch } from "./dom.js"
 import { messageRow } from "./message.js"
+import { Search } from "./search.js"
 import { sendForm } from "./send.js"
 import { mayAny, namesFor } from "./session.js"
 import { Tail } from "./tail.js"
@@ -11,7 +12,7 @@ import { alertArea, badge, button, card, empty, failure, field, input } from "./
 /** @typedef {import("./main.js").Context} Context */
 /** @typedef {import("./tail.js").Filter} Filter */
 
-const NO_FILTER = { sender: "", recipient: "", since: "", before: "" }
+const NO_FILTER = { sender: "", recipient: "", since: "", before: "", contains: "" }
 const PERIODS = { "": "All time", "10m": "Last 10 minutes", "1h": "Last hour", "1d": "Last day", "7d": "Last 7 days" }
 
 /** @param {Context} context */
@@ -22,7 +23,7 @@ export function messagesView(context) {
     filter.recipient = namesFor("read")[0] ?? ""
     if (!mayAny("read")) filter.sender = namesFor("sent")[0] ?? ""
   }
-  const list = mayAny("read") || mayAny("sent") ? messageList(filter, context, { form: filterForm(filter) })
+  const list = mayAny("read") || mayAny("sent") ? filteredList(filter, context)
     : h("div", "card", empty("This token cannot read messages", "Reading needs a read, receive or sent scope."))
   const form = mayAny("send") && sendForm()
   const outage = problemArea()
@@ -45,8 +46,15 @@ export function latestMessages(rowsMax, context) {
   return messageList(NO_FILTER, context, { rowsMax, offersSend: mayAny("send") })
 }
 
+/** @param {Filter} filter @param {Context} context */
+function filteredList(filter, context) {
+  const form = filterForm(filter)
+  return filter.contains ? new Search(filter, context.signal, form).element : messageList(filter, context, { form })
+}
+
 /** @param {Filter} filter */
 function filterForm(filter) {
+  const contains = input({ id: "search", type: "search", value: filter.contains, placeholder: "Any text" })
   const sender = input({ id: "sender", value: filter.sender, placeholder: "Anyone" })
   const recipient = input({ id: "recipient", value: filter.recipient, placeholder: "Anyone" })
   const periods = Object.entries(filter.since in PERIODS ? PERIODS : { ...PERIODS, [filter.since]: filter.since })
@@ -54,10 +62,15 @@ function filterForm(filter) {
     ...periods.map(([value, label]) => h("option", { value, selected: value === filter.since }, label)))
   const onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault()
-    location.hash = withQuery("messages", { sender: sender.value, recipient: recipient.value, since: since.value })
+    const previous = location.hash
+    location.hash = withQuery("messages",
+      { contains: contains.value, sender: sender.value, recipient: recipient.value, since: since.value })
+    // Results are not live, so submitting the same search repeats it.
+    if (contains.value && location.hash === previous) dispatchEvent(new HashChangeEvent("hashchange"))
   }
-  return h("form", { class: "row filters", role: "search", onsubmit }, field("Sender", sender),
-    field("Recipient", recipient), field("Period", since), h("button", { id: "filter" }, "Filter"))
+  return h("form", { class: "row filters", role: "search", onsubmit }, field("Search", contains),
+    field("Sender", sender), field("Recipient", recipient), field("Period", since),
+    h("button", { id: "filter" }, "Filter"))
 }
 
 /**

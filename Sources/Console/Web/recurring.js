@@ -1,5 +1,6 @@
 // The list of recurring messages, and their commands.
 import { json, request, withQuery } from "./api.js"
+import { readable } from "./content.js"
 import { h } from "./dom.js"
 import { positionAfter } from "./live.js"
 import { parties, PREVIEW } from "./message.js"
@@ -42,7 +43,7 @@ function recurringRow(view, recurring) {
         isStuck && badge("bad", OBSTACLES[state] ?? state)),
       h("small", "", ...cron ? [h("code", "", cron), ` in ${timeZone}`] : [`Every ${every}`])),
     h("div", "", h("p", "clip", ...parties(message.sender, message.recipient)),
-      excerpt("clip block muted", message.content)),
+      excerpt("clip block muted", readable(message))),
     h("div", "", next && !paused && h("p", "", when(next, "Due ")),
       h("p", "", last ? when(last, "Last sent ") : h("small", "", "Not sent yet"))),
     h("div", "row", ...mayAny("send") ? commands(view, recurring) : []))

@@ -5,9 +5,20 @@ import { PREVIEW } from "./message.js"
 import { prefixFor } from "./session.js"
 
 /** @typedef {import("./message.js").Message} Message */
-/** @typedef {{sender: string, recipient: string, since: string, before: string}} Filter */
+/** @typedef {{sender: string, recipient: string, since: string, before: string, contains: string}} Filter */
 
-const PAGE_SIZE = 50
+export const PAGE_SIZE = 50
+
+/**
+ * A request for the messages of a filter's sender and recipient. Stale reads also work while there is no primary.
+ * @param {Filter} filter
+ * @param {import("./api.js").Query} query
+ */
+export function listPath({ sender, recipient }, query) {
+  const recipientPrefix = recipient || sender ? undefined : prefixFor("read")
+  return withQuery("/messages",
+    { sender, recipient, recipientPrefix, consistency: "stale", preview: PREVIEW, ...query })
+}
 
 export class Tail {
   /** @param {Filter} filter @param {AbortSignal} signal */
@@ -21,16 +32,9 @@ export class Tail {
     this.next = ""
   }
 
-  /**
-   * Stale reads also work while there is no primary.
-   * @param {import("./api.js").Query} query
-   */
+  /** @param {import("./api.js").Query} query */
   list(query) {
-    const { sender, recipient } = this.filter
-    const recipientPrefix = recipient || sender ? undefined : prefixFor("read")
-    const path = withQuery("/messages",
-      { sender, recipient, recipientPrefix, consistency: "stale", preview: PREVIEW, ...query })
-    return json(path, { signal: this.signal })
+    return json(listPath(this.filter, query), { signal: this.signal })
   }
 
   /** Loads the first page at once. Later calls wait up to 10 seconds for new messages. */
