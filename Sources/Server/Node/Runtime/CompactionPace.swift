@@ -5,15 +5,17 @@ import TandemRaft
 /// The cleaner can append blocks several times as fast as the index follows, and readers must then read those blocks
 /// whole. The cleaner asks before each run that may wait, and again in each turn until the answer is no.
 struct CompactionPace {
-    /// The cleaner waits while the index lacks more of the log than this.
-    static let lagBytesMax = 8 << 20
+    /// The cleaner waits while the index lacks more of the log than this. It is small, because the primary does not see
+    /// how far the indexes of its backups lag. With larger batches than the primary's, they can catch up.
+    static let lagBytesMax = 2 << 20
     /// The index begins a batch at half of that, so that both work at the same time.
     static let batchBytes = lagBytesMax / 2
     /// The longest wait before one run.
     static let waitMax = Duration.milliseconds(250)
     /// After this long without progress, the index counts as stuck. A run may copy only 128 KiB, so further waits
-    /// would turn a pass of minutes into a day.
-    static let stallMax = Duration.milliseconds(250)
+    /// would turn a pass of minutes into a day. One wait is too short to tell, because a healthy index pauses for a
+    /// second or two while it writes a file.
+    static let stallMax = Duration.seconds(3)
     private static let checkInterval = Duration.milliseconds(5)
 
     /// When the current wait ends.
