@@ -17,9 +17,17 @@ extension RecoveryPlanner {
         if let step = awaitedRepair ?? inspectionOfHiddenLog { return step }
         if let name = nodesToReplace(under: primary).first { return replace(name, under: primary) }
         if let step = startOfSilentMembers ?? awaitedFollowers { return step }
-        guard primary.outage != nil else { return step(.nothing, [], [.text("There is nothing to recover.")]) }
+        guard primary.outage != nil else { return nothingToRecover }
         let text = "Next: remove the cause for which writes fail. tandem status shows the problems of each node."
         return step(.connect, [primary.name], [.text(text)])
+    }
+
+    /// A problem that needs no recovery, such as a lack of connections, may still be why the operator asks.
+    private var nothingToRecover: RecoveryStep {
+        let problems: [RecoveryStep.Line] = evidence.running.flatMap { node in
+            (node.status?.problems ?? []).map { .text("\(node.name) reports \($0.name): \($0.detail)") }
+        }
+        return step(.nothing, [], problems + [.text("There is nothing to recover.")])
     }
 
     /// The witness comes last, because the cluster admits it only once there are two voters.

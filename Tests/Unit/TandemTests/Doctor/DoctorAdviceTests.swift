@@ -96,6 +96,14 @@ final class DoctorAdviceTests: XCTestCase {
         assert(step(reports), says: "Writes fail: a has stopped applying entries.")
     }
 
+    func testAProblemThatNeedsNoRecoveryIsShown() {
+        var reports = healthy
+        assert(step(reports), says: "Members: a, b, c.\nThere is nothing to recover.")
+        reports[0].status?.problems = [.init(name: "connections-full", detail: "Raise the limit.")]
+        XCTAssertEqual(step(reports).action, .nothing)
+        assert(step(reports), says: "a reports connections-full: Raise the limit.\nThere is nothing to recover.")
+    }
+
     func testOnlyANodeThatHangsForEveryoneIsRestarted() throws {
         var reports = healthy
         reports[2] = try failure("c", .down)
