@@ -124,7 +124,7 @@ extension TandemClient {
         return try await firstNonemptyPage(list)
     }
 
-    /// Like `messages`, but it also returns an empty page whose cursor has moved, so that a caller can show progress.
+    /// Like `messages`, but a search also returns an empty page whose cursor has moved, so that it can show progress.
     package func nextPage(
         matching filter: ReadFilter,
         contains text: String?,
@@ -141,6 +141,7 @@ extension TandemClient {
             order: order,
             limit: limit
         )
+        guard text != nil else { return try await firstNonemptyPage(list) }
         return try await firstPage(list) { !$0.messages.isEmpty || $0.next != list.place }
     }
 

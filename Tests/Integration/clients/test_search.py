@@ -143,3 +143,15 @@ def test_an_interrupted_search_is_retryable_until_it_has_printed_a_match(sandbox
     with scripted_node(page("after=7", *messages), "HTTP/1.0 503 Unavailable\r\n\r\n") as url:
         actual, errors = sandbox.attempt(TANDEM, "receive", "--url", url, "--contains=secret", "--timeout=200ms")
     assert (actual, "secret" in errors) == (status, False), errors
+
+
+GAP = "HTTP/1.0 410 Gone\r\nContent-Type: application/problem+json\r\n\r\n" + json.dumps(
+    {"type": "/problems/no-longer-kept", "title": "Gone", "status": 410, "firstId": 8}
+)
+
+
+@pytest.mark.parametrize(("reply", "status"), [(page("after=7"), 75), (GAP, 3)], ids=["empty page", "gap"])
+def test_an_interrupted_list_keeps_its_released_exit_status(sandbox, reply, status):
+    with scripted_node(reply, "HTTP/1.0 503 Unavailable\r\n\r\n") as url:
+        actual, errors = sandbox.attempt(TANDEM, "receive", "--url", url, "--after=1", "--timeout=1s")
+    assert actual == status, errors

@@ -213,9 +213,12 @@ struct Receive: AsyncParsableCommand {
 
     private func printPages(with client: TandemClient) async throws {
         var left = limit ?? .max
-        var place = try await startID(with: client)
+        let start = try await startID(with: client)
+        var place = start
         var hasMore = true
         var hasPrinted = false
+        // A search moves its position through many pages without a match, and is retryable until it has printed one.
+        var hasProgress: Bool { contains == nil ? place > start : hasPrinted }
         let progress = SearchProgress(isSearch: contains != nil)
         defer { progress.clear() }
         while hasMore && left > 0 {
@@ -232,7 +235,7 @@ struct Receive: AsyncParsableCommand {
                 hasPrinted = hasPrinted || !page.messages.isEmpty
                 (place, hasMore) = (page.next, page.hasMore)
                 if hasMore { progress.show("Searched up to id \(place)") }
-            } catch let error as TandemError where error.code == .unavailable && hasPrinted {
+            } catch let error as TandemError where error.code == .unavailable && hasProgress {
                 // Don't exit as retryable: rerunning the command would print these messages twice.
                 throw CommandFailure(
                     status: .uncertain,
