@@ -101,6 +101,8 @@ extension TandemClient {
     /// The call searches until it has a match, or for about `Configuration.timeout`. A page can therefore be short or
     /// empty while `hasMore` is true: continue with `next`. It requires nodes of version 0.14.0 or newer.
     ///
+    /// A search covers the messages that are still stored, and throws no error for those that retention has removed.
+    ///
     /// The text has 1 to 256 bytes, and is not a pattern. The other parameters are those of
     /// ``messages(matching:after:limit:consistency:order:before:)``.
     public func messages(
@@ -258,7 +260,11 @@ private struct ListCall {
         var call = Call(.get, "/messages", isWrite: false)
         call.isOfSubscription = isOfSubscription
         call.query(filter)
-        if let contains { call.search(for: contains) }
+        if let contains {
+            call.search(for: contains)
+            // A numeric cursor can't say that the search began at the oldest message, and so has missed nothing.
+            if order == .ascending { call.query("skip_gaps", "true") }
+        }
         call.query("since", since)
         // Omit `order` and `before` unless needed, because earlier releases don't support them.
         if since == nil, order == .ascending || after != "0" { call.query("after", after) }

@@ -65,6 +65,18 @@ class ReceiveTests: TandemClientTestCase {
         XCTAssertEqual(node.lines, ["", "&before=8", "&before=6"].map { "\(start)\($0)&order=desc HTTP/1.1" })
     }
 
+    func testAscendingSearchPassesGapsWithinACallAndAcrossCalls() async throws {
+        let node = try node { number, request in
+            guard number == 1 || request.line.contains("skip_gaps=true") else { return .problem(410, "no-longer-kept") }
+            let messages = number == 1 ? "" : Message.example(id: UInt64(number)).json
+            return .json(#"{"messages":[\#(messages)],"next":"/messages?after=\#(number)&skip_gaps=true","more":true}"#)
+        }
+        let client = client(node.url)
+        let first = try await client.messages(contains: "word")
+        let second = try await client.messages(contains: "word", after: first.next)
+        XCTAssertEqual((first.messages + second.messages).map(\.id), [2, 3])
+    }
+
     func testErrorsOmitTheSearchText() async throws {
         let answers: [ScriptedNode.Answer] = [
             .problem(403, "scope-missing"), .respond("404 Not Found"), .respond("200 OK", body: "a page"), .hangUp,
