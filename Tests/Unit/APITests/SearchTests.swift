@@ -138,6 +138,7 @@ final class SearchTests: SecuredTestCase {
             replica.update { $0.pageReadings = [] }
             _ = try get("/messages?\(parameters)", staff(.admin))
             XCTAssertEqual(queries.first?.isForFollower, isForFollower, parameters)
+            XCTAssertEqual(queries.first?.triesBriefScan, parameters == "attribute=a=b", parameters)
         }
     }
 

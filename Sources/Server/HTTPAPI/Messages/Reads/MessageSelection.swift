@@ -195,6 +195,7 @@ package struct MessageSelection: Hashable, Sendable {
         )
         query.contains = contains
         query.isForFollower = isScan
+        query.triesBriefScan = isScan && contains == nil
         query.endsBeforeGap = missesMessages
         query.excess = missesMessages ? .reportedAsGap : .hidden
         return query
