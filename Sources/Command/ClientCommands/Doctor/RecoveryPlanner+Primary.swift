@@ -6,8 +6,10 @@ extension RecoveryPlanner {
     func stepWith(primary: ObservedNode) -> RecoveryStep {
         // A damaged primary may have the only copy of its other entries, so no node is replaced while it leads.
         guard !primary.isDamaged else { return startOfSilentMembers ?? awaitedRepair ?? stepFor(damaged: primary) }
-        // A full disk can keep a node from joining, repairing its log or catching up.
-        if let step = freeingOfSpace(among: evidence.answers) { return step }
+        // A full disk can keep a node from joining, repairing its log or catching up, but not from starting.
+        if let step = freeingOfSpace(among: evidence.answers) {
+            return connectionFromThisMachine == nil ? startOfSilentMembers ?? step : step
+        }
         let joining = evidence.answers.filter { $0.reports(.joining) && $0.uptimeSeconds < Self.settlingSeconds }
         if let node = joining.first { return wait(for: [node.name], because: "\(node.name) is joining") }
         let present = primary.voters.count { voter in evidence.running.contains { $0.matches(voter) } }

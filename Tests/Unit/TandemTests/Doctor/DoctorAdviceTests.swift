@@ -78,6 +78,13 @@ final class DoctorAdviceTests: XCTestCase {
         }
     }
 
+    func testAStoppedMemberIsStartedBeforeSpaceIsFreedOnAnother() {
+        var reports = Array(healthy.dropLast())
+        reports[1].status?.problems = [.init(name: "disk-full", detail: "The disk is full.")]
+        XCTAssertEqual(step(reports).action, .start)
+        XCTAssertEqual(step(reports).nodes, ["c"])
+    }
+
     func testAPrimaryIsNotBlamedForTheDiskOfItsBackup() {
         var reports = healthy
         reports[0].status?.problems = [
