@@ -178,13 +178,8 @@ final class IndexTests: XCTestCase {
     }
 
     func testShortDescendingPageWaitsForALaggingIndex() throws {
-        var early: BackgroundIndexer?
-        let log = try makeLog {
-            early = makeIndexer($0, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
-        }
-        let (cluster, indexer) = (try XCTUnwrap(cluster), try XCTUnwrap(early))
-        let last = log.summary.last.index
-        indexer.advance(to: last)
+        let (log, indexer) = try makeLogWithLaggingIndex()
+        let (cluster, last) = (try XCTUnwrap(cluster), log.summary.last.index)
         let filter = MessageFilter(recipient: "bob")
         let query = MessageQuery(filter, after: 0, through: last.rawValue, order: .descending, limit: 10)
         func reader(waiting time: Duration) -> MessageReader {
@@ -212,13 +207,8 @@ final class IndexTests: XCTestCase {
     }
 
     func testOnlyReadsThatALaggingIndexWouldServeWaitForIt() throws {
-        var early: BackgroundIndexer?
-        let log = try makeLog {
-            early = makeIndexer($0, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
-        }
-        let (cluster, indexer) = (try XCTUnwrap(cluster), try XCTUnwrap(early))
-        let last = log.summary.last.index
-        indexer.advance(to: last)
+        let (log, indexer) = try makeLogWithLaggingIndex()
+        let (cluster, last) = (try XCTUnwrap(cluster), log.summary.last.index)
         let reader = MessageReader(
             log: log,
             indexer: indexer,
@@ -279,6 +269,17 @@ final class IndexTests: XCTestCase {
             throw LocalCluster.TimedOut(description: "the last message")
         }
         return log
+    }
+
+    /// The indexer is not started yet, and its lag counts as one from load.
+    private func makeLogWithLaggingIndex() throws -> (SegmentedLog, BackgroundIndexer) {
+        var early: BackgroundIndexer?
+        let log = try makeLog {
+            early = makeIndexer($0, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        }
+        let indexer = try XCTUnwrap(early)
+        indexer.advance(to: log.summary.last.index)
+        return (log, indexer)
     }
 
     private func makeIndexer(_ log: SegmentedLog, _ store: MessageIndexStore) -> BackgroundIndexer {
