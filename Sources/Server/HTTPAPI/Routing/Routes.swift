@@ -28,8 +28,8 @@ package enum Routes {
                 query: MessageFilter.parameterNames
                     + [
                         "consumer", "via", "after", "since", "before", "order", "limit", "consistency", "min_id",
-                        "skip_gaps", "wait", "follow", "positions", "lastEventId", "content", "preview", "contains",
-                        Request.tokenParameter, "pretty",
+                        "skip_gaps", "wait", "follow", "positions", "lastEventId", "content", "preview",
+                        Request.tokenParameter, "pretty", "contains",
                     ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],
