@@ -88,6 +88,12 @@ export interface Filter extends CallOptions {
   [parameter: string]: unknown;
 }
 
+/** A filter for `messages`. Subscriptions can't search. */
+export interface ListFilter extends Filter {
+  /** Only the messages whose content contains this text, ignoring case. It has 1 to 256 bytes, and is not a pattern. */
+  contains?: string;
+}
+
 /** The parameters of `GET /conversations`. */
 export interface ConversationFilter extends CallOptions {
   participant: string;
@@ -162,7 +168,7 @@ export class Tandem {
   sendBatch(drafts: (Draft & { deliver?: undefined })[], options?: WriteOptions): Promise<Message[]>;
   sendBatch(drafts: Draft[], options?: WriteOptions): Promise<(Message | Scheduled)[]>;
   /** The stored messages. It fetches one page of `limit` messages at a time. */
-  messages<C = any>(filter?: Filter): AsyncGenerator<Message<C>, void>;
+  messages<C = any>(filter?: ListFilter): AsyncGenerator<Message<C>, void>;
   /** One page of a participant's conversations, the one with the latest message first. */
   conversations<C = any>(filter: ConversationFilter): Promise<ConversationPage<C>>;
   /** The stored messages, then each new one, once and in order. It ends when `signal` is aborted. */
