@@ -41,11 +41,9 @@ package struct MessageQuery: Hashable, Sendable {
     /// The time against which expiry is checked; nil uses the reader's clock.
     package var time: Timestamp?
 
-    /// Whether the page is for a subscriber that is catching up, or for a client's scan. Such reads may not use every
-    /// reader thread.
+    /// Whether the page is for a subscriber that is catching up, or for a search. Such reads may not use every reader
+    /// thread.
     package var isForFollower = false
-    /// Whether to try a brief scan as an ordinary read first, so that a cheap page does not queue behind followers.
-    package var triesBriefScan = false
     /// Whether to end the page at the last retained message before a gap, so that the next page reports the gap.
     package var endsBeforeGap: Bool = false
     /// Whether the reader continues after `through` with another filter, so that no later page reports this one's gap.
@@ -90,8 +88,6 @@ package struct QueryResult: Sendable {
     package var precedesGap: Bool = false
     /// Whether the search ended before the page was full, and before the end of the query's range.
     package var isCutShort: Bool = false
-    /// Whether a further message matches, but did not fit.
-    package var hasFurtherMatch: Bool = false
     /// The bytes that were read for a query with `contains`.
     package var scannedBytes: Int = 0
 

@@ -139,7 +139,6 @@ package struct PageBuilder: Sendable {
         var result = QueryResult(messages: messages, more: remaining != nil, scannedThrough: scannedThrough)
         result.encoded = encoded
         result.scannedBytes = scannedBytes
-        result.hasFurtherMatch = isDone
         result.isCutShort = result.more && !isFull
         let lastRemoved = max(lastRemoved, lastHidden)
         guard query.after < min(lastRemoved, query.through) else { return result }

@@ -129,16 +129,15 @@ final class SearchTests: SecuredTestCase {
         XCTAssertEqual(try get("/messages?recipient=bob", user("bob") { $0.rate = 10 }).outcome, "200")
     }
 
-    func testOnlyScansUseTheFollowersLane() throws {
+    func testOnlySearchesUseTheFollowersLane() throws {
         let lanes: [String: Bool] = [
-            "contains=a": true, "contains=a&recipient=bob": true, "attribute=a=b": true, "limit=1": false,
+            "contains=a": true, "contains=a&recipient=bob": true, "attribute=a=b": false, "limit=1": false,
             "attribute=a=b&recipient=bob": false, "attribute=a=b&sender=bob": false, "attribute=a=b&wait=1s": false,
         ]
         for (parameters, isForFollower) in lanes {
             replica.update { $0.pageReadings = [] }
             _ = try get("/messages?\(parameters)", staff(.admin))
             XCTAssertEqual(queries.first?.isForFollower, isForFollower, parameters)
-            XCTAssertEqual(queries.first?.triesBriefScan, parameters == "attribute=a=b", parameters)
         }
     }
 

@@ -122,16 +122,6 @@ package final class MessageReader: Sendable {
         completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
         let body: @Sendable () throws -> QueryResult = { [self] in try page(query) }
-        guard !query.triesBriefScan else {
-            let finish: @Sendable (Result<QueryResult, ReadFailure>) -> Void = { [self] result in
-                // A longer scan would return the same page.
-                if case .success(let brief) = result, brief.hasFurtherMatch || !brief.more { return completion(result) }
-                var whole = query
-                whole.triesBriefScan = false
-                page(whole, completion: completion)
-            }
-            return read(finish, body)
-        }
         // A search for a text does not wait, because its next step continues the scan.
         let mayWait = query.order == .descending && query.contains == nil
         guard mayWait else { return read(forFollower: query.isForFollower, completion, body) }

@@ -18,11 +18,9 @@ struct SearchEffort: Sendable {
     ]
     private static let usual = [SearchEffort()]
     private static let forText = [SearchEffort(budget: .searchStep)]
-    private static let brief = [SearchEffort(budget: ScanBudget(entries: 4_000))]
 
     static func attempts(for query: MessageQuery) -> [SearchEffort] {
         guard query.contains == nil else { return forText }
-        guard !query.triesBriefScan else { return brief }
         return query.filter.recipientPrefix == nil ? usual : forPrefix
     }
 }

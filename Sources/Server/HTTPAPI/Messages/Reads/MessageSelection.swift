@@ -170,14 +170,6 @@ package struct MessageSelection: Hashable, Sendable {
         Problem(.conflictingParameters, detail, .init(parameter: parameter))
     }
 
-    /// Whether the list may have to read many messages for each one that it returns.
-    private var isScan: Bool {
-        guard contains == nil else { return true }
-        let hasNames = filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty
-        // A long poll usually reads only the newest entries, and must not queue behind scans.
-        return !filter.match.isEmpty && !hasNames && wait == nil
-    }
-
     /// The query for a reader, limited to entries up to `index`.
     func query(through index: UInt64, listLimit: Int) -> MessageQuery {
         let after =
@@ -194,8 +186,7 @@ package struct MessageSelection: Hashable, Sendable {
             limit: limit ?? listLimit
         )
         query.contains = contains
-        query.isForFollower = isScan
-        query.triesBriefScan = isScan && contains == nil
+        query.isForFollower = contains != nil
         query.endsBeforeGap = missesMessages
         query.excess = missesMessages ? .reportedAsGap : .hidden
         return query
