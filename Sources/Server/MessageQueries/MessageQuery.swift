@@ -21,6 +21,8 @@ package struct MessageQuery: Hashable, Sendable {
     package var filter: MessageFilter
     /// Only messages whose content has this text, in any case. Such a page scans only for about 10 ms.
     package var contains: ExactText?
+    /// A page with `contains` ends with the message at which its `scannedBytes` reach this number. It always advances.
+    package var scanBytesMax: Int?
     /// Only messages with this group and priority.
     package var lane: LaneKey?
     /// Only messages with a greater id.

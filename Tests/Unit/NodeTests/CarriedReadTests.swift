@@ -126,6 +126,10 @@ final class CarriedReadTests: XCTestCase {
         let last = replica.status.appliedIndex
         for isCompacted in [false, true] {
             if isCompacted { try removeNoise(leaving: 12 * 9, on: cluster.nodes) }
+            let newest = replica.status.appliedIndex
+            try cluster.eventually("the blocks are indexed") {
+                replica.reader.indexer?.position.rawValue ?? 0 >= newest ? true : nil
+            }
             for filter in [MessageFilter(), MessageFilter(recipient: "user")] {
                 for order in MessageQuery.Order.allCases {
                     var query = MessageQuery(filter, after: 0, through: last, order: order, limit: 100)
@@ -135,6 +139,12 @@ final class CarriedReadTests: XCTestCase {
                     XCTAssertEqual(steps.flatMap(\.messages).map(\.id), expected.map(\.id))
                     XCTAssertLessThan(steps.map(\.scannedBytes).max() ?? 0, 10 << 20)
                     XCTAssertGreaterThanOrEqual(steps.reduce(0) { $0 + $1.scannedBytes }, 12 << 20)
+                    for bytesMax in [0, 300 << 10] {
+                        query.scanBytesMax = bytesMax
+                        let steps = try pages(of: query, on: replica.reader)
+                        XCTAssertEqual(steps.flatMap(\.messages).map(\.id), expected.map(\.id))
+                        XCTAssertLessThan(steps.map(\.scannedBytes).max() ?? 0, bytesMax + (129 << 10))
+                    }
                 }
             }
         }

@@ -11,13 +11,13 @@ extension MessageReader {
         -> SourceOutcome
     {
         guard let remaining = page.remaining, remaining.lowerBound <= snapshot.floor else { return .exhausted }
-        guard !page.isDone else { return .pageEnds }
+        guard page.mayRead else { return .pageEnds }
         let ids = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
         let isAscending = page.query.order == .ascending
         var checked: UInt64?
         // Keep the progress through blocks without a match, even if a trim interrupts the scan.
         defer { if let checked { page.skip(to: checked) } }
-        let (bytesMax, namesMax) = (effort.budget.bytesLeft, effort.namesMax)
+        let (bytesMax, namesMax) = (min(effort.budget.bytesLeft, page.searchBytesLeft), effort.namesMax)
         let stop = try visitCarried(
             ids,
             page.query,

@@ -89,13 +89,12 @@ extension MessageReader {
         let indexed = plan.indexed
         let query = page.query
         var unwanted = 0
-        let bytesMax = query.contains == nil ? .max : page.scannedBytes + ScanBudget.searchStep.bytesLeft
-        searching: while !page.isDone, let remaining = page.remaining, remaining.lowerBound <= indexed {
+        searching: while page.mayRead, let remaining = page.remaining, remaining.lowerBound <= indexed {
             guard floor < min(remaining.upperBound, indexed) else { return .exhausted }
             assert(query.order == .ascending || page.hasDescended(to: indexed), "newer entries would be skipped")
             let known = max(remaining.lowerBound, floor + 1)...min(remaining.upperBound, indexed)
             // Ask for more ids as matches are discarded, so that a selective filter takes few searches.
-            let wanted = query.limit - page.ids.count + 1 + unwanted
+            let wanted = page.isSearch ? plan.idsPerSearchStep : query.limit - page.ids.count + 1 + unwanted
             let now = query.withExpired ? nil : page.now
             var search = plan.search(
                 known,
@@ -111,19 +110,21 @@ extension MessageReader {
                 return .exhausted
             }
             let ids = matches.ids
-            var prefetch = PrefetchTrigger()
-            var run: ArraySlice<Entry> = []
-            for (position, id) in ids.enumerated() where !page.isDone {
-                if run.isEmpty { run = try consecutiveEntries(of: ids[position...])[...] }
-                if run.isEmpty, prefetch.isDue() { log.willRead(ids[position...].map { LogIndex($0) }) }
-                let entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
-                let isWanted = try offer(entry, to: &page)
-                page.scannedBytes += entry.payload.count
-                if page.scannedBytes >= bytesMax { return .pageEnds }
-                if !isWanted {
-                    unwanted += 1
-                    if unwanted == Self.unwantedMax { return .pageEnds }
-                    if search.searchesOnlyLane { continue searching }
+            if page.isSearch {
+                try searchEntries(ids, into: &page)
+                guard page.mayRead, ids.count < wanted else { return .pageEnds }
+            } else {
+                var prefetch = PrefetchTrigger()
+                var run: ArraySlice<Entry> = []
+                for (position, id) in ids.enumerated() where !page.isDone {
+                    if run.isEmpty { run = try consecutiveEntries(of: ids[position...])[...] }
+                    if run.isEmpty, prefetch.isDue() { log.willRead(ids[position...].map { LogIndex($0) }) }
+                    let entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
+                    if try !offer(entry, to: &page) {
+                        unwanted += 1
+                        if unwanted == Self.unwantedMax { return .pageEnds }
+                        if search.searchesOnlyLane { continue searching }
+                    }
                 }
             }
             if let last = matches.stoppedAt, !page.isDone {
@@ -157,7 +158,7 @@ extension MessageReader {
     /// Scans the log for the rest: the entries newer than the index, or all entries if there is no filter.
     private func scanLog(of snapshot: Snapshot, into page: inout PageBuilder, within budget: ScanBudget) throws {
         var budget = budget
-        while !page.isDone, !budget.isSpent, let remaining = page.remaining {
+        while page.mayRead, !budget.isSpent, let remaining = page.remaining {
             let first = remaining.lowerBound
             var last = min(remaining.upperBound, first + Self.scanStep - 1)
             if let block = snapshot.contents.directory.blocks(storedIn: first...last).first {
@@ -166,6 +167,9 @@ extension MessageReader {
                     continue
                 }
                 last = block.index - 1
+            }
+            while page.isSearch, exceeds(LogIndex(first)...LogIndex(last), bytes: page.searchBytesLeft) {
+                last -= (last - first + 1) / 2
             }
             let read = try candidates(in: first...last, for: &page, within: &budget)
             try take(read.entries, through: read.last, into: &page)
@@ -182,7 +186,7 @@ extension MessageReader {
         var budget = budget
         // The log can only be read forwards, so each step reads only as much as the page is likely to need.
         var step = min(UInt64(page.query.limit) + 1, Self.scanStep)
-        while !page.isDone, !budget.isSpent, let remaining = page.remaining, remaining.upperBound > floor {
+        while page.mayRead, !budget.isSpent, let remaining = page.remaining, remaining.upperBound > floor {
             let last = remaining.upperBound
             var first = max(remaining.lowerBound, floor + 1, last - min(step, last) + 1)
             if let block = snapshot.contents.directory.blocks(storedIn: first...last).last {
@@ -193,7 +197,7 @@ extension MessageReader {
                 first = block.index + 1
             }
             // A read that exceeds the byte limit lacks the newest entries, so it would spend the budget in vain.
-            if first < last, log.bytes(of: LogIndex(first)...LogIndex(last)) > Self.scanStepBytes {
+            if exceeds(LogIndex(first)...LogIndex(last), bytes: min(Self.scanStepBytes, page.searchBytesLeft)) {
                 step = (last - first + 1) / 2
                 continue
             }
@@ -206,6 +210,11 @@ extension MessageReader {
             step = min(step * 2, Self.scanStep)
             try take(read.entries.reversed(), through: first, into: &page)
         }
+    }
+
+    /// Whether a range has several entries, and more than about this many bytes.
+    func exceeds(_ range: ClosedRange<LogIndex>, bytes: Int) -> Bool {
+        range.lowerBound < range.upperBound && log.bytes(of: range) > bytes
     }
 
     /// Reads the start of a range, up to `scanStepBytes`.
@@ -238,7 +247,7 @@ extension MessageReader {
     }
 
     /// Offers the candidates among the ids up to `end`, in the page's order.
-    private func take(_ entries: [Entry], through end: UInt64, into page: inout PageBuilder) throws {
+    func take(_ entries: [Entry], through end: UInt64, into page: inout PageBuilder) throws {
         for entry in entries where !page.isDone {
             page.skip(before: entry.index.rawValue)
             _ = try offer(entry, to: &page)
@@ -256,10 +265,20 @@ extension MessageReader {
 }
 
 extension Entry {
-    fileprivate var holdsCommand: Bool { kind == .command && !payloadElsewhere }
+    var holdsCommand: Bool { kind == .command && !payloadElsewhere }
 }
 
 extension PageBuilder {
+    var isSearch: Bool { query.contains != nil }
+
+    /// How many more bytes a search for a text may read in this step, from all sources together.
+    var searchBytesLeft: Int {
+        isSearch ? min(query.scanBytesMax ?? .max, ScanBudget.searchStep.bytesLeft) - scannedBytes : .max
+    }
+
+    /// Whether to read further entries. A step of a search does so at least until it has advanced.
+    var mayRead: Bool { !isDone && (searchBytesLeft > 0 || remaining?.count == Int(query.through - query.after)) }
+
     /// Whether a descending page has checked all ids above this one, and has others left.
     fileprivate func hasDescended(to id: UInt64) -> Bool { remaining.map { $0.upperBound <= id } ?? false }
 }

@@ -217,7 +217,9 @@ package final class MessageReader: Sendable {
         let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved) ?? false
         page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
-        for effort in SearchEffort.attempts(for: query) where !page.isDone && page.remaining != nil {
+        let isSparse = try searchesSparsePrefix(page, in: snapshot)
+        let attempts = isSparse ? SearchEffort.forTextInSparsePrefix : SearchEffort.attempts(for: query)
+        for effort in attempts where !page.isDone && page.remaining != nil {
             try fill(&page, from: snapshot, with: effort)
         }
     }

@@ -1,0 +1,132 @@
+import Foundation
+import TandemBroker
+import TandemMessageQueries
+import TandemRaft
+import TandemReplica
+import TandemStateMachine
+import XCTest
+
+@testable import TandemNode
+
+/// What a search for a text reads, on a real node.
+final class SearchCostTests: XCTestCase {
+    private var cluster: LocalCluster!
+    private var replica: NodeRuntime!
+
+    override func setUpWithError() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        replica = try XCTUnwrap(cluster.primary().running?.replica)
+    }
+
+    override func tearDownWithError() throws { try cluster?.tearDown() }
+
+    /// Every 97th message has the word, and its position. Returns once the index has them.
+    private func store(to recipients: [String], bytes: (String) -> Int = { _ in 100 }) throws {
+        let replica: NodeRuntime = replica
+        let drafts = recipients.enumerated().map { position, recipient in
+            let content = position % 97 == 0 ? "Word \(position)" : String(repeating: "x", count: bytes(recipient))
+            return Draft(sender: "sender", recipient: recipient, content: content)
+        }
+        for start in stride(from: 0, to: drafts.count, by: 500) {
+            let payloads = Command.unstampedPayloads(of: Array(drafts[start...].prefix(500)))
+            let outcome = try cluster.wait { replica.propose(payloads, copies: 1, hold: .seconds(5), completion: $0) }
+            guard case .committed = outcome else { return XCTFail("\(outcome)") }
+        }
+        try cluster.eventually("the messages are indexed") { () -> Bool? in
+            let status = replica.status
+            let indexed = replica.reader.indexer?.position.rawValue ?? 0
+            return status.messageCount == drafts.count && indexed >= status.appliedIndex ? true : nil
+        }
+    }
+
+    /// Reads all steps on this thread, and checks what they find.
+    private func search(
+        _ filter: MessageFilter,
+        among recipients: [String],
+        order: MessageQuery.Order,
+        limit: Int = 1000,
+        scanBytesMax: Int? = nil
+    ) throws -> [QueryResult] {
+        var query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, order: order, limit: limit)
+        query.contains = "word"
+        query.scanBytesMax = scanBytesMax
+        var steps: [QueryResult] = []
+        while steps.last?.more ?? true {
+            let step = try replica.reader.page(query)
+            steps.append(step)
+            if order == .ascending { query.after = step.scannedThrough }
+            if order == .descending { query.through = step.scannedThrough - 1 }
+        }
+        let positions = stride(from: 0, to: recipients.count, by: 97)
+        let expected = positions.filter { filter.includes(recipient: recipients[$0]) }.map { "Word \($0)" }
+        XCTAssertFalse(expected.isEmpty)
+        XCTAssertEqual(steps.flatMap(\.messages).map(\.content), order == .ascending ? expected : expected.reversed())
+        return steps
+    }
+
+    private func prefix(_ text: ExactText) -> MessageFilter {
+        var filter = MessageFilter()
+        filter.recipientPrefix = text
+        return filter
+    }
+
+    private func scannedBytes(_ steps: [QueryResult]) -> Int { steps.reduce(0) { $0 + $1.scannedBytes } }
+
+    /// How many system calls of this thread have read from a file.
+    private func readCount() throws -> Int {
+        let file = try FileHandle(forReadingFrom: URL(filePath: "/proc/thread-self/io"))
+        let lines = String(decoding: try XCTUnwrap(file.readToEnd()), as: UTF8.self).split(separator: "\n")
+        let line = try XCTUnwrap(lines.first { $0.hasPrefix("syscr: ") })
+        return try XCTUnwrap(Int(line.dropFirst("syscr: ".count)))
+    }
+
+    func testSparsePrefixWithManyNamesDoesNotPayForItsNeighbor() throws {
+        // The tenant has most of the entries, including the newest and the oldest, but few of the bytes.
+        let tenant = (0..<300).map { "tenant/\($0)" }
+        let recipients = tenant + repeatElement("neighbor", count: 100) + tenant
+        try store(to: recipients) { $0 == "neighbor" ? 20_000 : 100 }
+        for order in MessageQuery.Order.allCases {
+            let steps = try search(prefix("tenant/"), among: recipients, order: order)
+            XCTAssertEqual(steps.count, 1)
+            XCTAssertLessThan(scannedBytes(steps), 600 * 200)
+        }
+    }
+
+    func testPrefixIsScannedOnlyIfItHasALargeShareOfTheLog() throws {
+        let recipients = (0..<9000).map { $0 % 30 == 0 ? "small/\($0)" : "large/\($0 % 400)" }
+        try store(to: recipients)
+        for order in MessageQuery.Order.allCases {
+            let all = try scannedBytes(search(MessageFilter(), among: recipients, order: order))
+            XCTAssertEqual(try scannedBytes(search(prefix("large/"), among: recipients, order: order)), all)
+            XCTAssertLessThan(try scannedBytes(search(prefix("small/"), among: recipients, order: order)), all / 20)
+        }
+    }
+
+    func testNearbyMessagesOfARecipientAreReadTogether() throws {
+        let recipients = (0..<12_000).map { $0 % 2 == 0 ? "mail" : "news" }
+        try store(to: recipients)
+        let mail = MessageFilter(recipient: "mail")
+        for order in MessageQuery.Order.allCases {
+            let all = try scannedBytes(search(MessageFilter(), among: recipients, order: order))
+            let readsBefore = try readCount()
+            let steps = try search(mail, among: recipients, order: order)
+            XCTAssertLessThan(try readCount() - readsBefore, 600)
+            XCTAssertEqual(scannedBytes(steps), all / 2, accuracy: all / 50, "other recipients' messages are free")
+            _ = try search(mail, among: recipients, order: order, limit: 7)
+        }
+    }
+
+    func testStepsOfSmallMessagesEndAtTheirByteLimit() throws {
+        // The gaps between the recipient's messages vary, so some are read together and others alone.
+        let recipients = (0..<2000).map { $0 % 50 < 20 || $0 % 50 == 35 ? "mail" : "news" }
+        try store(to: recipients)
+        for filter in [MessageFilter(), MessageFilter(recipient: "mail")] {
+            for order in MessageQuery.Order.allCases {
+                let steps = try search(filter, among: recipients, order: order, scanBytesMax: 10_000)
+                for step in steps.dropLast() { XCTAssertEqual(step.scannedBytes, 10_100, accuracy: 100) }
+                XCTAssertGreaterThan(steps.count, 8)
+            }
+        }
+    }
+}
