@@ -441,8 +441,8 @@ if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let optimized = ["Messaging", "TandemBroker", "TandemCoding", "TandemSecurity"]
     let parsers =
         optimized + [
-            "CTandemGnuTLS", "TandemConsumers", "TandemCron", "TandemHTTPAPI", "TandemHTTPServer", "TandemNode",
-            "TandemNodeAPI", "TandemRaft", "TandemSQS",
+            "CTandemGnuTLS", "TandemConsumers", "TandemCron", "TandemHTTPAPI", "TandemHTTPServer",
+            "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemSQS",
         ]
     for target in package.targets where parsers.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))

@@ -33,8 +33,11 @@ enum Fuzzer {
         case "hook": HookTarget()
         case "consumers": ConsumerTarget()
         case "backup": BackupTarget()
+        case "search": SearchTarget()
         default:
-            fatalError("set FUZZ_TARGET to json, token, provider, request, peer, signature, hook, consumers or backup")
+            fatalError(
+                "set FUZZ_TARGET to json, token, provider, request, peer, signature, hook, consumers, backup or search"
+            )
         }
     }()
 

@@ -30,7 +30,7 @@ phase_nats() { need_program mixed && check Tests/Tools/phases/nats "$program" "$
 phase_fuzz() {
     local scratch=$root/.build-fuzz target result=0
     TANDEM_BUILD_FUZZER=1 build debug fuzz || return 1
-    for target in json token provider request peer signature hook consumers backup; do
+    for target in json token provider request peer signature hook consumers backup search; do
         check Tests/Tools/phases/fuzz "$scratch/debug/fuzz" "$target" "$fuzz_seconds" || result=1
     done
     return "$result"

@@ -2,7 +2,7 @@ import TandemBroker
 
 /// Tests a query's `contains` and attributes on the stored bytes, so that a scan decodes only the messages that pass.
 package final class PayloadFilter: Sendable {
-    private let text: TextMatcher?
+    private let text: ContentMatcher?
     /// Each accepted value with its name, as stored.
     private let attributes: [[UInt8]]
     private let attributeNameCount: Int
@@ -12,7 +12,7 @@ package final class PayloadFilter: Sendable {
         guard query.contains != nil || !query.filter.match.isEmpty else { return nil }
         // Other attributes apply to the messages of earlier periods.
         let match = query.filter.periods.isEmpty ? query.filter.match : [:]
-        text = query.contains.map { TextMatcher($0.text) }
+        text = query.contains.map { ContentMatcher($0.text) }
         attributes = match.flatMap { name, values in
             values.map { StoredFields.encodedAttribute(name: name, value: $0) }
         }

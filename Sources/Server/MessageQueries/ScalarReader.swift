@@ -1,11 +1,12 @@
-/// Reads the Unicode scalars of a stored content in place. The content was validated when it was sent, so this only
-/// stays within its bounds.
+/// Reads the Unicode scalars of a stored content in place. Its UTF-8 was validated when it was sent, but its escapes
+/// may be broken.
 struct ScalarReader {
     private let bytes: UnsafeBufferPointer<UInt8>
     private let decodesEscapes: Bool
     private var position = 0
+    private(set) var hasDecodedEscape = false
 
-    /// - Parameter decodesEscapes: whether the content is JSON.
+    /// - Parameter decodesEscapes: whether to decode the escapes of JSON.
     init(_ bytes: UnsafeBufferPointer<UInt8>, decodesEscapes: Bool) {
         self.bytes = bytes
         self.decodesEscapes = decodesEscapes
@@ -35,7 +36,7 @@ struct ScalarReader {
     @inline(__always) mutating func next() -> UInt32? {
         guard position < bytes.count else { return nil }
         let first = nextByte()
-        if first == UInt8(ascii: "\\"), decodesEscapes { return escapedScalar() }
+        if first == UInt8(ascii: "\\"), decodesEscapes { return scalarAfterBackslash() }
         guard first >= 0x80 else { return UInt32(first) }
         let length = (~first).leadingZeroBitCount
         var scalar = UInt32(first) & (0x7F &>> UInt32(length))
@@ -50,30 +51,45 @@ struct ScalarReader {
         return bytes[position &- 1]
     }
 
-    /// Reads the rest of an escape sequence.
-    @inline(__always) private mutating func escapedScalar() -> UInt32 {
-        switch nextByte() {
+    /// Reads the rest of an escape sequence. The backslash of a broken one stands for itself.
+    @inline(__always) private mutating func scalarAfterBackslash() -> UInt32 {
+        let start = position
+        guard let scalar = escapedScalar() else {
+            position = start
+            return UInt32(UInt8(ascii: "\\"))
+        }
+        hasDecodedEscape = true
+        return scalar
+    }
+
+    @inline(__always) private mutating func escapedScalar() -> UInt32? {
+        let letter = nextByte()
+        switch letter {
         case UInt8(ascii: "u"):
-            let first = codeUnit()
-            guard (0xD800..<0xDC00).contains(first) else { return first }
-            // Skip the `\u` of the second surrogate.
-            position += 2
-            return 0x10000 + (first & 0x3FF) << 10 + (codeUnit() & 0x3FF)
+            guard let first = codeUnit() else { return nil }
+            guard (0xD800..<0xE000).contains(first) else { return first }
+            guard first < 0xDC00, nextByte() == UInt8(ascii: "\\"), nextByte() == UInt8(ascii: "u"),
+                let second = codeUnit(), (0xDC00..<0xE000).contains(second)
+            else { return nil }
+            return 0x10000 + (first & 0x3FF) << 10 + (second & 0x3FF)
         case UInt8(ascii: "b"): return 0x08
         case UInt8(ascii: "t"): return 0x09
         case UInt8(ascii: "n"): return 0x0A
         case UInt8(ascii: "f"): return 0x0C
         case UInt8(ascii: "r"): return 0x0D
-        case let literal: return UInt32(literal)
+        case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): return UInt32(letter)
+        default: return nil
         }
     }
 
-    @inline(__always) private mutating func codeUnit() -> UInt32 {
+    @inline(__always) private mutating func codeUnit() -> UInt32? {
         var unit: UInt32 = 0
         for _ in 0..<4 {
-            let digit = UInt32(nextByte())
+            let digit = nextByte()
+            let isHexadecimal = digit &- UInt8(ascii: "0") < 10 || (digit | 0x20) &- UInt8(ascii: "a") < 6
+            guard isHexadecimal else { return nil }
             // The low bits of a letter count from 1, and only letters have bit 6 set.
-            unit = unit &<< 4 | ((digit & 0xF) &+ 9 &* (digit &>> 6))
+            unit = unit &<< 4 | UInt32((digit & 0xF) &+ 9 &* (digit &>> 6))
         }
         return unit
     }

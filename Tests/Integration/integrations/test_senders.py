@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from urllib.parse import quote
 
 import pytest
 import requests
@@ -30,7 +31,7 @@ def test_cron_job_sends_a_message(sandbox, node):
     assert content.count("\n") == 2
 
 
-def test_alertmanager_alert_is_stored_as_a_message(sandbox, node):
+def test_alertmanager_alert_is_stored_and_found_by_its_text(sandbox, node):
     address = f"127.0.0.1:{sandbox.port()}"
     # Debian's build reads its templates from a fixed path.
     start_with_mounts(
@@ -45,10 +46,15 @@ def test_alertmanager_alert_is_stored_as_a_message(sandbox, node):
     wait_for_http(f"http://{address}/-/ready")
     # An alert that started long ago skips the 30 s of group_wait.
     alert = {"labels": {"alertname": "DiskFull", "site": "Zürich"}, "startsAt": "2020-01-01T00:00:00Z"}
+    alert["annotations"] = {"summary": "usage > 90%"}
     requests.post(f"http://{address}/api/v2/alerts", json=[alert], timeout=TIMEOUT).raise_for_status()
-    [notification] = map(json.loads, node.wait_for(1, "ops"))
+    [content] = node.wait_for(1, "ops")
+    notification = json.loads(content)
     assert notification["status"] == "firing"
     assert notification["alerts"][0]["labels"] == alert["labels"]
+    assert r"usage \u003e 90%" in content
+    for text, count in [("usage > 90%", 1), (r"usage \u003e", 1), ('"site": "zürich"', 1), ("usage < 90%", 0)]:
+        assert len(list(node.pages(f"/messages?contains={quote(text)}", "messages"))) == count, text
 
 
 def ship_logs(sandbox, block, count):

@@ -7,11 +7,17 @@ import XCTest
 final class PayloadFilterTests: XCTestCase {
     /// Few letters, so that partial matches are frequent. The lower cases of İ, K, Ⱥ and ẞ have other lengths.
     private static let alphabet = Array(
-        "aaaAAbBiI\u{130}\u{307}kK\u{212A}Ⱥⱥẞßuü\u{DC}σΣς𐐀𐐨😀 0@`_/&n\\\"\n\t\r\u{8}\u{C}\u{7F}".unicodeScalars
+        "aaaAAbBiI\u{130}\u{307}kK\u{212A}Ⱥⱥẞßuü\u{DC}σΣς𐐀𐐨😀 :,0@`_/&n\\\"\n\t\r\u{8}\u{C}\u{7F}".unicodeScalars
     )
     private static let shortEscapes: [Unicode.Scalar: String] = [
         "\"": "\\\"", "\\": "\\\\", "/": "\\/", "\n": "\\n", "\t": "\\t", "\r": "\\r", "\u{8}": "\\b", "\u{C}": "\\f",
     ]
+    private static let brokenEscapes = [
+        #"\u"#, #"\u0"#, #"\u00f"#, #"\u00g0"#, #"\u00:0"#, #"\x"#, #"\ü"#, #"\U00FC"#, #"\ud83d"#, #"\ude00"#,
+        #"\ud83d\ud83d"#, #"\ud83d\u"#,
+    ]
+    /// Each with whether a text that has it begins like JSON.
+    private static let starts = [("{", true), ("[", true), (" \t\r\n{", true), ("a{", false), ("\"", false)]
 
     private var random = SeededGenerator(seed: 1)
 
@@ -42,36 +48,122 @@ final class PayloadFilterTests: XCTestCase {
         try finds(wanted, in: Draft(sender: "sender", recipient: "recipient", content: content))
     }
 
+    private func finds(_ wanted: String, inJSON content: String) throws -> Bool {
+        var draft = Draft(sender: "sender", recipient: "recipient", content: content)
+        draft.extras.fields.isJSON = true
+        return try finds(wanted, in: draft)
+    }
+
+    private static func has(_ part: String, in whole: String) -> Bool {
+        let (part, whole) = (Array(part.unicodeScalars), Array(whole.unicodeScalars))
+        return part.isEmpty || whole.indices.contains { whole[$0...].starts(with: part) }
+    }
+
+    private static func replacing(_ pattern: String, with replacement: String, in text: String) -> String {
+        text.replacingOccurrences(of: pattern, with: replacement, options: .regularExpression)
+    }
+
     private static func reference(finds wanted: String, in content: String) -> Bool {
-        let part = Array(wanted.lowercased().unicodeScalars)
-        let whole = Array(content.lowercased().unicodeScalars)
-        return whole.indices.contains { whole[$0...].starts(with: part) }
+        func folded(_ text: String) -> String {
+            let lower = text.lowercased().unicodeScalars.map { $0 == "ς" ? "σ" : String($0) }.joined()
+            return replacing("(?<=i)\u{307}+", with: "", in: lower)
+        }
+        let isLiteral = has(wanted.lowercased(), in: content.lowercased())
+        let isFolded = has(replacing("^\u{307}+", with: "", in: folded(wanted)), in: folded(content))
+        XCTAssertTrue(isFolded || !isLiteral, "folding loses \([wanted, content])")
+        return isFolded
+    }
+
+    private static func reference(finds wanted: String, inJSON content: String) -> Bool {
+        let compact = replacing(#"(?<=":) +|(?<=,) +(?=")"#, with: "", in: wanted)
+        return reference(finds: wanted, in: content) || reference(finds: compact, in: content)
+    }
+
+    /// A part of one of the texts, perhaps in another case or with spaces as in formatted JSON, or else a random text.
+    private func searchText(for texts: [String]) throws -> String {
+        let source = Array(try XCTUnwrap(texts.randomElement(using: &random)).unicodeScalars)
+        let part = source[Int.random(in: source.indices, using: &random)...]
+        let copied = text(part.prefix(Int.random(in: 1...8, using: &random)))
+        let spaced = Self.replacing("(?<=[:,])", with: Bool.random(using: &random) ? " " : "  ", in: copied)
+        let choices = [copied.uppercased(), copied.lowercased(), spaced, text(scalars(upTo: 6))]
+        return try XCTUnwrap(choices.randomElement(using: &random))
+    }
+
+    /// The inside of a JSON string, and what it stands for.
+    private func escapedText(hasBrokenEscapes: Bool) throws -> (source: String, decoded: String) {
+        var (source, decoded) = ("", "")
+        for _ in 0..<Int.random(in: 1...4, using: &random) {
+            let part = scalars(upTo: 10) + (Bool.random(using: &random) ? "\":a,\"" : "").unicodeScalars
+            source += part.map { escaped($0) }.joined()
+            decoded += text(part)
+            guard hasBrokenEscapes, Bool.random(using: &random) else { continue }
+            // A valid escape after a broken one must still be decoded.
+            let broken = try XCTUnwrap(Self.brokenEscapes.randomElement(using: &random))
+            source += broken + #"\u00fc"#
+            decoded += broken + "ü"
+        }
+        return (source, decoded)
     }
 
     func testSearchesAgreeWithAPlainReference() throws {
         var matchCount = 0
-        for _ in 0..<5000 {
-            let content = scalars(upTo: 40)
-            let part = content[Int.random(in: content.indices, using: &random)...]
-            let copied = text(part.prefix(Int.random(in: 1...8, using: &random)))
-            let choices = [copied.uppercased(), copied.lowercased(), text(scalars(upTo: 6))]
-            let wanted = try XCTUnwrap(choices.randomElement(using: &random))
-            let json = "[\"" + content.map { escaped($0) }.joined() + "\"]"
-
+        for _ in 0..<3000 {
+            let (source, decoded) = try escapedText(hasBrokenEscapes: false)
+            let wanted = try searchText(for: [decoded])
             // The other fields have the text, but only the content counts.
-            var draft = Draft(sender: wanted, recipient: wanted, content: text(content))
+            var draft = Draft(sender: wanted, recipient: wanted, content: decoded)
             draft.attributes = ["note": wanted]
-            let isInText = Self.reference(finds: wanted, in: draft.content)
-            XCTAssertEqual(try finds(wanted, in: draft), isInText, "\([wanted, draft.content])")
-            draft.content = json
-            let isInSource = Self.reference(finds: wanted, in: json)
-            XCTAssertEqual(try finds(wanted, in: draft), isInSource, "\([wanted, json]) as text")
-            draft.extras.fields.isJSON = true
-            let isInJSON = Self.reference(finds: wanted, in: "[\"\(text(content))\"]")
-            XCTAssertEqual(try finds(wanted, in: draft), isInJSON, "\([wanted, json]) as JSON")
+            let isInText = Self.reference(finds: wanted, in: decoded)
+            XCTAssertEqual(try finds(wanted, in: draft), isInText, "\([wanted, decoded])")
+            let isInJSON = Self.reference(finds: wanted, inJSON: "[\"\(decoded)\"]")
+            XCTAssertEqual(try finds(wanted, inJSON: "[\"\(source)\"]"), isInJSON, "\([wanted, source]) as JSON")
             if isInText { matchCount += 1 }
         }
-        XCTAssertTrue((2000...4500).contains(matchCount), "\(matchCount) matches test too little")
+        XCTAssertTrue((1200...2700).contains(matchCount), "\(matchCount) matches test too little")
+    }
+
+    func testSearchesOfTextsWithEscapesAgreeWithAPlainReference() throws {
+        var decodedCount = 0
+        for _ in 0..<3000 {
+            let (start, beginsLikeJSON) = try XCTUnwrap(Self.starts.randomElement(using: &random))
+            let end = try XCTUnwrap((Self.brokenEscapes + ["", "}", "\\"]).randomElement(using: &random))
+            let inside = try escapedText(hasBrokenEscapes: true)
+            let (source, decoded) = (start + inside.source + end, start + inside.decoded + end)
+            let wanted = try searchText(for: [source, decoded])
+            let isInSource = Self.reference(finds: wanted, in: source)
+            let isInJSON = [source, decoded].contains { Self.reference(finds: wanted, inJSON: $0) }
+            let expected = beginsLikeJSON ? isInJSON : isInSource
+            XCTAssertEqual(try finds(wanted, in: source), expected, "\([wanted, source])")
+            if expected, !isInSource { decodedCount += 1 }
+        }
+        XCTAssertGreaterThan(decodedCount, 200)
+    }
+
+    func testRawJSONIsFoundDecodedAndAsItIs() throws {
+        let body = #"{"summary":"usage \u003e 90%","place":"T\u00fcr"}"#
+        for wanted in ["usage > 90%", "Tür", #"\u003e"#, #""place": "tür""#] {
+            XCTAssertTrue(try finds(wanted, in: body), wanted)
+        }
+        XCTAssertTrue(try finds(#"C:\new"#, in: #"[INFO] C:\new\users"#))
+        XCTAssertFalse(try finds("Tür", in: #"The door: T\u00fcr"#))
+    }
+
+    func testFormattedJSONFindsCompactJSON() throws {
+        let json = #"{"order":17,"note":"red, green: both"}"#
+        for wanted in [#""order": 17"#, #"17, "note":  "red, green: both"#] {
+            XCTAssertTrue(try finds(wanted, inJSON: json), wanted)
+        }
+        XCTAssertTrue(try finds(#""order": 17"#, in: #"{"order": 17}"#))
+        XCTAssertFalse(try finds(#""order": 17"#, in: #"The "order":17"#))
+    }
+
+    func testDottedIAndFinalSigmaAreFolded() throws {
+        for spellings in [["İstanbul", "istanbul", "i\u{307}stanbul", "ISTANBUL"], ["ΟΔΟΣ", "οδος", "οδοσ"]] {
+            for wanted in spellings {
+                for content in spellings { XCTAssertTrue(try finds(wanted, in: content), "\([wanted, content])") }
+            }
+        }
+        XCTAssertFalse(try finds("za", in: "z\u{307}a"))
     }
 
     func testEveryLetterIsFoundByItsLowerCase() throws {
