@@ -62,6 +62,18 @@ def a_full_disk_needs_a_step(directory):
         assert status == 1 and "Next: free disk space on a." in text, text
 
 
+def a_full_survivor_gets_space_before_its_promotion(directory):
+    if not can_mount():
+        pytest.skip("this machine can't mount a file system")
+    with cluster_under_traffic(directory, "al", has_small_disks=True) as (cluster, _):
+        disaster, operator = Disaster(cluster), Operator(cluster)
+        disaster.fill_disks([cluster["l"]])
+        disaster.strike(cluster["a"])
+        disaster.lose_machine(cluster["a"])
+        operator.recover()
+        assert [action for action in operator.actions() if action in ("free", "promote")][:2] == ["free", "promote"]
+
+
 def a_hung_node_is_restarted_and_a_mistyped_port_is_named(directory):
     with cluster_under_traffic(directory, "al") as (cluster, _):
         cluster["l"].hang()
@@ -91,6 +103,7 @@ CASES = [
     a_promotion_does_not_go_through_a_balancer,
     a_replacement_names_options_and_duties_instead_of_a_command,
     a_full_disk_needs_a_step,
+    a_full_survivor_gets_space_before_its_promotion,
     a_hung_node_is_restarted_and_a_mistyped_port_is_named,
     a_node_with_another_secret_is_named,
 ]

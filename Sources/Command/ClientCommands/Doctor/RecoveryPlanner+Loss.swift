@@ -8,6 +8,8 @@ extension RecoveryPlanner {
             // Such a node skips no ids, because it believes that it lacks nothing.
             return restore(because: "The directory of \(node.name) is old, so a promotion would assign ids again.")
         }
+        let need = duty("Its promotion needs as much free space as its messages use", section: "IDs after a loss")
+        if let step = freeingOfSpace(among: [node], advice: [need]) { return step }
         // Version 0.8.0 does not say whether a catch-up began with a snapshot.
         let mayBeInSnapshot =
             node.isOlderVersion && node.status?.catchUp != nil && node.status?.storage.oldestIndex != 1

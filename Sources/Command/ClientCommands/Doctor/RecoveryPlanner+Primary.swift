@@ -7,7 +7,7 @@ extension RecoveryPlanner {
         // A damaged primary may have the only copy of its other entries, so no node is replaced while it leads.
         guard !primary.isDamaged else { return startOfSilentMembers ?? awaitedRepair ?? stepFor(damaged: primary) }
         // A full disk can keep a node from joining, repairing its log or catching up, but not from starting.
-        if let step = freeingOfSpace(among: evidence.answers) {
+        if let step = freeingOfSpace(among: nodesThatNeedSpaceFirst(under: primary)) {
             return connectionFromThisMachine == nil ? startOfSilentMembers ?? step : step
         }
         let joining = evidence.answers.filter { $0.reports(.joining) && $0.uptimeSeconds < Self.settlingSeconds }
@@ -22,6 +22,13 @@ extension RecoveryPlanner {
         guard primary.outage != nil else { return nothingToRecover }
         let text = "Next: remove the cause for which writes fail. tandem status shows the problems of each node."
         return step(.connect, [primary.name], [.text(text)])
+    }
+
+    /// The replacement of a voter or the witness is more urgent than a learner, unless that is about to become a voter.
+    private func nodesThatNeedSpaceFirst(under primary: ObservedNode) -> [ObservedNode] {
+        let lacksVote = nodesToReplace(under: primary).contains { kind(of: $0, under: primary) != .learner }
+        guard lacksVote else { return evidence.answers }
+        return evidence.answers.filter { !$0.runsUndamaged || kind(of: $0.name, under: primary) != .learner }
     }
 
     /// A problem that needs no recovery, such as a lack of connections, may still be why the operator asks.

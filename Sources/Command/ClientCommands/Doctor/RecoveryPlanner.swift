@@ -68,7 +68,7 @@ struct RecoveryPlanner {
     }
 
     /// Nil if none of these nodes has a full disk.
-    func freeingOfSpace(among nodes: [ObservedNode]) -> RecoveryStep? {
+    func freeingOfSpace(among nodes: [ObservedNode], advice: [RecoveryStep.Line] = []) -> RecoveryStep? {
         let names = evidence.full.filter { name in nodes.contains { $0.name == name } }
         guard !names.isEmpty else { return nil }
         let details = evidence.answers.flatMap { node in node.spaceProblems.map { "\(node.name) reports: \($0)" } }
@@ -76,7 +76,7 @@ struct RecoveryPlanner {
             .text("Next: free disk space on \(names.inWords). Keep the files of each data directory."),
             .text("See \"The disk fills up\" in docs/use/troubleshooting.md. A node needs some seconds to notice."),
         ]
-        return step(.free, names, details.map { .text($0) } + lines)
+        return step(.free, names, details.map { .text($0) } + lines + advice)
     }
 
     /// The warnings for commands that must reach one node, but can't use its own address.

@@ -85,6 +85,29 @@ final class DoctorAdviceTests: XCTestCase {
         XCTAssertEqual(step(reports).nodes, ["c"])
     }
 
+    func testAFullLearnerFollowsALostVoterUnlessItIsAboutToVote() {
+        let listed = ListedNode(name: "l", kind: .learner, url: ModelNode(name: "l").url, incarnation: "1")
+        let members = voters[0].members + [listed]
+        var nodes = members.map { ModelNode(name: $0.name, members: members, log: [1, 1, 1], commit: 2) }
+        nodes[3].isFull = true
+        var reports = nodes.map { report($0, under: nodes[0]) }
+        assert(step(reports), says: "Next: free disk space on l.")
+
+        reports.remove(at: 1)
+        assert(step(reports, lost: ["b"]), says: "Next: replace b.")
+
+        reports[0].status?.notices = [.init(name: "learner-waiting", detail: "l remains a learner until it has caught")]
+        assert(step(reports, lost: ["b"]), says: "Next: free disk space on l.")
+    }
+
+    func testAFullSurvivorGetsSpaceBeforeItsPromotion() {
+        var survivor = voters[1]
+        survivor.isFull = true
+        let result = step([report(survivor)], lost: ["a", "c"])
+        XCTAssertEqual(result.action, .free)
+        assert(result, says: "Next: free disk space on b.", "as much free space as its messages use")
+    }
+
     func testAPrimaryIsNotBlamedForTheDiskOfItsBackup() {
         var reports = healthy
         reports[0].status?.problems = [

@@ -202,6 +202,7 @@ private struct ModelRecovery {
         let acceptsLoss = step.commands.contains { $0.contains("--accept-loss") }
         try require(cluster.primary == nil && node.takesPart && node.holes.isEmpty, "the node accepts the promotion")
         try require(acceptsLoss == (node.mayLackAfter != nil), "only a possible loss is accepted")
+        try require(!(acceptsLoss && node.isFull), "a promotion that skips ids has space to copy the log")
         try keepOnly(node, announcing: step.mayLose)
         cluster.promote(cluster.index(of: node.name))
     }
