@@ -24,12 +24,15 @@ def command(request: pytest.FixtureRequest, sandbox: Sandbox) -> list[str]:
     return [f"{TANDEM}-gateway", f"--nats=127.0.0.1:{sandbox.port()}", "--partitions=1"]
 
 
-def start_logged(sandbox: Sandbox, *command: str, is_journal: bool = False) -> tuple[subprocess.Popen[str], Path]:
+def start_logged(
+    sandbox: Sandbox, *command: str, is_journal: bool = False, has_output: bool = False
+) -> tuple[subprocess.Popen[str], Path]:
     """Sets the variable as systemd does: for the log, or for a parent's standard error."""
     log: Path = sandbox.write("log", "")
     stream = (log if is_journal else sandbox.directory).stat()
+    variables = {"JOURNAL_STREAM": f"{stream.st_dev}:{stream.st_ino}"}
     with log.open("a") as file:
-        return sandbox.start(*command, stderr=file, env={"JOURNAL_STREAM": f"{stream.st_dev}:{stream.st_ino}"}), log
+        return sandbox.start(*command, stdout=file if has_output else None, stderr=file, env=variables), log
 
 
 def fill(sandbox: Sandbox, port: int, count: int) -> None:
@@ -68,14 +71,30 @@ def test_only_the_journal_gets_a_priority_for_each_line_of_an_exit(sandbox: Sand
     assert reason(is_journal=True) == [f"<3>{line}" for line in plain]
 
 
-def test_a_workers_failed_job_is_a_warning_in_the_journal(sandbox: Sandbox) -> None:
+@pytest.mark.parametrize("output", ["echo own >&2", "printf own >&2", "printf own"])
+def test_a_workers_failed_job_is_a_warning_in_the_journal(sandbox: Sandbox, output: str) -> None:
     [node] = sandbox.cluster(1)
     node.call("PUT", "/consumers/jobs", {"recipient": "bob", "attempts": 1})
     node.send("job")
-    work = [TANDEM, "work", "jobs", f"--url={node.url}", "--until-empty", "--", "sh", "-c", "echo own >&2; exit 1"]
-    process, log = start_logged(sandbox, *work, is_journal=True)
+    work = [TANDEM, "work", "jobs", f"--url={node.url}", "--until-empty", "--", "sh", "-c", f"{output}; exit 1"]
+    process, log = start_logged(sandbox, *work, is_journal=True, has_output=True)
     process.wait(TIMEOUT)
-    assert log.read_text().startswith("own\n<4>tandem: message ")
+    # The journal drops empty lines.
+    assert re.match(r"own\n+<4>tandem: message ", log.read_text())
+
+
+def test_serve_does_not_create_the_doctors_placeholder(sandbox: Sandbox) -> None:
+    address = f"127.0.0.1:{sandbox.port()}"
+    serve = [TANDEM, "serve", f"--listen={address}", *RELAXED]
+    status, errors = sandbox.attempt(*serve, "--data", "DIR", env={"TANDEM_DATA": "usual"})
+    assert (status, "placeholder from tandem doctor" in errors) == (2, True), errors
+    assert not (sandbox.directory / "DIR").exists()
+    # The second start finds the directory that the first has created.
+    for directory in ("./DIR", "DIR"):
+        process = sandbox.start(*serve, "--data", directory)
+        wait_for_http(f"http://{address}/health")
+        process.terminate()
+        assert process.wait(TIMEOUT) == 0
 
 
 def test_the_signals_of_logrotate_are_ignored(sandbox: Sandbox, command: list[str]) -> None:

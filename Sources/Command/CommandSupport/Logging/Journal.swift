@@ -4,7 +4,7 @@ import Logging
 /// The systemd journal, which takes a line's priority from a prefix such as `<4>`, and removes that prefix.
 enum Journal {
     /// The variable alone proves nothing, because a child whose standard error is redirected inherits it too.
-    private static let isStandardError: Bool = {
+    static let isStandardError: Bool = {
         var file = stat()
         guard let stream = getenv("JOURNAL_STREAM"), fstat(STDERR_FILENO, &file) == 0 else { return false }
         return String(cString: stream) == "\(file.st_dev):\(file.st_ino)"

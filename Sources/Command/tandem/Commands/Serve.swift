@@ -66,6 +66,7 @@ struct Serve: AsyncParsableCommand {
     func run() async throws {
         log.install()
         let logger = Logger(label: "tandem")
+        try refusePlaceholderDirectory()
         try warnOfStrayVariables(logger)
         if limits.requests.maxMessage.bytes > limits.requests.contentBytesMax {
             logger.warning(
@@ -88,6 +89,16 @@ struct Serve: AsyncParsableCommand {
             removeHandled: behaviour.sqsRemoveHandled
         )
         try await Server(configuration: configuration, providers: security.providers).run()
+    }
+
+    /// A script that leaves the placeholder in the doctor's command would start an empty cluster.
+    private func refusePlaceholderDirectory() throws(CommandFailure) {
+        guard node.directory == "DIR", access(node.directory, F_OK) != 0 else { return }
+        throw CommandFailure(
+            status: .usage,
+            message: "--data DIR is a placeholder from tandem doctor: replace DIR with this node's data directory. To "
+                + "create a directory with that name, use --data ./DIR."
+        )
     }
 
     /// Warns of unknown variables. On a new node, fails if the variable for the member list seems misspelt, because the
