@@ -67,6 +67,20 @@ def search(url, is_async, **options):
     return asyncio.run(collect()) if is_async else list(Tandem(url, **options).messages(contains="secret"))
 
 
+def search_on_a_terminal(sandbox, url, option):
+    """Returns the parts of the command's output. Each is erased by the next."""
+    reader, terminal = pty.openpty()
+    command = [TANDEM, "receive", "--url", url, "--contains=secret", option]
+    assert sandbox.start(*command, stdout=terminal, stderr=terminal).wait(TIMEOUT) == 0
+    os.close(terminal)
+    shown = b""
+    # A terminal without a writer ends with an error.
+    with open(reader, "rb", buffering=0) as screen, contextlib.suppress(OSError):
+        while chunk := screen.read(4096):
+            shown += chunk
+    return [part for part in shown.decode().split("\x1b[K") if part.strip()]
+
+
 def test_python_searches_a_list_but_not_a_subscription(client, ids):
     found = client.messages(recipient="searched", contains=TEXT, limit=1, order="desc")
     assert [message["id"] for message in found] == [ids[3], ids[2], ids[0]]
@@ -116,18 +130,8 @@ def test_receive_explains_what_it_cannot_search(sandbox, plain, option, status, 
     [("--limit=1", "after=5", "Searched up to id 5"), ("--last=1", "before=50", "Searched back to id 50, found 0")],
 )
 def test_receive_shows_its_progress_on_a_terminal_and_erases_it(sandbox, option, cursor, progress):
-    reader, terminal = pty.openpty()
-    shown = b""
     with scripted_node(page(cursor), page("after=7&before=7", MATCH, more=False), first_delay=SEARCH_SECONDS) as url:
-        command = [TANDEM, "receive", "--url", url, "--contains=secret", option]
-        assert sandbox.start(*command, stdout=terminal, stderr=terminal).wait(TIMEOUT) == 0
-    os.close(terminal)
-    # A terminal without a writer ends with an error.
-    with open(reader, "rb", buffering=0) as screen, contextlib.suppress(OSError):
-        while chunk := screen.read(4096):
-            shown += chunk
-    # Each part is erased by the next.
-    parts = [part for part in shown.decode().split("\x1b[K") if part.strip()]
+        parts = search_on_a_terminal(sandbox, url, option)
     assert parts == [f"{progress}\r", f"\r7  {MATCH['timestamp']}  a → b: secret\r\n"]
 
 
@@ -136,6 +140,35 @@ def test_receive_shows_no_progress_elsewhere(sandbox):
         command = [TANDEM, "receive", "--url", url, "--contains=secret"]
         process = sandbox.start(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         assert process.communicate(timeout=TIMEOUT)[0] == f"7  {MATCH['timestamp']}  a → b: secret\n"
+
+
+def rate_limit(seconds):
+    head = f"HTTP/1.0 429 Too Many Requests\r\nContent-Type: application/problem+json\r\nRetry-After: {seconds}\r\n\r\n"
+    return head + json.dumps({"type": "/problems/rate-limited", "title": "Limit exceeded", "status": 429})
+
+
+# The first pause is longer than a command waits before it reports any other cause.
+SLOWED_SEARCH = [rate_limit(2), page("after=5"), rate_limit(0), page("after=7", MATCH, more=False)]
+
+
+def test_receive_shows_a_rate_limit_as_slowed_progress(sandbox):
+    with scripted_node(*SLOWED_SEARCH) as url:
+        *progress, match = search_on_a_terminal(sandbox, url, "--limit=1")
+    texts = ["Searching", "Searched up to id 5", "Searched up to id 5"]
+    assert progress == [f"{text} (slowed by the token's rate limit)\r" for text in texts]
+    assert match.endswith("a → b: secret\r\n")
+
+
+def test_receive_mentions_a_rate_limit_once_without_a_terminal(sandbox):
+    with scripted_node(*SLOWED_SEARCH) as url:
+        result = sandbox.attempt(TANDEM, "receive", "--url", url, "--contains=secret")
+    assert result == (0, "tandem: the search is slowed by the token's rate limit\n")
+
+
+def test_a_search_fails_if_a_rate_limit_outlasts_its_timeout(sandbox):
+    with scripted_node(rate_limit(3600)) as url:
+        status, errors = sandbox.attempt(TANDEM, "receive", "--url", url, "--contains=secret", "--timeout=200ms")
+    assert (status, "Limit exceeded" in errors) == (75, True), errors
 
 
 @pytest.mark.parametrize(("messages", "status"), [([], 75), ([MATCH], 3)])

@@ -128,15 +128,17 @@ struct Receive: AsyncParsableCommand {
             StandardOutput.endAbandoned()
         }
         defer { readerWatch.cancel() }
-        try await cluster.withClient { client in
+        let progress = contains == nil ? nil : SearchProgress()
+        defer { progress?.clear() }
+        try await cluster.withClient(notice: WaitNotice(search: progress)) { client in
             if let consumer {
                 try await printMailbox(client.consumer(consumer))
             } else if follow {
                 try await followMessages(with: client)
             } else if last != nil {
-                _ = try await printFirst(with: client)
+                _ = try await printFirst(with: client, progress: progress)
             } else {
-                try await printPages(with: client)
+                try await printPages(with: client, progress: progress)
             }
         }
     }
@@ -173,7 +175,7 @@ struct Receive: AsyncParsableCommand {
     /// Prints the newest messages, if `--last` is given.
     ///
     /// - Returns: the id after which to continue.
-    private func printFirst(with client: TandemClient) async throws -> UInt64 {
+    private func printFirst(with client: TandemClient, progress: SearchProgress? = nil) async throws -> UInt64 {
         let start = try await startID(with: client)
         if after != .latest, last == nil { return start }
         do {
@@ -182,8 +184,6 @@ struct Receive: AsyncParsableCommand {
             var messages: [Message] = []
             var end = latest + 1
             var hasMore = last != nil
-            let progress = SearchProgress(isSearch: contains != nil)
-            defer { progress.clear() }
             while hasMore, let left = last.map({ $0 - messages.count }), left > 0 {
                 let page = try await client.nextPage(
                     matching: filter,
@@ -195,9 +195,9 @@ struct Receive: AsyncParsableCommand {
                 )
                 messages += page.messages
                 (end, hasMore) = (page.next, page.hasMore)
-                if hasMore { progress.show("Searched back to id \(end), found \(messages.count)") }
+                if hasMore { progress?.show("Searched back to id \(end), found \(messages.count)") }
             }
-            progress.clear()
+            progress?.clear()
             try printLines(messages.reversed())
             return latest
         } catch let error as TandemError
@@ -211,7 +211,7 @@ struct Receive: AsyncParsableCommand {
         }
     }
 
-    private func printPages(with client: TandemClient) async throws {
+    private func printPages(with client: TandemClient, progress: SearchProgress?) async throws {
         var left = limit ?? .max
         let start = try await startID(with: client)
         var place = start
@@ -219,8 +219,6 @@ struct Receive: AsyncParsableCommand {
         var hasPrinted = false
         // A search moves its position through many pages without a match, and is retryable until it has printed one.
         var hasProgress: Bool { contains == nil ? place > start : hasPrinted }
-        let progress = SearchProgress(isSearch: contains != nil)
-        defer { progress.clear() }
         while hasMore && left > 0 {
             do {
                 let page = try await client.nextPage(
@@ -229,12 +227,12 @@ struct Receive: AsyncParsableCommand {
                     after: place,
                     limit: min(left, Self.pageSize)
                 )
-                progress.clear()
+                progress?.clear()
                 try printLines(page.messages)
                 left -= page.messages.count
                 hasPrinted = hasPrinted || !page.messages.isEmpty
                 (place, hasMore) = (page.next, page.hasMore)
-                if hasMore { progress.show("Searched up to id \(place)") }
+                if hasMore { progress?.show("Searched up to id \(place)") }
             } catch let error as TandemError where error.code == .unavailable && hasProgress {
                 // Don't exit as retryable: rerunning the command would print these messages twice.
                 throw CommandFailure(
@@ -242,7 +240,7 @@ struct Receive: AsyncParsableCommand {
                     message: "\(error.message)\nPrinted up to id \(place). Resume with --after \(place)."
                 )
             } catch let error as TandemError {
-                progress.clear()
+                progress?.clear()
                 place = try await passGap(error, with: client)
             }
         }

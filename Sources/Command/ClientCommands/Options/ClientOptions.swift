@@ -37,10 +37,18 @@ package struct ClientOptions: ParsableArguments {
     package func withClient(
         look: String = CommandFailure.usualLook,
         check: (any WriteCheck)? = nil,
+        notice: WaitNotice = WaitNotice(),
         _ body: (TandemClient) async throws -> Void
     ) async throws {
         let configuration = try credentials.configuration(timeout: timeout)
-        try await Self.withClient(urls: urls(), configuration: configuration, look: look, check: check, body)
+        try await Self.withClient(
+            urls: urls(),
+            configuration: configuration,
+            look: look,
+            check: check,
+            notice: notice,
+            body
+        )
     }
 
     package static func withClient(
@@ -48,9 +56,9 @@ package struct ClientOptions: ParsableArguments {
         configuration: TandemClient.Configuration,
         look: String = CommandFailure.usualLook,
         check: (any WriteCheck)? = nil,
+        notice: WaitNotice = WaitNotice(),
         _ body: (TandemClient) async throws -> Void
     ) async throws {
-        let notice = WaitNotice()
         let client = TandemClient(urls: urls, configuration: configuration, writeCheck: check) { notice.note($0) }
         let watch = Task { await notice.watch() }
         defer {

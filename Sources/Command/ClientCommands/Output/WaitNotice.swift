@@ -3,7 +3,7 @@ import TandemClient
 import TandemCommandSupport
 
 /// Reports on standard error when a command has been waiting for more than a second, and when it resumes.
-final class WaitNotice: Sendable {
+package final class WaitNotice: Sendable {
     private struct State {
         /// When the current call began; nil once a node has responded.
         var start: ContinuousClock.Instant?
@@ -14,8 +14,18 @@ final class WaitNotice: Sendable {
     private static let noticeDelay = Duration.seconds(1)
 
     private let state = Mutex(State())
+    private let search: SearchProgress?
+
+    package init() { search = nil }
+
+    /// - Parameter search: reports the waits for the token's rate limit instead, because a long search has many.
+    init(search: SearchProgress?) { self.search = search }
 
     func note(_ progress: CallProgress) {
+        if let search, case .waits(let reason) = progress, reason.problem?.name == "rate-limited" {
+            state.withLock { $0.start = nil }
+            return search.noteRateLimit()
+        }
         let hasResumed = state.withLock { state in
             switch progress {
             case .began(let node):
