@@ -3478,7 +3478,7 @@ components:
         Only messages whose `content` has this text of 1 to 256 bytes. Case is ignored, accents are not, and there are
         no patterns. JSON content is searched as its compact text, with its escapes decoded. The scanned bytes count
         toward the token's rate. It can't be combined with `wait`, a stream, `consumer` or `via`, and a gateway refuses
-        it.
+        it. A search reports no gaps: it responds with 410 only if `after` is beyond the end of the log.
       schema: { type: string, minLength: 1, maxLength: 256, pattern: '^[^\x00]*$' }
     textDeliver:
       name: deliver
@@ -4024,7 +4024,10 @@ components:
         id: { type: integer, format: int64, minimum: 1, description: The ID of the original message. }
         recipient: { $ref: '#/components/schemas/Party' }
         attempts: { type: integer, minimum: 0 }
-        reason: { type: string, description: Why the last attempt failed. }
+        reason:
+          type: string
+          description: >-
+            Why the last attempt failed. Omitted unless the token may read the recipient of the copy or of the original.
         scheduled: { type: integer, format: int64, description: The `scheduled` of the original message. }
     EmbeddedMessage:
       type: object

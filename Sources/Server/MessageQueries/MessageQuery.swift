@@ -51,6 +51,8 @@ package struct MessageQuery: Hashable, Sendable {
     /// Whether the reader continues after `through` with another filter, so that no later page reports this one's gap.
     package var endsAtCutover: Bool = false
     package var origin: StreamOrigin?
+    /// The prefix to which the reader is confined. Other recipients cause no gap, and don't move the page's position.
+    package var readerPrefix: ExactText?
     /// Whether the page may have its messages in `encoded` instead of `messages`.
     package var allowsEncoded: Bool = false
 

@@ -79,10 +79,7 @@ final class SearchTests: SecuredTestCase {
     }
 
     func testErrorsEndThePageOnlyAfterProgress() throws {
-        var gap = QueryResult(messages: [], more: true, scannedThrough: 300)
-        gap.forgottenThrough = 250
         let endings: [String: (FakeExchange) -> Void] = [
-            "no-longer-kept": { _ in self.completeStep(with: .success(gap)) },
             "overloaded": { _ in self.completeStep(with: .failure(.overloaded)) },
             "timed-out": { $0.expire() },
         ]
@@ -96,6 +93,14 @@ final class SearchTests: SecuredTestCase {
             end(exchange)
             assertPage(exchange, has: [7], next: "after=100")
         }
+    }
+
+    func testSearchContinuesPastRemovedMessages() throws {
+        let exchange = try search("after=1&limit=1")
+        let gap = QueryResult(messages: [], more: true, scannedThrough: 300, forgottenThrough: 250)
+        completeStep(with: .success(gap))
+        completeStep(through: 400, finding: [400])
+        assertPage(exchange, has: [400], next: "after=400&limit=1")
     }
 
     func testSearchStopsIfTheClientHasLeft() throws {

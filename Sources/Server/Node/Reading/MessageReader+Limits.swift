@@ -40,11 +40,19 @@ extension MessageReader {
         return gaps.lastRemoved(matching: filter, in: contents)
     }
 
+    func lastRemoved(for query: MessageQuery, in contents: LogContents) -> UInt64 {
+        query.gapFilter.map { lastRemoved(matching: $0, in: contents) } ?? 0
+    }
+
     /// Nil unless the query is for a new stream.
     func priorLosses(of query: MessageQuery) throws -> PriorLosses? {
         guard let origin = query.origin else { return nil }
         let contents = try snapshot().contents
-        let last = query.filter.segments().map { lastRemoved(matching: $0.filter, in: contents) }.max() ?? 0
+        let last = query.filter.segments().reduce(UInt64(0)) { earlier, segment in
+            var part = query
+            part.filter = segment.filter
+            return max(earlier, lastRemoved(for: part, in: contents))
+        }
         let current = PriorLosses(through: origin.through, lastRemoved: last, limits: limits, time: time.now)
         return origin.initialState(current: current)
     }
@@ -59,7 +67,7 @@ extension MessageReader {
         let now = time.now
         let extent = try extent(of: query, limits, at: now)
         let prior = try priorLosses(of: query)
-        let gapFilter = query.excess == .reportedAsGap ? query.filter : nil
+        let gapFilter = query.excess == .reportedAsGap ? query.gapFilter : nil
         let judge: @Sendable (Message) -> Visibility = { message in
             let visibility = limits.visibility(of: message, at: now, reportingGapsTo: gapFilter)
             let isPrior = visibility.isGap && prior?.includes(hidden: message) == true
@@ -134,11 +142,15 @@ extension MessageReader {
 
     /// The result lies within the query's range.
     private func extent(of query: MessageQuery, _ limits: RuleLimits, at now: Timestamp) throws -> RuleLimits.Extent {
-        var extent = try limits.extent(of: query.filter) { age in
+        let own = query.gapFilter
+        var extent = try limits.extent(of: own ?? query.filter) { age in
             let second = (now.millisecondsSinceEpoch - min(age, now.millisecondsSinceEpoch)) / 1000
             let earlier = try place(beforeSecond: second, limits)
             return try earlier...max(earlier, place(beforeSecond: second + 1, limits))
         }
+        // A skip could pass visible messages to outsiders, and their limits must not show in the page's links.
+        if query.addressesOutsiders { extent.allThrough = 0 }
+        if own == nil { extent.someThrough = 0 }
         extent.allThrough = max(query.after, min(extent.allThrough, query.through))
         extent.someThrough = max(query.after, min(extent.someThrough, query.through))
         return extent

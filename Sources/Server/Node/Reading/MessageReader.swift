@@ -211,7 +211,7 @@ package final class MessageReader: Sendable {
         let query = page.query
         if !query.withExpired { page.isDeleted = snapshot.isDeleted }
         // A stored message does not rule out a later gap, because a queue may have protected it from the limits.
-        let lastRemoved = lastRemoved(matching: query.filter, in: snapshot.contents)
+        let lastRemoved = lastRemoved(for: query, in: snapshot.contents)
         let isGap =
             query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
         let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved) ?? false

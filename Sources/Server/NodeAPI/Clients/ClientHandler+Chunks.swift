@@ -95,6 +95,7 @@ extension ClientHandler {
             source: replica,
             memory: configuration.server.memory,
             filter: read.selection.filter,
+            caller: read.caller,
             watch: read.filterWatch,
             after: start.after.message,
             pageLimit: configuration.listLimitMax

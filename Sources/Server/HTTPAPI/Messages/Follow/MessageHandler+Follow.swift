@@ -63,6 +63,7 @@ extension MessageHandler {
             source: source,
             memory: configuration.server.memory,
             filter: read.selection.filter,
+            caller: read.caller,
             watch: read.filterWatch,
             after: start.after.message,
             origin: start.ignoresGapsThrough.map { StreamOrigin(through: $0) },

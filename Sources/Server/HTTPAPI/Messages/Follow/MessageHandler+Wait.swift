@@ -19,6 +19,7 @@ extension MessageHandler {
             source: source,
             memory: configuration.server.memory,
             filter: selection.filter,
+            caller: read.caller,
             watch: read.filterWatch,
             after: page.scannedThrough,
             pageLimit: limit

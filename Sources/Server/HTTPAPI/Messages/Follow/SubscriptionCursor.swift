@@ -84,6 +84,7 @@ package final class SubscriptionCursor: Sendable {
     private let source: any MessageSource
     private let memory: MemoryBudget
     private let filter: MessageFilter
+    private let caller: Caller
     private let watch: FilterWatch?
     private let firstPosition: UInt64
     private let pageLimit: Int
@@ -102,6 +103,7 @@ package final class SubscriptionCursor: Sendable {
         source: any MessageSource,
         memory: MemoryBudget,
         filter: MessageFilter,
+        caller: Caller,
         watch: FilterWatch? = nil,
         after position: UInt64,
         origin: StreamOrigin? = nil,
@@ -111,6 +113,7 @@ package final class SubscriptionCursor: Sendable {
         self.source = source
         self.memory = memory
         self.filter = filter
+        self.caller = caller
         self.watch = watch
         firstPosition = position
         self.pageLimit = pageLimit
@@ -212,7 +215,7 @@ package final class SubscriptionCursor: Sendable {
             state.position = max(state.position, messages.through)
             return fresh
         }
-        if let fresh { offer(.messages(fresh, isLive: true)) }
+        if let fresh { offer(fresh, isLive: true) }
     }
 
     private func pass(through index: UInt64) {
@@ -227,10 +230,12 @@ package final class SubscriptionCursor: Sendable {
         if isLive { offer(.passed(through: index)) }
     }
 
+    private func offer(_ batch: NewMessages, isLive: Bool) {
+        if let last = batch.messages.last { state.withLock { $0.announced = last.id } }
+        offer(.messages(caller.view(of: batch), isLive: isLive))
+    }
+
     private func offer(_ event: Event) {
-        if case .messages(let batch, _) = event, let last = batch.messages.last {
-            state.withLock { $0.announced = last.id }
-        }
         switch receive(self, isFilterOutdated ? .ended : event) {
         case .proceed: resume()
         case .pause: break
@@ -261,6 +266,7 @@ package final class SubscriptionCursor: Sendable {
         query.isForFollower = true
         query.endsBeforeGap = true
         query.excess = .reportedAsGap
+        query.readerPrefix = caller.prefix
         query.origin = state.withLock { $0.origin }
         source.page(query) { [self] in deliver($0) }
     }
@@ -275,7 +281,7 @@ package final class SubscriptionCursor: Sendable {
             } else if page.messages.isEmpty {
                 resume()
             } else {
-                offer(.messages(NewMessages(page.messages, through: page.scannedThrough), isLive: false))
+                offer(NewMessages(page.messages, through: page.scannedThrough), isLive: false)
             }
         case .failure(.overloaded), .failure(.indexing):
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.retryPause) { [self] in resume() }

@@ -43,7 +43,7 @@ private struct ConversationRead: Sendable {
         json.add("name", conversation.name.text)
         json.append(jsonKey: "latest")
         json.append(
-            json: conversation.latest,
+            json: call.caller.view(of: conversation.latest),
             previewBytes: selection.previewBytes,
             embeddingJSON: selection.embedsJSON
         )

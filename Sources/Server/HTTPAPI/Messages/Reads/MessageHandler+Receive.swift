@@ -11,7 +11,7 @@ package struct MessageRead: Sendable {
     /// The last event that the client got.
     package let resumed: EventID?
     package var exchange: any Responder
-    let caller: Caller
+    package let caller: Caller
     package let begun = MonotonicInstant.now
     /// Set if the filter is a consumer's.
     package var filterWatch: FilterWatch?
@@ -119,6 +119,7 @@ extension MessageHandler {
         let showsLatestState = view.consistency == .linearizable && selection.start != .latest
         if showsLatestState { query.latestThrough = selection.before.map { $0 - 1 } ?? .max }
         query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
+        query.readerPrefix = read.caller.prefix
         let bytesMax = query.bytesMax
         let isProbe = granted == nil && isAwaitingMemory(read.caller)
         if isProbe { query.bytesMax = Self.probeBytes }
@@ -128,7 +129,7 @@ extension MessageHandler {
             if read.search != nil, case .success(let step) = result {
                 authorizer?.charge(scannedBytes: step.scannedBytes, to: read.caller)
             }
-            switch result {
+            switch result.map({ read.caller.view(of: $0) }) {
             case .success(let page) where isProbe && page.more && page.approximateBytes >= Self.probeBytes:
                 awaitMemory(bytesMax, afterDropping: page.approximateBytes, for: exchange, of: read.caller) {
                     self.page(read, in: view, granted: $0)

@@ -64,7 +64,7 @@ extension MessageHandler {
                 case .success(let message?)
                 where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
                     respond(to: exchange, of: caller, size: message.approximateBytes, granted: granted) {
-                        response(message, view.consistency, to: exchange.request)
+                        response(caller.view(of: message), view.consistency, to: exchange.request)
                     } readAgain: {
                         self.read(id, in: view, as: caller, for: exchange, granted: $0, otherwise: absent)
                     }

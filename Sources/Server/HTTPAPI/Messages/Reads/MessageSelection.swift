@@ -161,7 +161,10 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     /// Whether this client misses deleted messages. False if it reads from the beginning or in descending order.
+    ///
+    /// A search reports no gaps either, because a gap would reveal that a hidden message has the text.
     var missesMessages: Bool {
+        guard contains == nil else { return false }
         guard consumer == nil, !skipsGaps, order != .descending, case .after(let id) = start else { return false }
         return id > 0
     }
