@@ -6,9 +6,11 @@ import json
 import os
 import time
 
+import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from harness import recipe, wait_until
 from jetstream import Nats, Queue
+from reasons import check_reasons
 from secured import Secret
 
 
@@ -53,6 +55,15 @@ def test_the_tokens_of_a_cluster_work(sandbox):
         assert status("POST", f"/bob/{action}", carol, leases) == 404
     assert [status("GET", "", carol), status("PUT", "/bob", carol, {"recipient": "carol"})] == [403, 403]
     assert status("POST", "/bob/ack", bob, leases) == 204
+
+
+@pytest.mark.ci
+def test_the_sender_does_not_learn_why_a_job_failed(sandbox):
+    secret, servers = Secret(sandbox), Nats(sandbox)
+    gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}")
+    gateway.use_tls(secret.ca, secret.admin)
+    gateway.wait_for_leaders()
+    check_reasons(secret, gateway, [gateway])
 
 
 def test_gateway_connects_with_a_password_and_mutual_tls(sandbox):

@@ -20,6 +20,8 @@ extension ClientHandler {
         }
         guard let name = try MessageFilter.party("via", call.query) else { return nil }
         read.selection.via = name
+        // Don't look up another application's consumer, or the read would reveal when it is created.
+        guard call.caller.mayUse(name: ExactText(name)) else { return nil }
         let recent = replica.recentConsumers
         if let found = recent[ExactText(name)], found.filter != read.selection.filter { return name }
         read.filterWatch = watch(read.selection.filter, of: ExactText(name), in: recent, for: call)

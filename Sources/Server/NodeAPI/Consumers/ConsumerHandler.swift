@@ -139,13 +139,10 @@ struct ConsumerHandler: RouteHandler {
         let limit = try messages.pageLimit(call)
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
-            let found = snapshot.consumers(prefix: prefix, after: ExactText(after), limit: limit + 1)
-            let visible = found.prefix(limit).filter { call.caller.mayView($0.settings.filter) }
-            let page = try await step.reader.backlogs(of: visible, in: snapshot)
+            let found = snapshot.consumers(visibleTo: call.caller, prefix: prefix, after: after, limit: limit + 1)
+            let page = try await step.reader.backlogs(of: Array(found.prefix(limit)), in: snapshot)
             let check = AttentionCheck(snapshot, of: replica)
-            let isCut = page.count < visible.count
-            let last = isCut ? page.last?.consumer : found.prefix(limit).last
-            return call.page(after: last?.name.text ?? after, more: isCut || found.count > limit) { json in
+            return call.page(after: page.last?.consumer.name.text ?? after, more: found.count > page.count) { json in
                 json.add("consumers", objects: page) { item, backlog in
                     item.add(backlog, check: check, for: call.caller)
                     addPushCredentials(of: backlog.consumer, for: call.caller, to: &item)
@@ -172,5 +169,20 @@ struct ConsumerHandler: RouteHandler {
             }
             return response.holding(reservation)
         }
+    }
+}
+
+extension ConsumerSnapshot {
+    /// The other consumers don't count toward the limit, so that no link names one of them.
+    fileprivate func consumers(visibleTo caller: Caller, prefix: String, after: String, limit: Int) -> [Consumer] {
+        var visible: [Consumer] = []
+        var position = ExactText(after)
+        while visible.count < limit {
+            let found = consumers(prefix: prefix, after: position, limit: limit - visible.count)
+            guard let last = found.last else { break }
+            visible += found.filter { caller.mayView($0.settings.filter) }
+            position = last.name
+        }
+        return visible
     }
 }

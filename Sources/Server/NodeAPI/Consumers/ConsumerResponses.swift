@@ -81,11 +81,11 @@ extension [UInt8] {
         add(message: message, previewBytes: previewBytes)
     }
 
-    mutating func add(_ open: OpenMessage, sent: Timestamp) {
+    mutating func add(_ open: OpenMessage, sent: Timestamp, withReason: Bool = true) {
         add("state", open.state.name)
         add("attempt", open.attempt)
         add("until", orNull: open.state == .dead ? nil : open.until.description)
-        add("reason", orNull: open.visibleReason)
+        if withReason { add("reason", orNull: open.visibleReason) }
         // Older dead letters are stored without their time.
         let hasTimeOfDeath = open.state == .dead && open.until >= sent
         add("deadSince", hasTimeOfDeath ? open.until.description : nil)

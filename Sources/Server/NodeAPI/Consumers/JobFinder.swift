@@ -19,7 +19,7 @@ struct FoundJob: Sendable {
     let id: UInt64
     let stage: Stage
     var message: Message?
-    /// Whether the message is unread and beyond a limit, so that the response must omit it.
+    /// Whether readers no longer get the message. The response then omits it, and the errors that may quote it.
     var isHidden = false
 
     /// Whether workers have yet to finish it.
@@ -84,11 +84,11 @@ struct JobFinder: Sendable {
             now: step.now
         )
         if isLive || visibility.isVisible {
-            if let open { return FoundJob(id: id, stage: .open(open), message: message) }
+            if let open { return FoundJob(id: id, stage: .open(open), message: message, isHidden: !isLive) }
             return FoundJob(id: id, stage: .unread, message: message, isHidden: !isLive)
         }
         // The worker of an expired message can still acknowledge it.
-        if let open, open.state == .leased { return FoundJob(id: id, stage: .open(open)) }
+        if let open, open.state == .leased { return FoundJob(id: id, stage: .open(open), isHidden: true) }
         return FoundJob(id: id, stage: .done(visibility == .expired ? .expired : .deleted))
     }
 
@@ -137,7 +137,7 @@ struct JobFinder: Sendable {
                 in: snapshot
             )
             if let copy = page.messages.first(where: { $0.dead?.id == id && consumer.hasMoved($0) }) {
-                return copy.dead
+                return step.caller.view(of: copy).dead
             }
             guard page.more else { break }
             after = page.scannedThrough

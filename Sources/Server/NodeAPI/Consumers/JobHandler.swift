@@ -83,8 +83,8 @@ struct JobHandler: RouteHandler {
     }
 
     private func detail(of job: FoundJob, _ finder: JobFinder) async throws -> String? {
-        guard case .open = job.stage, let index = finder.snapshot.detailRecord(of: job.id, in: finder.consumer.name)
-        else { return nil }
+        guard case .open = job.stage, !job.isHidden else { return nil }
+        guard let index = finder.snapshot.detailRecord(of: job.id, in: finder.consumer.name) else { return nil }
         return try await finder.step.reader.readSchedules { record in try record(index).flatMap(ConsumerRecord.detail) }
     }
 
@@ -128,7 +128,7 @@ extension [UInt8] {
             add("due", due.description)
         case .unread: add("state", "unread")
         case .open(let open):
-            add(open, sent: job.message?.timestamp ?? .latest)
+            add(open, sent: job.message?.timestamp ?? .latest, withReason: !job.isHidden)
             if open.reason != nil || open.leaseExpiry != nil { add("leaseExpired", open.leaseExpiry != nil) }
         case .moved(let origin):
             add("state", "moved")

@@ -87,13 +87,19 @@ struct OpenSearch: Sendable {
                 continue
             }
             readsLeft -= 1
-            guard let message = try await step.reader.messages([open.id])[0] else { continue }
+            guard let message = try await read(open.id, step) else { continue }
             bytesLeft -= message.contentBytes
             guard selection.matches(group: message.lane.group, reason: open.visibleReason) else { continue }
             page.found.append((open, returnsMessages ? message : nil))
         }
         page.more = (candidates.last?.id ?? 0) > page.last
         return page
+    }
+
+    /// A job that a limit hides is not listed, but an operation still applies to it.
+    private func read(_ id: UInt64, _ step: ConsumerAttempt) async throws -> Message? {
+        if returnsMessages { return try await step.reader.visibleMessage(id) }
+        return try await step.reader.messages([id])[0]
     }
 }
 

@@ -54,14 +54,17 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
             let snapshot = try await step.snapshot()
             let reservation = try await step.reserve()
             let page = try await step.reader.readSchedules { record in
-                try snapshot.scheduled(
+                // One match beyond the limit tells whether there are more.
+                var page = try snapshot.scheduled(
                     matching: filter,
                     after: after,
-                    limit: limit,
-                    readsMax: max(limit, ConsumerLimits.batchMax),
+                    limit: limit + 1,
+                    readsMax: max(limit + 1, ConsumerLimits.batchMax),
                     bytesMax: MessageQuery.usualBytesMax,
                     record: record
                 )
+                page.endAtLastMatch(after: after, limit: limit)
+                return page
             }
             let response = call.page(after: "\(page.last)", more: page.more) { json in
                 json.add("scheduled", objects: page.drafts) { $0.add(withMessage: $1, previewBytes: previewBytes) }
@@ -97,15 +100,16 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
             let snapshot = try await step.snapshotOnPrimary()
             // Keep only the envelopes, because no memory is reserved for the drafts.
             let (envelopes, last, more) = try await step.reader.readSchedules { record in
-                let page = try snapshot.scheduled(
+                var page = try snapshot.scheduled(
                     matching: filter,
                     after: after,
                     limit: ConsumerLimits.batchMax,
                     bytesMax: MessageQuery.usualBytesMax,
                     record: record
                 )
-                let allowed = page.drafts.filter { call.caller.maySend($0.draft) }
-                let envelopes = Dictionary(uniqueKeysWithValues: allowed.map { ($0.number, $0.draft.envelope) })
+                page.drafts.removeAll { !call.caller.maySend($0.draft) }
+                page.endAtLastMatch(after: after, limit: ConsumerLimits.batchMax)
+                let envelopes = Dictionary(uniqueKeysWithValues: page.drafts.map { ($0.number, $0.draft.envelope) })
                 return (envelopes, page.last, page.more)
             }
             let (count, copies) = try await step.commit(TypedRequest.cancelSchedules(envelopes))
@@ -122,6 +126,18 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
             let request = ConsumerRequest.cancelScheduled(number, entry.draft.envelope)
             return .noContent.stored(copies: try await step.commit(request).copies)
         }
+    }
+}
+
+extension SchedulePage {
+    /// Keeps other users' schedules out of the link. Only a page that has spent its budget ends beyond its last match,
+    /// because it must advance.
+    fileprivate mutating func endAtLastMatch(after: UInt64, limit: Int) {
+        let hasFurtherMatch = drafts.count > limit
+        guard hasFurtherMatch || !more else { return }
+        drafts = Array(drafts.prefix(limit))
+        last = drafts.last?.number ?? after
+        more = hasFurtherMatch
     }
 }
 

@@ -36,6 +36,15 @@ package struct StoredReader: AttemptPart {
         return found
     }
 
+    /// Reads a message in order to show it. Nil if it is deleted, expired or beyond a limit.
+    func visibleMessage(_ id: UInt64) async throws -> Message? {
+        let result = try await awaiting { replica.message(id: id, completion: $0) }
+        switch result {
+        case .failure(.expired), .failure(.beyondLimit): return nil
+        default: return try result.get()
+        }
+    }
+
     /// Reads a message, even if it is no longer live because of its expiry, a deletion or a limit.
     func storedMessage(_ id: UInt64) async throws -> (message: Message, isLive: Bool)? {
         let result = try await awaiting { replica.message(id: id, completion: $0) }
