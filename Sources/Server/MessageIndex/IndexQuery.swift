@@ -1,3 +1,4 @@
+import HeapModule
 package import TandemBroker
 
 /// A search of the index by recipients, sender and lane. Without a name, the matches come in no particular order.
@@ -68,15 +69,15 @@ package struct IndexQuery {
     /// Appends the matches in one file. This is a leapfrog join: each condition skips to the next id of the others.
     func run(in reader: IndexReader, into result: inout IndexMatches) throws {
         var cursors: [PartyCursor] = []
-        // A condition is met by the ids of any of its cursors.
-        var conditions: [Range<Int>] = []
+        // A condition is met by the ids of any of its cursors. A prefix may have thousands of them.
+        var conditions: [Heap<CursorHead>] = []
         func require(_ lists: [NameList]) throws -> Bool {
             let first = cursors.count
             for list in lists {
                 guard let party = try reader.party(named: list.name) else { continue }
                 cursors.append(PartyCursor(table: list.table, party: party))
             }
-            conditions.append(first..<cursors.count)
+            conditions.append(Heap((first..<cursors.count).lazy.map { CursorHead(key: .min, cursor: $0) }))
             return first < cursors.count
         }
         if let laneName, try !require([NameList(name: laneName, table: .received)]) { return }
@@ -89,9 +90,9 @@ package struct IndexQuery {
         let last = keys.upperBound
         var candidate = keys.lowerBound
         search: while candidate <= last, result.ids.count < limit {
-            for condition in conditions {
-                var next: Int64 = .max
-                for index in condition {
+            for condition in conditions.indices {
+                while let head = conditions[condition].min {
+                    let index = head.cursor
                     if candidate > cursors[index].loadedThrough {
                         guard result.rowsRead < rowBudget + conditions.count * result.ids.count else {
                             result.stoppedAt = (candidate - 1).magnitude
@@ -99,12 +100,14 @@ package struct IndexQuery {
                         }
                         result.rowsRead += 1
                         try cursors[index].load(from: candidate, count: share, for: self, in: reader)
+                    } else if head.key == candidate {
+                        break
+                    } else if head.key > candidate {
+                        candidate = head.key
+                        continue search
                     }
-                    next = min(next, cursors[index].seek(candidate))
-                }
-                guard next == candidate else {
-                    candidate = next
-                    continue search
+                    let key = cursors[index].seek(candidate)
+                    conditions[condition].replaceMin(with: CursorHead(key: key, cursor: index))
                 }
             }
             if !isDeleted(candidate.magnitude) { result.ids.append(candidate.magnitude) }
@@ -142,6 +145,14 @@ package struct IndexMatches {
     package var stoppedAt: UInt64?
     var rowsRead = 0
     var shardsRead = 0
+}
+
+/// A lower bound for the next key of a cursor.
+private struct CursorHead: Comparable {
+    let key: Int64
+    let cursor: Int
+
+    static func < (left: Self, right: Self) -> Bool { (left.key, left.cursor) < (right.key, right.cursor) }
 }
 
 /// Iterates over the unexpired messages of one name, a few rows at a time.
