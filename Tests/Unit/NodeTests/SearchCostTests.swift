@@ -3,6 +3,7 @@ import TandemBroker
 import TandemMessageQueries
 import TandemRaft
 import TandemReplica
+import TandemRetention
 import TandemStateMachine
 import XCTest
 
@@ -100,6 +101,44 @@ final class SearchCostTests: XCTestCase {
             let all = try scannedBytes(search(MessageFilter(), among: recipients, order: order))
             XCTAssertEqual(try scannedBytes(search(prefix("large/"), among: recipients, order: order)), all)
             XCTAssertLessThan(try scannedBytes(search(prefix("small/"), among: recipients, order: order)), all / 20)
+        }
+    }
+
+    func testSparsePrefixIsLookedUpAmongCarriedMessages() throws {
+        let recipients = (0..<4000).map { ["noise", "neighbor", "tenant/\($0 % 800)", "tenant/\($0 % 800)"][$0 % 4] }
+        try store(to: recipients) { ["noise": 16_000, "neighbor": 3000][$0] ?? 10 }
+        var rule = RetentionRule(name: "noise", recipient: "noise", isPrefix: false)
+        rule.limits.maxAge = 1
+        let replica: NodeRuntime = replica
+        XCTAssertEqual(try cluster.wait { [rule] in replica.retain(.setRule(rule), completion: $0) }, .set)
+        try cluster.eventually("the carried messages are indexed") { () -> Bool? in
+            let status = replica.status
+            let isCarried = status.messageCount == 3000 && status.oldestIndex > 3000
+            return isCarried && replica.reader.indexer?.position.rawValue ?? 0 >= status.appliedIndex ? true : nil
+        }
+        for order in MessageQuery.Order.allCases {
+            XCTAssertLessThan(try scannedBytes(search(prefix("tenant/"), among: recipients, order: order)), 1 << 20)
+            let steps = try search(prefix("neighbor"), among: recipients, order: order, scanBytesMax: 100_000)
+            XCTAssertLessThan(steps.map(\.scannedBytes).max() ?? 0, 110_000)
+        }
+    }
+
+    func testCorruptMessageOfAnotherRecipientDoesNotFailASearch() throws {
+        let recipients = (0..<400).map { $0 % 2 == 0 ? "mail" : "news" }
+        try store(to: recipients)
+        let files = URL(filePath: try cluster.primary().path + "/log")
+        var corruptCount = 0
+        for file in try FileManager.default.contentsOfDirectory(at: files, includingPropertiesForKeys: nil) {
+            guard let place = try Data(contentsOf: file).firstRange(of: Data("Word 97".utf8)) else { continue }
+            let handle = try FileHandle(forUpdating: file)
+            try handle.seek(toOffset: UInt64(place.lowerBound))
+            try handle.write(contentsOf: Data("w".utf8))
+            try handle.close()
+            corruptCount += 1
+        }
+        XCTAssertEqual(corruptCount, 1)
+        for order in MessageQuery.Order.allCases {
+            _ = try search(MessageFilter(recipient: "mail"), among: recipients, order: order)
         }
     }
 

@@ -67,7 +67,9 @@ extension MessageReader {
         )
         if skipsPlain { conditions.append([IndexedBlock.List.anyLane.name()]) }
         var rest = ids
-        var limit = min(query.limit, Self.slicesMax) + 1
+        // A lookup of many names is slow, so a step of a search for a text makes only one.
+        let isSingleLookup = query.contains != nil && conditions.contains { $0.count > IndexPlan.namesMax }
+        var limit = isSingleLookup ? Self.slicesMax : min(query.limit, Self.slicesMax) + 1
         var bytes = 0
         while true {
             let search = reader.search(
@@ -98,6 +100,7 @@ extension MessageReader {
             guard checked != end(of: ids) else { return nil }
             // The search ended early without filling its limit, so its own budget ran out.
             guard search.found.count == limit else { return checked }
+            if isSingleLookup { return checked }
             rest = isAscending ? checked + 1...ids.upperBound : ids.lowerBound...checked - 1
             limit = min(2 * limit, Self.slicesMax)
         }

@@ -25,9 +25,6 @@ struct IndexPlan {
     /// Whether the index has lists for the conditions. Only then does it return ids in order.
     var hasLists: Bool { recipients != nil || sender != nil || !participants.isEmpty || lane?.isPlain == false }
 
-    /// How many ids one step of a search for a text requests. The index compares all names for each id.
-    var idsPerSearchStep: Int { min(5000, 8_000_000 / max(recipients?.count ?? 0, 1)) }
-
     func search(_ ids: ClosedRange<UInt64>, newestFirst: Bool = false, limit: Int, now: Timestamp?) -> IndexQuery {
         var search = IndexQuery(
             recipient: nil,

@@ -94,7 +94,7 @@ extension MessageReader {
             assert(query.order == .ascending || page.hasDescended(to: indexed), "newer entries would be skipped")
             let known = max(remaining.lowerBound, floor + 1)...min(remaining.upperBound, indexed)
             // Ask for more ids as matches are discarded, so that a selective filter takes few searches.
-            let wanted = page.isSearch ? plan.idsPerSearchStep : query.limit - page.ids.count + 1 + unwanted
+            let wanted = page.isSearch ? Self.unwantedMax : query.limit - page.ids.count + 1 + unwanted
             let now = query.withExpired ? nil : page.now
             var search = plan.search(
                 known,

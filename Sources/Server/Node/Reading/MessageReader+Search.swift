@@ -6,8 +6,8 @@ import TandemStorage
 // The parts of a page that only a search for a text has. Unlike a list, it reads many messages and keeps few.
 extension MessageReader {
     private static let sampleCount: UInt64 = 32
-    /// The sample then spans one step of a scan. A prime does not coincide with senders that take turns.
-    private static let sampleSpacingMax: UInt64 = 499
+    /// The sample then spans one step of a scan.
+    private static let sampleSpacingMax: UInt64 = 500
     private static let sampleBytesMax = 64 << 10
     /// A prefix is sparse if the log has this many times its bytes.
     private static let sparseRatio = 8
@@ -22,8 +22,12 @@ extension MessageReader {
         let query = page.query
         guard page.isSearch, query.filter.recipientPrefix != nil, let remaining = page.remaining else { return false }
         let count = UInt64(remaining.count)
-        let spacing = min(count / Self.sampleCount + 1, Self.sampleSpacingMax)
-        let offsets = stride(from: spacing / 2, to: min(count, spacing * Self.sampleCount), by: Int(spacing))
+        let spacing = max(1, min(count / Self.sampleCount, Self.sampleSpacingMax))
+        // A hash moves each offset, because even steps could coincide with senders that take turns.
+        let offsets = (0..<min(count, Self.sampleCount)).map { (number: UInt64) in
+            let hash = (number + 1) &* 0x9E37_79B9_7F4A_7C15
+            return number * spacing + (hash >> 32) % spacing
+        }
         let ids = offsets.map { query.order == .ascending ? remaining.lowerBound + $0 : remaining.upperBound - $0 }
         let sample = try payloads(of: ids, in: snapshot, bytesMax: Self.sampleBytesMax)
         var ownBytes = 0
