@@ -12,7 +12,7 @@ extension Routes {
         peers: PeerHandler,
         pusher: (any PushWorker)?
     ) -> [Route] {
-        let administration = AdministrationHandler(node: node, pusher: pusher)
+        let admin = AdministrationHandler(node: node, pusher: pusher)
         let clients = ClientHandler(node: node)
         let status = StatusHandler(node: node, reportedHealth: peers.reportedHealth)
         let health = HealthHandler(
@@ -20,27 +20,22 @@ extension Routes {
             verdict: { status.verdict },
             checks: { node.replica.status.readinessChecks(node.relay.probe) }
         )
+        let backups = BackupHandler(node: node)
         let handler = node.messages
         return messages(of: handler, send: clients.send, receive: clients.receive, receiveOne: handler.receiveOne) + [
             Route(.get, "/conversations", needs: .receive, query: conversationParameters, clients.listConversations),
-            Route(.get, "/members", needs: .peerOr(.status), administration.listMembers),
-            Route(.post, "/members", needs: .peerOr(.admin), administration.setMember),
-            Route(.delete, "/members", needs: .peerOr(.admin), administration.removeMember),
-            Route(
-                .delete,
-                "/members/{id}",
-                needs: .peerOr(.admin),
-                query: ["incarnation"],
-                administration.removeNamedMember
-            ),
-            Route(.post, "/leader", needs: .scope(.admin), administration.transfer),
-            Route(.post, "/promote", needs: .scope(.admin), administration.promote),
-            Route(.get, "/revocations", needs: .scope(.admin), administration.listRevocations),
-            Route(.post, "/revocations", needs: .scope(.revoke), administration.revoke),
+            Route(.get, "/members", needs: .peerOr(.status), admin.listMembers),
+            Route(.post, "/members", needs: .peerOr(.admin), admin.setMember),
+            Route(.delete, "/members", needs: .peerOr(.admin), admin.removeMember),
+            Route(.delete, "/members/{id}", needs: .peerOr(.admin), query: ["incarnation"], admin.removeNamedMember),
+            Route(.post, "/leader", needs: .scope(.admin), admin.transfer),
+            Route(.post, "/promote", needs: .scope(.admin), admin.promote),
+            Route(.get, "/revocations", needs: .scope(.admin), admin.listRevocations),
+            Route(.post, "/revocations", needs: .scope(.revoke), admin.revoke),
             Route(.get, "/usage", needs: .scope(.admin), query: ["by", "limit"], UsageHandler(node: node).list),
-            Route(.get, "/backup", needs: .scope(.admin), query: ["consistency"], BackupHandler(node: node).backup),
+            Route(.get, "/backup", needs: .scope(.admin), as: .auditedRead, query: ["consistency"], backups.backup),
 
-            Route(.get, "/status", needs: .peerOr(.status), query: ["pretty"], status.report),
+            Route(.get, "/status", needs: .peerOr(.status), as: .monitor, query: ["pretty"], status.report),
             Route(.get, "/metrics", needs: .scope(.status), metrics.report),
             Route(.get, "/", needs: .nothing, HomeHandler(node: node, health: health).page),
             Route(.get, "/console/{file}", needs: .nothing, Console.file),
@@ -48,7 +43,7 @@ extension Routes {
         ] + PeerPath.all.map { Route(.post, $0, needs: .peer, peers.handle) }
             + common(health: health, version: node.configuration.version) + consumers(node) + schedules(node)
             + overview(OverviewHandler(node: node, survey: metrics.backlogs))
-            + retention(RetentionHandler(node: node, administration: administration))
+            + retention(RetentionHandler(node: node, administration: admin))
             + hooks(HookHandler(node: node), events: hookEvents)
     }
 
@@ -63,7 +58,7 @@ extension Routes {
     private static func hooks(_ hooks: HookHandler, events: HookEventHandler) -> [Route] {
         [
             Route(.get, "/hooks", needs: .send, query: listing + ["only"], hooks.list),
-            Route(.post, "/hooks/{name}", needs: .signature, events.receive),
+            Route(.post, "/hooks/{name}", needs: .signature, as: .routine, events.receive),
             Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], hooks.set),
             Route(.get, "/hooks/{name}", needs: .send, hooks.show),
             Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], hooks.remove),
@@ -71,14 +66,9 @@ extension Routes {
     }
 
     private static func overview(_ handler: OverviewHandler) -> [Route] {
-        [
-            Route(
-                .get,
-                "/backlogs",
-                needs: .receive,
-                query: ["search", "only", "sort", "offset", "limit"],
-                handler.rankConsumers
-            ),
+        let ranking = ["search", "only", "sort", "offset", "limit"]
+        return [
+            Route(.get, "/backlogs", needs: .receive, query: ranking, handler.rankConsumers),
             Route(.get, "/consumers/{name}/activity", needs: .receive, handler.showActivity),
         ]
     }
@@ -87,13 +77,7 @@ extension Routes {
         [
             Route(.get, "/retention", needs: .scope(.status), query: ["consistency"], handler.showPolicy),
             Route(.put, "/retention", needs: .scope(.admin), handler.setPolicy),
-            Route(
-                .get,
-                "/retention/rules",
-                needs: .scope(.admin),
-                query: listing,
-                handler.listRules
-            ),
+            Route(.get, "/retention/rules", needs: .scope(.admin), query: listing, handler.listRules),
             Route(.get, "/retention/rules/{name}", needs: .scope(.admin), handler.showRule),
             Route(.put, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),
             Route(.patch, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),
@@ -122,52 +106,30 @@ extension Routes {
 
     private static func consumers(_ node: NodeContext) -> [Route] {
         let (consumers, work) = (ConsumerHandler(node: node), WorkHandler(node: node))
-        let jobs = JobHandler(node: node)
+        let (jobs, redrives) = (JobHandler(node: node), RedriveHandler(node: node))
+        let (path, copies) = ("/consumers/{name}", ["copies"])
+        let openParameters = ["state", "group", "reason", "after", "limit", "preview"]
+        let jobParameters = ["wait", "preview"]
+        let polling = ["wait"] + copies
         return [
-            Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], ClientHandler(node: node).delete),
+            Route(.delete, "/messages/{id}", needs: .send, query: copies, ClientHandler(node: node).delete),
 
             Route(.get, "/consumers", needs: .receive, query: listing, consumers.list),
-            Route(.put, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.set),
-            Route(.patch, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.set),
-            Route(.get, "/consumers/{name}", needs: .receive, consumers.show),
-            Route(.delete, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.remove),
-            Route(
-                .get,
-                "/consumers/{name}/open",
-                needs: .receive,
-                query: ["state", "group", "reason", "after", "limit", "preview"],
-                consumers.listOpen
-            ),
-            Route(
-                .get,
-                "/consumers/{name}/messages/{id}",
-                needs: .receive,
-                query: ["wait", "preview"],
-                mayLast: ["wait"],
-                jobs.show
-            ),
-            Route(.get, "/consumers/{name}/groups", needs: .receive, query: ["limit"], consumers.listGroups),
-            Route(
-                .post,
-                "/consumers/{name}/lease",
-                needs: .receive,
-                query: ["wait", "copies"],
-                mayLast: ["wait"],
-                work.lease
-            ),
-            Route(.post, "/consumers/{name}/ack", needs: .receive, query: ["copies"], work.acknowledge),
-            Route(.post, "/consumers/{name}/nack", needs: .receive, query: ["copies"], work.changeLeases(.nack)),
-            Route(.post, "/consumers/{name}/release", needs: .receive, query: ["copies"], work.changeLeases(.release)),
-            Route(.post, "/consumers/{name}/extend", needs: .receive, query: ["copies"], work.changeLeases(.extend)),
-            Route(.post, "/consumers/{name}/cancel", needs: .receive, query: ["copies"], jobs.cancel),
-            Route(.post, "/consumers/{name}/seek", needs: .receive, query: ["copies"], work.seek),
-            Route(
-                .post,
-                "/consumers/{name}/redrive",
-                needs: .receive,
-                query: ["copies"],
-                RedriveHandler(node: node).redrive
-            ),
+            Route(.put, path, needs: .receive, query: copies, consumers.set),
+            Route(.patch, path, needs: .receive, query: copies, consumers.set),
+            Route(.get, path, needs: .receive, consumers.show),
+            Route(.delete, path, needs: .receive, query: copies, consumers.remove),
+            Route(.get, path + "/open", needs: .receive, query: openParameters, consumers.listOpen),
+            Route(.get, path + "/messages/{id}", needs: .receive, query: jobParameters, mayLast: ["wait"], jobs.show),
+            Route(.get, path + "/groups", needs: .receive, query: ["limit"], consumers.listGroups),
+            Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: ["wait"], work.lease),
+            Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, work.acknowledge),
+            Route(.post, path + "/nack", needs: .receive, as: .settlement, query: copies, work.change(.nack)),
+            Route(.post, path + "/release", needs: .receive, as: .settlement, query: copies, work.change(.release)),
+            Route(.post, path + "/extend", needs: .receive, as: .settlement, query: copies, work.change(.extend)),
+            Route(.post, path + "/cancel", needs: .receive, query: copies, jobs.cancel),
+            Route(.post, path + "/seek", needs: .receive, query: copies, work.seek),
+            Route(.post, path + "/redrive", needs: .receive, query: copies, redrives.redrive),
         ]
     }
 }

@@ -6,8 +6,9 @@ import TandemSecurity
 extension Routes {
     /// The routes that preview and commit a list of changes.
     package static func planning(_ node: NodeContext) -> [Route] {
-        [
-            Route(.post, "/preview", needs: .receive, query: ["wait"], PreviewHandler(node: node).preview),
+        let previews = PreviewHandler(node: node)
+        return [
+            Route(.post, "/preview", needs: .receive, as: .routine, query: ["wait"], previews.preview),
             Route(.post, "/changes", needs: .receive, query: ["copies"], ChangesHandler(node: node).commit),
         ]
     }

@@ -301,7 +301,7 @@ class BadInputTests: APITestCase {
             ("/messages?sender=%07", "invalid-parameter", "sender", "control"),
             ("/messages?sender=a&sender=b", "invalid-parameter", "sender", "2 times"),
             ("/messages?to=bob", "unknown-parameter", "to", "recipient"),
-            ("/messages?cursor=x", "not-supported-yet", "cursor", "not supported by this version"),
+            ("/messages?cursor=x", "unknown-parameter", "cursor", "after"),
             ("/messages?since=yesterday", "invalid-parameter", "since", "such as 10m"),
             ("/messages?wait=61s", "invalid-parameter", "wait", "at most 60s"),
             ("/messages?follow=yes", "invalid-parameter", "follow", "true, false"),

@@ -45,10 +45,9 @@ final class OpenAPITests: XCTestCase {
                 routes.first { "\($0.method) \($0.path)" == operation.name },
                 operation.name
             )
-            XCTAssertEqual(names(in: "query"), route.parameters, operation.name)
+            XCTAssertEqual(names(in: "query").sorted(), route.parameters.sorted(), operation.name)
             let inTemplate = operation.path.matches(of: /{([^}]+)}/).map { String($0.output.1) }
             XCTAssertEqual(names(in: "path"), inTemplate, operation.name)
-            XCTAssertEqual(Set(route.parameters).intersection(route.laterParameters), [], operation.name)
         }
     }
 
@@ -72,8 +71,8 @@ final class OpenAPITests: XCTestCase {
             let tag = try XCTUnwrap((operation.object["tags"] as? [String])?.first, operation.name)
             XCTAssertTrue(tags.contains(tag), tag)
             let route = try XCTUnwrap(routes.first { "\($0.method) \($0.path)" == operation.name })
-            XCTAssertEqual(tag == "internal", route.audience == .peers, operation.name)
-            if route.audience == .clients {
+            XCTAssertEqual(tag == "internal", route.requirement == .peer, operation.name)
+            if route.requirement != .peer {
                 let description = try XCTUnwrap(operation.object["description"] as? String, operation.name)
                 XCTAssertTrue(description.contains("curl -"), "\(operation.name) has no example to try")
             }

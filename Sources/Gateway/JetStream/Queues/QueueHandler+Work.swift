@@ -54,7 +54,7 @@ extension QueueHandler {
         }
     }
 
-    func changeLeases(_ change: LeaseChange) -> Route.Handler {
+    func change(_ change: LeaseChange) -> Route.Handler {
         { [self] call throws(Problem) in
             let name = try call.consumerName()
             let operation = try messages.operation(change, in: call)

@@ -8,17 +8,18 @@ extension JetStreamLog {
     package func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route] {
         let handler = QueueHandler(broker: QueueBroker(log: self), messages: messages, authorizer: authorizer)
         let (path, copies): (String, [String]) = ("/consumers/{name}", ["copies"])
+        let (polling, waits) = (["wait"] + copies, ["wait"])
         return [
             Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], handler.list),
             Route(.put, path, needs: .receive, query: copies, handler.set),
             Route(.patch, path, needs: .receive, query: copies, handler.set),
             Route(.get, path, needs: .receive, handler.show),
             Route(.delete, path, needs: .receive, query: copies, handler.remove),
-            Route(.post, path + "/lease", needs: .receive, query: ["wait"] + copies, mayLast: ["wait"], handler.lease),
-            Route(.post, path + "/ack", needs: .receive, query: copies, handler.acknowledge),
-            Route(.post, path + "/nack", needs: .receive, query: copies, handler.changeLeases(.nack)),
-            Route(.post, path + "/release", needs: .receive, query: copies, handler.changeLeases(.release)),
-            Route(.post, path + "/extend", needs: .receive, query: copies, handler.changeLeases(.extend)),
+            Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: waits, handler.lease),
+            Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, handler.acknowledge),
+            Route(.post, path + "/nack", needs: .receive, as: .settlement, query: copies, handler.change(.nack)),
+            Route(.post, path + "/release", needs: .receive, as: .settlement, query: copies, handler.change(.release)),
+            Route(.post, path + "/extend", needs: .receive, as: .settlement, query: copies, handler.change(.extend)),
             Route(.post, path + "/cancel", needs: .receive, query: copies, handler.cancel),
         ]
     }

@@ -10,14 +10,7 @@ package struct Query: Sendable {
         let parameters = route.requirement == .signature ? [] : parameters
         for (name, _) in parameters where !route.parameters.contains(name) {
             // The token has already been used, so ignoring it here would let more routes accept a token in the URL.
-            if route.ignoresUnknownParameters, name != Request.tokenParameter { continue }
-            if route.laterParameters.contains(name) {
-                throw Problem(
-                    .notSupportedYet,
-                    "The parameter \(name) is not supported by this version.",
-                    .init(parameter: name, allowed: route.parameters)
-                )
-            }
+            if route.kind == .monitor, name != Request.tokenParameter { continue }
             let known =
                 route.parameters.isEmpty
                 ? "accepts no parameters" : "accepts \(route.parameters.joined(separator: ", "))"

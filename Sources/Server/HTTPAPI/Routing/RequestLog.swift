@@ -45,7 +45,7 @@ struct RequestLog: Sendable {
             switch (member.name, member.value) {
             case ("type", .string(let type)): metadata["problem"] = .string(type)
             case ("field", .string(let name)):
-                let hasMessages = Routes.sendPaths.contains(path) || path == "/" || path.hasSuffix("/ack")
+                let hasMessages = ["/messages", "/messages/batch", "/"].contains(path) || path.hasSuffix("/ack")
                 let isSafe = !hasMessages || (MessageFields.names + MessageFields.serverNames).contains(name)
                 metadata["field"] = .string(isSafe ? name : "(unknown)")
             case ("parameter", .string(let text)), ("position", .number(let text)):

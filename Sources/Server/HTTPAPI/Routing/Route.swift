@@ -6,64 +6,55 @@ package final class Route: Sendable {
     /// Starts handling a request. A thrown error becomes the response. Otherwise the handler responds, now or later.
     package typealias Handler = @Sendable (RoutedRequest) throws(Problem) -> Void
 
-    enum Audience: Hashable, Sendable {
-        /// Any client that uses an allowed host name.
-        case clients
-        /// Members of the cluster, which are identified by the contents of their requests.
-        case peers
+    package enum Kind: Sendable {
+        /// A read, which is not audited, or a write, which is.
+        case standard
+        case auditedRead
+        /// A write of everyday work, which is not audited.
+        case routine
+        /// A routine write whose response is free, because it only repeats what the subject has paid for.
+        case send
+        /// A routine write that ends or extends leases. See `RoutedRequest.settlesLease`.
+        case settlement
+        /// A read that ignores unknown parameters, such as the cache buster of a monitor.
+        case monitor
     }
 
     let method: HTTPRequest.Method
     let path: PathTemplate
     /// The query parameters that it supports.
     let parameters: [String]
-    /// Query parameters that a later version will support.
-    let laterParameters: [String]
     /// Query parameters that make the request a long poll or a stream.
     let lastingParameters: [String]
-    /// Whether it tolerates other parameters, such as the cache buster of a monitor.
-    let ignoresUnknownParameters: Bool
+    let kind: Kind
     let requirement: Requirement
-    let audience: Audience
     /// Whether the audit log has a line for every call, and not only for denials.
     let isAudited: Bool
-    /// Whether the subject pays for the response. That of `POST /messages` only repeats what it has paid for.
+    /// Whether the subject pays for the response.
     let isMetered: Bool
-    /// Whether it ends or extends leases.
-    let settlesLease: Bool
     let handler: Handler
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
-
-    private static let monitoredPaths: Set<String> = ["/status", "/health", "/livez", "/readyz"]
-    private static let settlingPaths = Set(["ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" })
-    /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
-    private static let routineWrites = settlingPaths.union(Routes.sendPaths).union([
-        "/", "/hooks/{name}", "/consumers/{name}/lease", "/preview",
-    ])
 
     /// Define an OPTIONS route only if it must do more than list the path's methods, which `Router` does by default.
     package init(
         _ method: HTTPRequest.Method,
         _ path: String,
         needs requirement: Requirement,
+        as kind: Kind = .standard,
         query parameters: [String] = [],
-        later laterParameters: [String] = [],
         mayLast lastingParameters: [String] = [],
         _ handler: @escaping Handler
     ) {
         self.method = method
         self.path = PathTemplate(path)
         self.parameters = parameters
-        self.laterParameters = laterParameters
         self.lastingParameters = lastingParameters
-        ignoresUnknownParameters = Self.monitoredPaths.contains(path)
+        self.kind = kind
         self.requirement = requirement
-        audience = requirement == .peer ? .peers : .clients
-        let isRoutine = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
-        isAudited = path == "/backup" || (requirement != .peer && !isRoutine)
-        isMetered = requirement != .nothing && (method != .post || !Routes.sendPaths.contains(path))
-        settlesLease = Self.settlingPaths.contains(path)
+        let isWrite = method != .get && method != .options
+        isAudited = kind == .auditedRead || (kind == .standard && isWrite && requirement != .peer)
+        isMetered = requirement != .nothing && kind != .send
         self.handler = handler
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }

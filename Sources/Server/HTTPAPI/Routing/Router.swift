@@ -107,7 +107,8 @@ package struct Router: Sendable {
         let method = request.routedMethod
         let caller = try caller(of: request, route, found, received: received)
         var exchange = exchange
-        if found?.routes.first?.audience != .peers {
+        // Peers are identified by the contents of their requests, and not by a host name.
+        if found?.routes.first?.requirement != .peer {
             try hosts.check(request)
             exchange = try clusters.check(exchange, isAnonymous: caller.isAnonymous)
         }
@@ -151,7 +152,7 @@ package struct Router: Sendable {
                     exchange.observe(with: RouteMetrics.Observer(route.metrics, isLongPoll: true))
                 }
             }
-            if route.audience == .clients, method != .get, method != .options {
+            if route.requirement != .peer, method != .get, method != .options {
                 try call.checkWritePreconditions()
             }
             guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else {
@@ -168,7 +169,7 @@ package struct Router: Sendable {
     }
 
     private func settlesLease(_ request: Request, _ route: Route?) -> Bool {
-        adapter(of: route)?.settlesLease(request) ?? route?.settlesLease ?? false
+        adapter(of: route)?.settlesLease(request) ?? (route?.kind == .settlement)
     }
 
     /// Charges and audits the response, whichever thread or node produces it.

@@ -42,7 +42,7 @@ package final class StatelessGateway: Sendable {
         let routes =
             Self.routes(of: messages, engine: engine)
             + engine.consumerRoutes(messages: messages, authorizer: authorizer) + [
-                Route(.get, "/status", needs: .scope(.status), query: ["pretty"], reports.status),
+                Route(.get, "/status", needs: .scope(.status), as: .monitor, query: ["pretty"], reports.status),
                 Route(.get, "/metrics", needs: .scope(.status), reports.metrics),
                 Route(.get, "/", needs: .nothing, reports.home),
             ] + Routes.common(health: health, version: configuration.version)

@@ -54,19 +54,16 @@ enum UnsupportedFeatures {
 
     static func check(_ query: Query) throws(Problem) {
         guard !query.isEmpty else { return }
-        for name in ["copies", "consumer", "via", "min_id", "recipientPrefix"] where !query.all(name).isEmpty {
-            throw .notOnThisEngine("The parameter \(name)", .init(parameter: name))
+        guard query.all("copies").isEmpty else {
+            throw .notOnThisEngine("The parameter copies", .init(parameter: "copies"))
         }
-        guard query.all("participant").isEmpty else {
-            let advice = "Use one recipient for each conversation."
-            throw .notOnThisEngine("The parameter participant", .init(parameter: "participant"), advice: advice)
-        }
-        guard query.all("contains").isEmpty else {
-            let advice = "Send the messages with an attribute, and filter by attribute=NAME=VALUE."
-            throw .notOnThisEngine("The parameter contains", .init(parameter: "contains"), advice: advice)
-        }
-        guard query.all("consistency") != ["linearizable"] else {
-            throw .notOnThisEngine("consistency=linearizable", .init(parameter: "consistency"))
+        for parameter in ListParameter.all {
+            let name = parameter.name
+            guard let value = query.all(name).first(where: parameter.gateway.refuses) else { continue }
+            guard case .refused(let advice) = parameter.gateway else {
+                throw .notOnThisEngine("\(name)=\(value)", .init(parameter: name))
+            }
+            throw .notOnThisEngine("The parameter \(name)", .init(parameter: name), advice: advice)
         }
     }
 

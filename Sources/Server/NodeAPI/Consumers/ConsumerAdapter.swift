@@ -13,7 +13,7 @@ package protocol ConsumerAdapter: ProtocolAdapter {
 
 extension ConsumerAdapter {
     func route(using node: NodeContext) -> Route {
-        Route(.post, "/", needs: .receive, query: ["wait"], mayLast: ["wait"]) { call throws(Problem) in
+        Route(.post, "/", needs: .receive, as: .routine, query: ["wait"], mayLast: ["wait"]) { call throws(Problem) in
             let request = call.exchange.request
             if let authorizer = node.authorizer, call.caller.isLimited {
                 let count = messageCount(of: request)

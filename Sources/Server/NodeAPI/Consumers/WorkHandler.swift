@@ -104,7 +104,7 @@ struct WorkHandler: RouteHandler {
     }
 
     /// Handles a nack, a release or an extension.
-    func changeLeases(_ change: LeaseChange) -> Route.Handler {
+    func change(_ change: LeaseChange) -> Route.Handler {
         { call throws(Problem) in
             let operation = try messages.operation(change, in: call)
             guard case .extend(let leases, let duration) = operation else {

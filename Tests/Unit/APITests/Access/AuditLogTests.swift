@@ -32,7 +32,7 @@ final class AuditLogTests: SecuredTestCase {
     }
 
     func testEveryWriteExceptEverydayWorkIsAudited() throws {
-        let routine = router.routes.filter { $0.audience == .clients && $0.method != .get && !$0.isAudited }
+        let routine = router.routes.filter { $0.requirement != .peer && $0.method != .get && !$0.isAudited }
         let work = ["lease", "ack", "nack", "release", "extend"].map { "POST /consumers/{name}/\($0)" }
         let sends = ["POST /messages", "POST /messages/batch"]
         XCTAssertEqual(
