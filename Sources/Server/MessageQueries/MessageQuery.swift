@@ -102,6 +102,8 @@ package struct QueryResult: Sendable {
         self.forgottenThrough = forgottenThrough
     }
 
+    package var count: Int { messages.count + encoded.count }
+
     /// The id of the page's first message; nil if it is empty.
     package var firstID: UInt64? { encoded.first?.id ?? messages.first?.id }
 

@@ -37,6 +37,16 @@ package final class MessageHandler: Sendable {
         exchange.park(until: configuration.requestTimeout + wait) { Problem.timedOut.response(to: request) }
     }
 
+    /// A completion for a read that passes its value to `proceed`, or responds to its failure.
+    func unlessFailed<Value>(
+        _ exchange: any Responder,
+        _ proceed: @escaping @Sendable (Value) -> Void
+    ) -> @Sendable (Result<Value, ReadFailure>) -> Void {
+        { [self] result in
+            do throws(ReadFailure) { proceed(try result.get()) } catch { refuse(exchange, error) }
+        }
+    }
+
     /// Responds to a failed read.
     package func refuse(_ exchange: any Responder, _ failure: ReadFailure, firstID: UInt64? = nil) {
         switch failure {

@@ -62,12 +62,8 @@ extension MessageHandler {
         let exchange = try authorizer?.guardRead(call, staysOpen: false) ?? call.exchange
         read.call.exchange = exchange
         park(exchange)
-        log.beginRead(LogRead(target: .list(read.selection), exchange: exchange, begun: .now)) { [self, read] in
-            switch $0 {
-            case .failure(let failure): refuse(exchange, failure)
-            case .success(let view): list(read, in: view, granted: nil)
-            }
-        }
+        let barrier = LogRead(target: .list(read.selection), exchange: exchange, begun: .now)
+        log.beginRead(barrier, completion: unlessFailed(exchange) { [self, read] in list(read, in: $0, granted: nil) })
     }
 
     private func list(_ read: ConversationRead, in view: LogView, granted: MemoryReservation?) {

@@ -78,16 +78,15 @@ struct MessageList: Sendable {
     var body: [UInt8] {
         var body: [UInt8] = []
         if previewBytes == nil { body.reserveCapacity(page.approximateBytes + 1024) }
-        let count = page.messages.count + page.encoded.count
         if comesAsLines {
-            for position in 0..<count {
+            for position in 0..<page.count {
                 appendMessage(at: position, to: &body)
                 body.append("\n")
             }
             return body
         }
         body.append("{\"messages\":[")
-        for position in 0..<count {
+        for position in 0..<page.count {
             if position > 0 { body.append(UInt8(ascii: ",")) }
             appendMessage(at: position, to: &body)
         }

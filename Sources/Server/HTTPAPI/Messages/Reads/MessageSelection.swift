@@ -121,43 +121,27 @@ package struct MessageSelection: Hashable, Sendable {
         if contains != nil, wait != nil { throw Self.searchConflict("wait") }
         switch start {
         case .latest where order == .descending:
-            throw Self.conflict(
-                "order",
-                "after=latest selects future messages, so it can't be combined with order=desc."
-            )
+            let detail = "after=latest selects future messages, so it can't be combined with order=desc."
+            throw Self.conflict("order", detail)
         case .latest where before != nil:
-            throw Self.conflict(
-                "before",
-                "after=latest selects future messages, so it can't be combined with before."
-            )
+            throw Self.conflict("before", "after=latest selects future messages, so it can't be combined with before.")
         case .after(let after):
-            if let before, before <= after {
-                throw Self.conflict(
-                    "before",
-                    "No id is greater than \(after) (after) and less than \(before) (before)."
-                )
-            }
+            guard let before, before <= after else { break }
+            throw Self.conflict("before", "No id is greater than \(after) (after) and less than \(before) (before).")
         case .latest, .since: break
         }
         if wait != nil, order == .descending || before != nil {
-            throw Self.conflict(
-                "wait",
-                "New messages have greater ids, so wait can't be combined with before or "
-                    + "order=desc."
-            )
+            let detail = "New messages have greater ids, so wait can't be combined with before or order=desc."
+            throw Self.conflict("wait", detail)
         }
     }
 
     /// - Throws: a problem if a parameter can't be used with a stream.
-    func requireEndless() throws(Problem) {
-        guard contains == nil else { throw Self.searchConflict("a stream") }
-        let others: [(String, Bool)] = [
-            ("before", before != nil), ("order", order == .descending), ("limit", limit != nil),
-            ("consistency", consistency != nil), ("min_id", minimumID != nil), ("wait", wait != nil),
-            ("preview", previewBytes != nil),
-        ]
-        guard let (name, _) = others.first(where: \.1) else { return }
-        throw Self.conflict(name, "\(name) can't be used with a stream. Remove the parameter.")
+    static func requireEndless(_ query: Query) throws(Problem) {
+        guard query.all("contains").isEmpty else { throw searchConflict("a stream") }
+        let refused = ListParameter.all.first { query.all($0.name).contains(where: $0.stream.refuses) }
+        guard let name = refused?.name else { return }
+        throw conflict(name, "\(name) can't be used with a stream. Remove the parameter.")
     }
 
     /// Whether this client misses deleted messages. False if it reads from the beginning or in descending order.
@@ -173,21 +157,31 @@ package struct MessageSelection: Hashable, Sendable {
         Problem(.conflictingParameters, detail, .init(parameter: parameter))
     }
 
-    /// The query for a reader, limited to entries up to `index`.
-    func query(through index: UInt64, listLimit: Int) -> MessageQuery {
+    /// Replaces `since` with the last ID before that time.
+    mutating func start(after place: UInt64) {
+        // Keep `after` below `before`, or the links to other pages would be invalid.
+        start = .after(min(place, lastID))
+        skipsGaps = true
+    }
+
+    private var lastID: UInt64 { before.map { $0 - 1 } ?? .max }
+
+    func query(in view: LogView, listLimit: Int) -> MessageQuery {
         let after =
             switch start {
             case .after(let id): id
-            case .latest: index
+            case .latest: view.through
             case .since: preconditionFailure("the id was not looked up")
             }
         var query = MessageQuery(
             filter,
             after: after,
-            through: min(index, before.map { $0 - 1 } ?? index),
+            through: min(view.through, lastID),
             order: order ?? .ascending,
             limit: limit ?? listLimit
         )
+        if view.consistency == .linearizable, start != .latest { query.latestThrough = lastID }
+        query.allowsEncoded = !embedsJSON && previewBytes == nil
         query.contains = contains
         query.isForFollower = contains != nil
         query.endsBeforeGap = missesMessages

@@ -1,0 +1,135 @@
+import TandemHTTPServer
+import TandemMessageQueries
+
+/// A `GET /messages` in progress whose response is one page: a plain list, a long poll or a search.
+struct Listing: Sendable {
+    let handler: MessageHandler
+    var read: MessageRead
+    let view: LogView
+    /// The memory for a page that is read a second time, because none was free at first.
+    var reservation: MemoryReservation?
+    /// The subject's turn to read the disk. `readPage` ends it.
+    var turn: ReadTurns?
+
+    /// Responds to an authorized read.
+    static func serve(_ read: MessageRead, with handler: MessageHandler) {
+        let barrier = LogRead(target: .list(read.selection), exchange: read.exchange, begun: read.begun)
+        let begin = handler.unlessFailed(read.exchange) { (view: LogView) in
+            Listing(handler: handler, read: read, view: view).findStart { listing in
+                let isSearch = listing.read.selection.contains != nil
+                if isSearch { Search(for: listing).begin(listing) } else { listing.list() }
+            }
+        }
+        handler.log.beginRead(barrier, completion: begin)
+    }
+
+    private func list() {
+        awaitTurn { listing in
+            listing.readPage(listing.query(for: listing.read.selection)) { page, action in
+                listing.perform(action, with: page, readAgain: { $0.list() })
+            }
+        }
+    }
+
+    /// - Parameter readAgain: repeats the read once memory is reserved for it.
+    func perform(_ action: PageAction, with page: QueryResult, readAgain: @escaping @Sendable (Listing) -> Void) {
+        let (exchange, caller) = (read.exchange, read.caller)
+        let retry: @Sendable (MemoryReservation) -> Void = {
+            readAgain(Listing(handler: handler, read: read, view: view, reservation: $0))
+        }
+        switch action {
+        // The client reads on by following `next`.
+        case .respond, .readOn:
+            let render = { MessageList(page, of: read.selection).response(to: exchange.request, view.consistency) }
+            let size = page.approximateBytes
+            handler.respond(
+                to: exchange,
+                of: caller,
+                size: size,
+                granted: reservation,
+                render: render,
+                readAgain: retry
+            )
+        case .reportGap(let last):
+            let detail = "Messages up to \(last) are no longer kept. Resume with after=\(last)."
+            exchange.refuse(.noLongerKept(detail, firstID: max(view.firstID ?? 0, last + 1)))
+        case .awaitMessages: handler.wait(read, after: page, view.consistency)
+        case .awaitMemory(let droppedBytes):
+            let size = MessageQuery.usualBytesMax
+            handler.awaitMemory(size, afterDropping: droppedBytes, for: exchange, of: caller, readAgain: retry)
+        }
+    }
+
+    /// Turns `since` into an ID, and refuses an ID beyond the end of the log.
+    private func findStart(_ proceed: @escaping @Sendable (Listing) -> Void) {
+        var listing = self
+        if let id = view.latestAtArrival { listing.read.selection.start = .after(id) }
+        switch listing.read.selection.start {
+        case .after(let id) where view.isUnassigned(id): read.exchange.refuse(.unassigned(id, in: view))
+        case .after, .latest: proceed(listing)
+        case .since(let moment):
+            let found = handler.unlessFailed(read.exchange) { (place: UInt64) in
+                var listing = self
+                listing.read.selection.start(after: place)
+                proceed(listing)
+            }
+            handler.source.place(before: moment, through: view.through, completion: found)
+        }
+    }
+
+    /// Limits the subject's concurrent reads.
+    func awaitTurn(_ proceed: @escaping @Sendable (Listing) -> Void) {
+        handler.inTurn(of: read.caller, for: read.exchange) {
+            proceed(Listing(handler: handler, read: read, view: view, reservation: reservation, turn: $0))
+        }
+    }
+
+    func query(for selection: MessageSelection) -> MessageQuery {
+        var query = selection.query(in: view, listLimit: handler.configuration.listLimit)
+        query.readerPrefix = read.caller.prefix
+        if reservation == nil, handler.isAwaitingMemory(read.caller) { query.bytesMax = PageAction.probeBytes }
+        return query
+    }
+
+    /// Reads from the disk. If a consumer's filter has changed meanwhile, the request starts again instead.
+    func readPage(_ query: MessageQuery, _ proceed: @escaping @Sendable (QueryResult, PageAction) -> Void) {
+        handler.source.page(query) { result in
+            defer { turn?.end() }
+            if let watch = read.filterWatch, watch.hasChanged() { return watch.restart(read) }
+            switch result.map({ read.caller.view(of: $0) }) {
+            case .success(let page): proceed(page, PageAction(for: page, of: query, waits: read.selection.wait != nil))
+            case .failure(let failure): handler.refuse(read.exchange, failure)
+            }
+        }
+    }
+}
+
+/// What a list does with a page that it has read.
+enum PageAction: Equatable {
+    case respond
+    /// The page has space for more messages, and its range has not been scanned to the end.
+    case readOn
+    /// Retention has removed messages after the client's position.
+    case reportGap(through: UInt64)
+    /// A long poll has found no message.
+    case awaitMessages
+    /// A probe has shown that the page is large.
+    case awaitMemory(droppedBytes: Int)
+
+    /// How much of a page is read for a subject whose earlier response still waits for memory. A larger page would be
+    /// dropped anyway, so a client that never reads its responses can't keep the disk threads busy.
+    static let probeBytes = 256 << 10
+
+    init(for page: QueryResult, of query: MessageQuery, waits: Bool) {
+        let isProbe = query.bytesMax == Self.probeBytes
+        if isProbe, page.more, page.approximateBytes >= Self.probeBytes {
+            self = .awaitMemory(droppedBytes: page.approximateBytes)
+        } else if let last = page.forgottenThrough, query.excess == .reportedAsGap {
+            self = .reportGap(through: last)
+        } else if page.more {
+            self = page.count < query.limit ? .readOn : .respond
+        } else {
+            self = waits && page.count == 0 ? .awaitMessages : .respond
+        }
+    }
+}
