@@ -241,6 +241,7 @@ paths:
         - $ref: '#/components/parameters/via'
         - $ref: '#/components/parameters/after'
         - $ref: '#/components/parameters/since'
+        - $ref: '#/components/parameters/until'
         - $ref: '#/components/parameters/before'
         - $ref: '#/components/parameters/order'
         - $ref: '#/components/parameters/limit'
@@ -3534,6 +3535,15 @@ components:
         stream. Cannot be combined with `after`.
       schema: { type: string }
       example: 10m
+    until:
+      name: until
+      in: query
+      description: |
+        Return only messages with a timestamp before this point, which has the same forms as `since`. Together with
+        `before`, the smaller bound applies. `next` has the corresponding `before` once the log has a later entry, and
+        otherwise keeps `until` as a fixed time. Cannot be combined with `wait`, `after=latest` or a stream.
+      schema: { type: string }
+      example: 5m
     wait:
       name: wait
       in: query

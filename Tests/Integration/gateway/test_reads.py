@@ -122,3 +122,15 @@ def test_an_old_server_and_deleted_messages_are_reported(servers, gateway):
     servers.request("$JS.API.STREAM.MSG.DELETE.TANDEM_0", {"seq": 2})
     assert gateway.contents("bob") == ["a", "c"]
     assert "deleted from the middle" in str(gateway.status()["warnings"])
+
+
+@pytest.mark.ci
+def test_until_ends_a_list_at_a_time(gateway):
+    sent = [post(gateway, f"m{number}").json() for number in range(20)]
+    until = sent[12]["timestamp"]
+    earlier = [message["id"] for message in sent if message["timestamp"] < until]
+    for order, expected in (("asc", earlier), ("desc", earlier[::-1])):
+        pages = gateway.pages(f"/messages?recipient=bob&limit=5&order={order}&until={until}", "messages")
+        assert [message["id"] for message in pages] == expected
+    assert list(gateway.pages(f"/messages?recipient=bob&after={sent[-1]['id']}&until={until}", "messages")) == []
+    assert "until=2099" in gateway.call("GET", "/messages?recipient=bob&until=2099-01-01")["next"]

@@ -14,7 +14,7 @@ final class ListParameterTests: APITestCase {
         "recipient": "bob", "recipientPrefix": "b", "attribute": "kind=paid", "sender": "alice", "participant": "bob",
         "consumer": "mail", "via": "mail", "after": "7", "since": "2099-01-01T00%3A00%3A00.000Z", "before": "9",
         "order": "desc", "limit": "5", "consistency": "linearizable", "min_id": "1", "skip_gaps": "true", "wait": "1s",
-        "content": "json", "preview": "10", "contains": "invoice",
+        "content": "json", "preview": "10", "contains": "invoice", "until": "2099-01-01T00%3A00%3A00.000Z",
     ]
 
     private func setting(_ parameter: ListParameter) throws -> String {

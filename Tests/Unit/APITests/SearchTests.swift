@@ -174,5 +174,9 @@ final class SearchTests: SecuredTestCase {
         let exchange = try search("after=0")
         XCTAssertEqual(exchange.outcome, "not-supported-yet")
         XCTAssertTrue(exchange.text.contains("contains requires a newer version"), exchange.text)
+
+        replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
+        sender.answer(.success(HTTPClientResponse(status: .badRequest, headers: headers, body: Array(problem.utf8))))
+        XCTAssertTrue(try search("until=1h").text.contains("until requires a newer version"))
     }
 }

@@ -122,8 +122,8 @@ struct Relay: Sendable {
                 recheck(pending, after: primary)
             case .success(let response) where response.saysRouteIsUnknown:
                 pending.refuse(Problem(requiringUpgrade: "This request"))
-            case .success(let response) where response.saysSearchIsUnknown(to: request):
-                pending.refuse(Problem(requiringUpgrade: "The parameter contains"))
+            case .success(let response) where response.saysParameterIsUnknown(to: request):
+                pending.refuse(Problem(requiringUpgrade: "The parameter \(request.newestParameter ?? "")"))
             // Report an unknown outcome: this attempt was rejected, but an earlier one may have taken effect.
             case .success(let response) where pending.isInDoubt && response.status.leavesOutcomeUnknown:
                 pending.refuse(.timedOut)
@@ -187,16 +187,22 @@ extension HTTPResponse.Status {
     fileprivate var leavesOutcomeUnknown: Bool { kind != .successful && self != .unprocessableContent }
 }
 
+extension Request {
+    /// Among the parameters that some released versions lack, the one that requires the newest version.
+    fileprivate var newestParameter: String? {
+        ["until", "contains"].first { name in query.contains { $0.name == name } }
+    }
+}
+
 extension Response {
     /// Whether the primary does not know the route. This node does, so the primary must run an older version.
     fileprivate var saysRouteIsUnknown: Bool {
         status == .methodNotAllowed || status == .notFound && Problem(self)?.type == .noSuchPath
     }
 
-    /// The same for the parameter `contains`.
-    fileprivate func saysSearchIsUnknown(to request: Request) -> Bool {
-        guard status == .badRequest, request.query.contains(where: { $0.name == "contains" }) else { return false }
-        return Problem(self)?.type == .unknownParameter
+    /// The same for a recent parameter of `GET /messages`.
+    fileprivate func saysParameterIsUnknown(to request: Request) -> Bool {
+        status == .badRequest && request.newestParameter != nil && Problem(self)?.type == .unknownParameter
     }
 
     /// Whether the responding node is not this cluster's primary. A 421 can also have other causes.

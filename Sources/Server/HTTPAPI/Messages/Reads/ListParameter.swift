@@ -32,6 +32,7 @@ struct ListParameter: Sendable {
         Self(name: "via", stream: .accepted, gateway: .refused()),
         Self(name: "after", stream: .accepted, gateway: .accepted),
         Self(name: "since", stream: .accepted, gateway: .accepted),
+        Self(name: "until", stream: .refused(), gateway: .accepted),
         Self(name: "before", stream: .refused(), gateway: .accepted),
         Self(name: "order", stream: .refusedIf { $0 == "desc" }, gateway: .accepted),
         Self(name: "limit", stream: .refused(), gateway: .accepted),

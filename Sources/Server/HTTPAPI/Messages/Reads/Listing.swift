@@ -1,3 +1,4 @@
+import TandemBroker
 import TandemHTTPServer
 import TandemMessageQueries
 
@@ -15,7 +16,7 @@ struct Listing: Sendable {
     static func serve(_ read: MessageRead, with handler: MessageHandler) {
         let barrier = LogRead(target: .list(read.selection), exchange: read.exchange, begun: read.begun)
         let begin = handler.unlessFailed(read.exchange) { (view: LogView) in
-            Listing(handler: handler, read: read, view: view).findStart { listing in
+            Listing(handler: handler, read: read, view: view).findRange { listing in
                 let isSearch = listing.read.selection.contains != nil
                 if isSearch { Search(for: listing).begin(listing) } else { listing.list() }
             }
@@ -60,21 +61,37 @@ struct Listing: Sendable {
         }
     }
 
-    /// Turns `since` into an ID, and refuses an ID beyond the end of the log.
+    /// Turns the times of the selection into IDs.
+    private func findRange(_ proceed: @escaping @Sendable (Listing) -> Void) {
+        findStart { listing in
+            guard let until = listing.read.selection.until else { return proceed(listing) }
+            listing.find(until, proceed) { [view = listing.view] in $0.end(at: $1, in: view) }
+        }
+    }
+
+    /// Refuses an ID beyond the end of the log.
     private func findStart(_ proceed: @escaping @Sendable (Listing) -> Void) {
         var listing = self
         if let id = view.latestAtArrival { listing.read.selection.start = .after(id) }
         switch listing.read.selection.start {
         case .after(let id) where view.isUnassigned(id): read.exchange.refuse(.unassigned(id, in: view))
         case .after, .latest: proceed(listing)
-        case .since(let moment):
-            let found = handler.unlessFailed(read.exchange) { (place: UInt64) in
-                var listing = self
-                listing.read.selection.start(after: place)
-                proceed(listing)
-            }
-            handler.source.place(before: moment, through: view.through, completion: found)
+        case .since(let moment): find(moment, proceed) { $0.start(after: $1) }
         }
+    }
+
+    /// Looks up the last ID before a time, and lets `apply` put it into the selection.
+    private func find(
+        _ moment: Timestamp,
+        _ proceed: @escaping @Sendable (Listing) -> Void,
+        apply: @escaping @Sendable (inout MessageSelection, UInt64) -> Void
+    ) {
+        let found = handler.unlessFailed(read.exchange) { (place: UInt64) in
+            var listing = self
+            apply(&listing.read.selection, place)
+            proceed(listing)
+        }
+        handler.source.place(before: moment, through: view.through, completion: found)
     }
 
     /// Limits the subject's concurrent reads.

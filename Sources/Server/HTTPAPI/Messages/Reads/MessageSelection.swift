@@ -21,6 +21,8 @@ package struct MessageSelection: Hashable, Sendable {
     package var start: Start
     /// Only messages with smaller ids.
     package var before: UInt64?
+    /// Only messages with an earlier timestamp.
+    private(set) var until: Timestamp?
     /// Nil selects the server's default.
     var order: MessageQuery.Order?
     /// Nil selects the server's default.
@@ -48,6 +50,8 @@ package struct MessageSelection: Hashable, Sendable {
     var previewBytes: Int?
     /// `since`, if it is in the future: no id corresponds to it yet.
     private var futureStart: Timestamp?
+    /// The last ID before `until` that the log had when this read began.
+    private var lastBeforeUntil: UInt64?
 
     /// The greatest `wait` that is accepted.
     package static let waitMax = Duration.seconds(60)
@@ -69,6 +73,7 @@ package struct MessageSelection: Hashable, Sendable {
         filter.since = since?.fixed
         if let time = since?.fixed, time > now { futureStart = time }
         before = try query.number("before", in: 1...UInt64(Int64.max))
+        until = try query.startTime("until")?.resolved(at: now)
         order = try query.word("order")
         limit = try query.number("limit", in: 1...UInt64(limitMax)).map { Int($0) }
         consistency = try query.word("consistency")
@@ -123,8 +128,9 @@ package struct MessageSelection: Hashable, Sendable {
         case .latest where order == .descending:
             let detail = "after=latest selects future messages, so it can't be combined with order=desc."
             throw Self.conflict("order", detail)
-        case .latest where before != nil:
-            throw Self.conflict("before", "after=latest selects future messages, so it can't be combined with before.")
+        case .latest where before != nil || until != nil:
+            let end = before != nil ? "before" : "until"
+            throw Self.conflict(end, "after=latest selects future messages, so it can't be combined with \(end).")
         case .after(let after):
             guard let before, before <= after else { break }
             throw Self.conflict("before", "No id is greater than \(after) (after) and less than \(before) (before).")
@@ -133,6 +139,9 @@ package struct MessageSelection: Hashable, Sendable {
         if wait != nil, order == .descending || before != nil {
             let detail = "New messages have greater ids, so wait can't be combined with before or order=desc."
             throw Self.conflict("wait", detail)
+        }
+        if wait != nil, until != nil {
+            throw Self.conflict("wait", "wait is for new messages, so it can't be combined with until.")
         }
     }
 
@@ -164,7 +173,21 @@ package struct MessageSelection: Hashable, Sendable {
         skipsGaps = true
     }
 
-    private var lastID: UInt64 { before.map { $0 - 1 } ?? .max }
+    /// Ends the read at the last ID before `until`.
+    ///
+    /// Links use `before` instead once the log has a later entry. Until then, an earlier message can still arrive: the
+    /// time may be in the future, or this node may lag.
+    mutating func end(at place: UInt64, in view: LogView) {
+        lastBeforeUntil = place
+        // A link is invalid unless `after` is below `before`.
+        guard place < view.through, place >= startID else { return }
+        before = lastID + 1
+        until = nil
+    }
+
+    private var startID: UInt64 { if case .after(let id) = start { id } else { 0 } }
+
+    private var lastID: UInt64 { min(before.map { $0 - 1 } ?? .max, lastBeforeUntil ?? .max) }
 
     func query(in view: LogView, listLimit: Int) -> MessageQuery {
         let after =
@@ -200,21 +223,21 @@ package struct MessageSelection: Hashable, Sendable {
         } else if let futureStart, page.firstID == nil, !page.more {
             next.start = .since(futureStart)
         } else {
-            let after = if case .after(let id) = start { id } else { UInt64(0) }
-            next.start = .after(max(after, page.scannedThrough))
+            next.start = .after(max(startID, page.scannedThrough))
         }
         return next
     }
 
     /// The request target for the page before `page`, in the opposite order; nil if there can't be one.
     func previous(before page: QueryResult) -> String? {
+        if let lastBeforeUntil, lastBeforeUntil <= startID { return nil }
         var previous = self
         previous.skipsGaps = false
         (previous.linkedWait, previous.start) = (nil, .after(0))
         if order == .descending {
             guard let first = page.firstID else { return nil }
             previous.order = .ascending
-            previous.before = nil
+            (previous.before, previous.until) = (nil, nil)
             previous.start = .after(first)
         } else {
             guard case .after(let id) = start, id > 0, id < Int64.max else { return nil }
@@ -250,6 +273,7 @@ package struct MessageSelection: Hashable, Sendable {
         case .latest: target.appendParameter("after=", "latest")
         case .since(let time): target.appendParameter("since=", time.description)
         }
+        if let until { target.appendParameter("until=", until.description) }
         if let before { target.appendParameter("before=", before) }
         if let order { target.appendParameter("order=", order.rawValue) }
         if let limit { target.appendParameter("limit=", UInt64(limit)) }
