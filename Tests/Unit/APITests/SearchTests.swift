@@ -134,6 +134,15 @@ final class SearchTests: SecuredTestCase {
         XCTAssertEqual(try get("/messages?recipient=bob", user("bob") { $0.rate = 10 }).outcome, "200")
     }
 
+    func testStepReadsAtMostTwoSecondsOfTheRate() throws {
+        _ = try search("after=0", rate: 5)
+        completeStep(through: 100, scanning: 10 << 16)
+        eventually { queries.count == 2 }
+        XCTAssertEqual(queries.map(\.scanBytesMax), [10 << 16, 10 << 16])
+        _ = try search("after=0")
+        XCTAssertEqual(queries.map(\.scanBytesMax), [nil])
+    }
+
     func testOnlySearchesUseTheFollowersLane() throws {
         let lanes: [String: Bool] = [
             "contains=a": true, "contains=a&recipient=bob": true, "attribute=a=b": false, "limit=1": false,

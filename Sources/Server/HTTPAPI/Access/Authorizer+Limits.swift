@@ -171,7 +171,6 @@ extension Authorizer {
     /// Charges the bytes that a search has read, even if it was forwarded: only this node knows them.
     ///
     /// - Returns: how long the subject's searches must pause. They leave half of the burst to its other requests.
-    @discardableResult
     func charge(scannedBytes: Int, to caller: Caller) -> Duration {
         guard let token = caller.token, case let rate = rate(of: token), rate > 0 else { return .zero }
         let now = uptime
@@ -179,16 +178,20 @@ extension Authorizer {
         return limiter.withLock { $0.addDebt(cost, to: token.owner, rate: rate, now: now) }
     }
 
-    func mayScan(_ caller: Caller) -> Bool { charge(scannedBytes: 0, to: caller) == .zero }
+    /// The most that a step of a search may read: two seconds of the rate, so that one step can't overdraw the burst.
+    func scanStepBytes(of caller: Caller) -> Int? {
+        guard let token = caller.token, case let rate = rate(of: token), rate > 0 else { return nil }
+        return 2 * Int(rate) * RateLimiter.readBytesPerUnit
+    }
 
     func refusalOfScan(by caller: Caller) -> Problem? {
         let pause = charge(scannedBytes: 0, to: caller)
         guard pause > .zero, let token = caller.token else { return nil }
         let rate = Int(rate(of: token))
+        let seconds = Int((pause / .seconds(1)).rounded(.up))
         let detail =
             "The token's subject has used the part of its rate limit of \(rate) per second that searches may use on "
-            + "this node. Retry after Retry-After, or search fewer messages with recipient or since."
-        let seconds = Int((pause / .seconds(1)).rounded(.up))
+            + "this node. Continue the search in \(seconds) s, or narrow it with recipient, since or until."
         rateRejections.add(1, ordering: .relaxed)
         return counting(.rateLimited(detail, policy: "rate", limit: rate, retryAfter: seconds), against: token)
     }

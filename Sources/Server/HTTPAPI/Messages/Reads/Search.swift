@@ -45,7 +45,9 @@ final class Search: Sendable {
                 listing.turn?.end()
                 return listing.read.exchange.refuse(refusal)
             }
-            let query = listing.query(for: rest)
+            var query = listing.query(for: rest)
+            query.scanBytesMax = authorizer?.scanStepBytes(of: caller)
+            let limit = query.limit
             listing.readPage(query) { [self] matches, action in
                 let pause = authorizer?.charge(scannedBytes: matches.scannedBytes, to: caller) ?? .zero
                 let page = adding(matches)
@@ -54,7 +56,7 @@ final class Search: Sendable {
                 }
                 found.withLock { $0 = page }
                 var next = rest.continuing(after: matches)
-                next.limit = query.limit - matches.count
+                next.limit = limit - matches.count
                 step(Listing(handler: listing.handler, read: listing.read, view: listing.view), over: next)
             }
         }
