@@ -2,7 +2,6 @@ import APITestSupport
 import HTTPTypes
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
 import XCTest
 
 @testable import TandemHTTPAPI
@@ -25,7 +24,8 @@ final class ListParameterTests: APITestCase {
         // An empty page that precedes a gap changes neither the position nor `skip_gaps`.
         var page = QueryResult(messages: [], more: false, scannedThrough: 7)
         page.precedesGap = true
-        replica.update { ($0.status.appliedIndex, $0.page) = (7, page) }
+        for _ in 1...7 { replica.store("invoice") }
+        replica.update { $0.page = page }
         for parameter in ListParameter.all where parameter.isLinked {
             let setting = try setting(parameter)
             let exchange = try exchange(.get, "/messages?\(setting)")

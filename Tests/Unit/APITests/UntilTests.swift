@@ -1,5 +1,6 @@
 import APITestSupport
 import HTTPTypes
+import TandemHTTPAPI
 import TandemHTTPServer
 import XCTest
 
