@@ -1765,7 +1765,7 @@ paths:
       summary: List leased, waiting and dead messages.
       description: |
         A page can be short or empty although `more` is true. `reason` finds only messages that still have their reason,
-        which includes the latest 1,000 dead letters.
+        which includes the latest 1,000 dead letters. Jobs that a retention rule hides are omitted.
 
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/open?state=dead'
@@ -1815,7 +1815,8 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Get the state of one message in a consumer, or wait until it is finished.
       description: |
-        The result is linearizable. A wait needs no primary, so it continues through a failover.
+        The result is linearizable. A wait needs no primary, so it continues through a failover. A job that a
+        retention rule hides has no `message`, `reason` or `detail`.
 
         The ID that the sender got also finds a scheduled job, and one that has returned from `deadTo`. The response has
         the ID of the job's current message. The cluster remembers the latest 100,000 such IDs. For an older one, it
