@@ -116,7 +116,7 @@ let package = Package(
         library(
             "Sources/Server/Push",
             [
-                "TandemBroker", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer",
+                "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer",
                 "TandemHTTPTransport", "TandemNode", "TandemNodeAPI", "TandemReplica", "TandemSecurity", httpTypes,
                 logging,
             ]

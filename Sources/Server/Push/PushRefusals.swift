@@ -1,4 +1,4 @@
-/// The messages that a receiver has refused with 429, 502 or 503, and the evidence of whose fault that is.
+/// The messages that a receiver has refused with a status such as 429 or 502, and the evidence of whose fault that is.
 ///
 /// Such a status usually concerns the whole receiver. A refused message becomes a *suspect* once another message
 /// succeeds, and stays one until something else shows that the receiver is in trouble.

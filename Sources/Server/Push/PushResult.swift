@@ -11,7 +11,7 @@ struct PushResult: Hashable, Sendable {
         case rejected
         /// Any other 5xx, or no response to a request that was sent.
         case failed
-        /// 502, or 503 without `Retry-After`: usually a proxy whose backend is down.
+        /// 502, 503 without `Retry-After`, or Cloudflare's 521 to 523: usually a proxy whose backend is down.
         case unavailable
         /// 429, or 503 with `Retry-After`.
         case throttled
@@ -52,7 +52,7 @@ extension PushResult {
         case 410: .gone
         case 429: .throttled
         case 503 where hasRetryAfter: .throttled
-        case 502, 503: .unavailable
+        case 502, 503, 521...523: .unavailable
         case 300...500: .rejected
         default: .failed
         }

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import HTTPTypes
+import TandemAPI
 import TandemBroker
 import TandemHTTPAPI
 import TandemSecurity
@@ -22,14 +23,6 @@ enum Webhook {
 
     /// Parses `Retry-After`, as seconds or as an HTTP date, and limits it to between a second and a day.
     static func delay(retryAfter text: String, now: Timestamp) -> Duration? {
-        let seconds = UInt64(decimalDigits: text) ?? time(httpDate: text).map { max($0, now).seconds - now.seconds }
-        return seconds.map { .seconds(min(max($0, 1), 86_400)) }
-    }
-
-    private static func time(httpDate: String) -> Timestamp? {
-        let words = httpDate.split(separator: " ")
-        let months = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(separator: " ")
-        guard words.count == 6, let month = months.firstIndex(of: words[2]) else { return nil }
-        return Timestamp(lenient: "\(words[3])-\("0\(month + 1)".suffix(2))-\(words[1])T\(words[4])")
+        RetryAfter.seconds(in: text, now: now).map { .seconds(min(max($0, 1), 86_400)) }
     }
 }

@@ -157,3 +157,13 @@ def test_command_sets_basic_authentication_and_a_rate(sandbox: Sandbox, receiver
     assert "last-success" in shown and "s3cr" not in shown
     missing = sandbox.start(TANDEM, "consumer", "set", "new", "--push-rate=5", "--url", node.url)
     assert missing.wait(TIMEOUT) == 2 and node.request("GET", "/consumers/new").status_code == 404
+
+
+def test_receiver_that_is_down_behind_cloudflare_costs_no_attempt(sandbox: Sandbox, receiver: Receiver) -> None:
+    node = sandbox.cluster(1, "--push-to", receiver.origin, "--push-ca", "ca.pem")[0]
+    receiver.script = [521, 522]
+    push = {"url": receiver.origin, "headers": {"Authorization": TOKEN}}
+    node.call("PUT", "/consumers/out", {"attempts": 1, "push": push})
+    node.send("hello")
+    assert last("lastSuccess", node)["status"] == 200
+    assert node.get("/consumers/out").json()["dead"] == 0

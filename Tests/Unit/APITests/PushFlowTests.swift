@@ -77,6 +77,15 @@ final class PushFlowTests: XCTestCase {
         XCTAssertNil(flow.hold)
     }
 
+    func testReceiverThatIsDownBehindCloudflareSuspendsTheConsumer() {
+        for code in 521...523 {
+            let result = PushResult(.success(HTTPClientResponse(status: .init(code: code))), now: .latest)
+            XCTAssertEqual(finish(start(UInt64(code)), result.kind), .release(delay: .seconds(1)))
+            XCTAssertNotNil(flow.hold)
+            waitForEndOfHold()
+        }
+    }
+
     func testStatus502CountsAsAnAttemptOnlyIfOtherMessagesSucceed() {
         XCTAssertEqual(finish(start(1), .unavailable), .release(delay: .seconds(1)))
         waitForEndOfHold()

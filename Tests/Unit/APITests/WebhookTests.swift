@@ -25,7 +25,9 @@ final class WebhookTests: APITestCase {
     func testRetryAfterIsClampedBetweenOneSecondAndOneDay() {
         let cases: [String: Int?] = [
             "120": 120, "0": 1, "99999999": 86_400, "-1": nil, "soon": nil, "Thu, 25 Feb 2021 15:03:10 GMT": 60,
-            "Fri, 25 Dec 2020 00:00:00 GMT": 1,
+            "Fri, 25 Dec 2020 00:00:00 GMT": 1, "Thursday, 25-Feb-21 15:03:10 GMT": 60,
+            "Sunday, 06-Nov-94 08:49:37 GMT": 1, "Thu Feb 25 15:03:10 2021": 60, "Mon Mar  1 00:00:00 2021": 86_400,
+            "Tue, 30 Feb 2021 15:03:10 GMT": nil,
         ]
         for (text, seconds) in cases {
             XCTAssertEqual(Webhook.delay(retryAfter: text, now: now), seconds.map { .seconds($0) }, text)
