@@ -19,7 +19,9 @@ package struct BaseURL: Hashable, Sendable {
 
     /// Parses `http[s]://HOST[:PORT]` or `HOST:PORT`.
     package init(parsing argument: String) throws {
-        guard !argument.contains(",") else { throw AddressError("Expected one URL, not a list.") }
+        // A password may contain a comma. `split` refuses it with the right cause.
+        let isList = argument.contains(",") && !argument.contains("@")
+        guard !isList else { throw AddressError("Expected one URL, not a list.") }
         let (scheme, address) = try Self.split(argument)
         (isHTTPS, hasScheme) = (scheme == "https", scheme != nil)
         authority = try Authority(parsing: address)
@@ -65,10 +67,11 @@ package struct BaseURL: Hashable, Sendable {
         guard [nil, "http", "https"].contains(scheme) else {
             throw AddressError("The URL must start with http:// or https://.")
         }
+        // Check this first, because later errors quote the address. A password may contain a slash.
+        guard !rest.contains("@") else { throw AddressError("URLs can't contain user names: use http://HOST:PORT.") }
         guard ["", "/"].contains(rest.dropFirst(address.count)) else {
             throw AddressError("The URL must not have a path or query: use \(scheme ?? "http")://\(address).")
         }
-        guard !address.contains("@") else { throw AddressError("URLs can't contain user names: use http://HOST:PORT.") }
         return (scheme, address)
     }
 }

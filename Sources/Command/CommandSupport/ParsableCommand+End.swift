@@ -37,5 +37,8 @@ extension String {
     package var withoutCredentials: String {
         JWT.redacting(self).replacing(/-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
             .replacing(/(nats|tls):\/\/\S*@/) { "\($0.1)://[redacted]@" }
+            .replacing(/(https?):\/\/[^\s\/]*@/) { "\($0.1)://[redacted]@" }
+            // An invalid URL may lack its scheme, and its password may have any character.
+            .replacing(/The value '.*@(?=.*' is invalid for '[^']*<url>)/, with: "The value '[redacted]@")
     }
 }

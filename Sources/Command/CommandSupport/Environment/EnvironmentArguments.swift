@@ -37,6 +37,8 @@ package struct EnvironmentArguments {
             guard let value = try environment(variable), !value.isEmpty,
                 !given.contains(where: { word in flags.contains { word == $0 || word.hasPrefix($0 + "=") } })
             else { continue }
+            // A password may contain a comma. An error can hide it only if it stays in one piece.
+            let hasPassword = option.name == "url" && value.contains("@")
             switch option.kind {
             case .flag:
                 switch value.lowercased() {
@@ -44,7 +46,7 @@ package struct EnvironmentArguments {
                 case "0", "false", "no": continue
                 default: throw EnvironmentError(variable: variable, value: value)
                 }
-            case .option where option.isRepeating && !unsplit.contains(option.name):
+            case .option where option.isRepeating && !unsplit.contains(option.name) && !hasPassword:
                 for part in Self.values(in: value) { added.append("\(option.flag)=\(part)") }
             case .option:
                 added.append("\(option.flag)=\(value)")
