@@ -20,7 +20,7 @@ declare -A suites=(
     [hummingbird]='  -        none'
     [integrations]=' mixed    all   chromium default-jdk-headless esbuild libnss3-tools node-react node-react-dom
                                     node-typescript php-cli php-curl php-guzzlehttp-guzzle php-mbstring ruby-typhoeus
-                                    node-compression node-express wget'
+                                    node-compression node-express jq wget'
     [kubernetes]='   mixed    all   bubblewrap'
     [languages]='    mixed    openapi-generator-cli,pyjwt,pyyaml  go=golang-go javac=default-jdk-headless
                               /usr/share/java/geronimo-annotation-1.3-spec.jar=libgeronimo-annotation-1.3-spec-java'
@@ -86,6 +86,7 @@ prepare_integrations() {
     need_daemons debian cron haproxy nginx prometheus-alertmanager syslog-ng-core syslog-ng-mod-http tinyproxy-bin
     # Caddy retries after a 503 since 2.11.3.
     need_debian_program forky caddy
+    need_conda_tools traefik traefik=3
     options=("$root/Tests/Integration/languages/test_interpreted.py")
 }
 

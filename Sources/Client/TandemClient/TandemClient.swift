@@ -43,6 +43,9 @@ public final class TandemClient: Sendable {
     /// Gets the cause of each failed attempt of the current task's calls, long before they time out.
     @TaskLocal static var onRetry: (@Sendable (TandemError) -> Void)?
 
+    /// Some firewalls refuse a request without a `User-Agent`.
+    package static let userAgent = "tandem-client-swift"
+
     /// A revocation covers all tokens of its second, so it can cover a renewed token too. A few more renewals also
     /// allow for a signer whose clock is behind.
     private static let revokedRenewalsMax = 3
@@ -142,11 +145,17 @@ public final class TandemClient: Sendable {
         }
     }
 
-    /// Makes one attempt at one node.
+    /// Makes one attempt at one node, and follows one redirect.
     func performOnce(_ call: Call, at node: String) async throws(TandemError) -> HTTPClientResponse {
-        let url = Nodes.withoutTrailingSlash(node) + call.target
+        var url = Nodes.tidied(node) + call.target
+        let deadline = ContinuousClock.now + configuration.timeout
         // Skip the cluster id check, because the node may belong to a different cluster.
-        switch try await attempt(call, at: url, before: .now + configuration.timeout, isOfCluster: false) {
+        var result = try await attempt(call, at: url, before: deadline, isOfCluster: false)
+        if case .success(let response) = result, let target = Redirect(response, to: call, from: url)?.url {
+            url = target
+            result = try await attempt(call, at: url, before: deadline, isOfCluster: false)
+        }
+        switch result {
         case .success(let response) where response.status.kind == .successful: return response
         case .success(let response): throw TandemError(response, to: call, from: url)
         case .failure(let error): throw TandemError(error, of: call)
@@ -168,6 +177,9 @@ public final class TandemClient: Sendable {
         isOfCluster: Bool = true,
         onUnauthorized: (HTTPClientResponse) -> Void = { _ in }
     ) async throws(TandemError) -> Result<HTTPClientResponse, HTTPClientError> {
+        guard !Nodes.base(of: url).utf8.contains(UInt8(ascii: "@")) else {
+            throw TandemError(.rejected, "a node's URL must not contain a user or password; configure a token instead")
+        }
         let first = try await token(for: url, before: deadline)
         var result = await exchange(call, at: url, token: first, before: deadline, isOfCluster: isOfCluster)
         guard var used = first, let provider = configuration.tokenProvider else { return result }

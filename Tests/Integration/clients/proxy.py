@@ -24,7 +24,10 @@ class Proxy(http.server.ThreadingHTTPServer):
         # If set, it passes only /messages, and responds to all other paths with this status.
         self.status_elsewhere: int | None = None
         self.drops_bodies = False
+        # Gets each request. If it returns a status, headers and a body, the proxy responds with them.
+        self.intercept = lambda _: None
         self.requests = []
+        self.headers = []
         self.last_response = b""
         self.connections = set()
         self.lock = threading.Lock()
@@ -56,11 +59,14 @@ class Connection(http.server.BaseHTTPRequestHandler):
             return
         with proxy.lock:
             proxy.requests.append((self.path, body))
+            proxy.headers.append(self.headers)
             page = proxy.pages.pop(0) if proxy.pages else None
         if not self.path.startswith("/messages"):
             page = page or proxy.status_elsewhere
         if page or (proxy.forbidden and proxy.forbidden in body):
             return self.respond(page or 403, {"Content-Type": "text/html"}, b"<h1>A page of the proxy</h1>")
+        if own_response := proxy.intercept(self):
+            return self.respond(*own_response)
         headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
         url = proxy.upstream + self.path
         response = requests.request(self.command, url, data=body, headers=headers, timeout=TIMEOUT)

@@ -5,7 +5,8 @@ import TandemClient
 /// the stamp of its lease, and acknowledges with a result that has the same text.
 ///
 /// `queue-worker scenario QUEUE CONCURRENCY GRACE` runs ``ScenarioWorker`` instead,
-/// `queue-worker subscribe RECIPIENT AFTER TIMEOUT [KEEP_ALIVE]` runs ``ScenarioSubscriber``, and
+/// `queue-worker subscribe RECIPIENT AFTER TIMEOUT [KEEP_ALIVE]` runs ``ScenarioSubscriber``,
+/// `queue-worker call OPERATION NAME TIMEOUT` runs ``SingleCall``, and
 /// `queue-worker typed|enqueue QUEUE URL` runs ``TypedWorker``.
 @main
 enum QueueWorker {
@@ -15,6 +16,9 @@ enum QueueWorker {
             return await ScenarioWorker.run(queue: words[2], concurrency: concurrency, grace: grace)
         }
         if words.count >= 5, words[1] == "subscribe" { return try await ScenarioSubscriber.run(Array(words[2...])) }
+        if words.count == 5, words[1] == "call", let timeout = Double(words[4]) {
+            return await SingleCall.run(words[2], name: words[3], timeout: timeout)
+        }
         if words.count == 4, ["typed", "enqueue"].contains(words[1]) {
             let queue = TandemClient(urls: [words[3]]).consumer(words[2])
             return try await words[1] == "typed" ? TypedWorker.work(queue) : TypedWorker.enqueue(on: queue)

@@ -93,7 +93,7 @@ class RedirectionTests: TandemClientTestCase {
         XCTAssertEqual(message.id, 2)
     }
 
-    func testRedirectOtherThan307Or308IsNotFollowed() async throws {
+    func testRedirectToALoginPageIsNotFollowed() async throws {
         let node = try node { _, _ in .respond("302 Found", headers: ["Location: http://example.invalid/"]) }
         let client = client(node.url)
         let error = try await failure { () throws(TandemError) in try await client.status() }

@@ -4,6 +4,8 @@ import { isOutage, tokenRefusals } from "./failures.js";
 import { decode, encode } from "./json.js";
 import { whileOnPage } from "./page.js";
 import { pollSparingly } from "./polling.js";
+import { nextOrigin, readRedirect } from "./redirects.js";
+import { retryAfter } from "./retry-after.js";
 import { abortable, after, now, onAbort, sleep } from "./timers.js";
 import { check, duration, seconds } from "./values.js";
 import { Watchdog } from "./watchdog.js";
@@ -258,10 +260,9 @@ export class Cluster {
       const response = await abortable(sending, cutoff);
       this.watchdog.recordResponse(node);
       if (this.id === "?") this.id = response.headers.get("Tandem-Cluster") ?? "?";
-      const result = await abortable(read(response, call, label, isWrite), cutoff);
+      const result = await abortable(read(response, call, node, label, isWrite), cutoff);
       if (!("error" in result)) this.preferred = node;
       else if (isAboutToken(response, result.error) && this.token.discard(token)) result.kind = "token";
-      else result.primary = redirection(response, result.error, node);
       return result;
     } catch (error) {
       if (call.signal?.aborted) throw call.signal.reason;
@@ -297,11 +298,12 @@ async function cancelBody(sending) {
 /**
  * @param {Response} response
  * @param {Call} call
+ * @param {string} node
  * @param {string} label
  * @param {boolean} isWrite
  * @returns {Promise<{value: unknown} | Failure>}
  */
-async function read(response, call, label, isWrite) {
+async function read(response, call, node, label, isWrite) {
   const { ok, status } = response;
   const type = response.headers.get("Content-Type") ?? "";
   const isStreamed = ok && call.isStream && type.startsWith("text/event-stream");
@@ -312,13 +314,18 @@ async function read(response, call, label, isWrite) {
 
   const document = type.startsWith("application/problem+json") ? JSON.parse(text) : undefined;
   const problem = /^\/problems\//.test(document?.type) ? document : undefined;
-  const isRedirect = [307, 308].includes(status) || response.type === "opaqueredirect";
+  const redirect = readRedirect(response, call.path);
+  const isRedirect = (redirect?.isMove && [307, 308].includes(status)) || response.type === "opaqueredirect";
   const isTemporary = isRedirect || [408, 429].includes(status) || problem?.type.endsWith("/not-primary");
   // A wrong URL often returns a page with 200. These statuses more likely come from a node, through a proxy.
   const isAccepted = [201, 202].includes(status);
   const isRejected = status < 500 && !isTemporary && !isAccepted;
   let cause = `status ${status} without Tandem's JSON; check that the URL points to Tandem`;
   if (isRedirect) cause = "the node redirects to the primary; list all nodes in url";
+  if (redirect && !redirect.isMove) {
+    const remedy = "let the API's requests pass, or correct the URL";
+    cause = `status ${status} redirects to ${redirect.target}; a proxy probably wants a login: ${remedy}`;
+  }
   if (problem) cause = `${problem.title}: ${problem.detail}`;
   // Trust only the cluster's own outcome: a proxy's 503 says nothing about what was stored.
   const isUnknown = isWrite && (isAccepted || status >= 500) && problem?.outcome !== "not-accepted";
@@ -327,8 +334,9 @@ async function read(response, call, label, isWrite) {
   const error = new Type(`${label}: ${cause}`, details);
   // Every node would report the same full disk or recipient.
   if (status === 507 || (isRejected && !isOutage(error))) return { error, kind: "final" };
-  const retryAfter = Number(response.headers.get("Retry-After")) || 0;
-  return { error, kind: isRejected ? "foreign" : "response", retryAfter };
+  const movedTo = redirect?.isMove ? redirect.target : undefined;
+  const primary = nextOrigin(error.type === "not-primary" ? problem.primary?.url : movedTo, node);
+  return { error, kind: isRejected ? "foreign" : "response", retryAfter: retryAfter(response.headers), primary };
 }
 
 /**
@@ -337,19 +345,6 @@ async function read(response, call, label, isWrite) {
  * @param {TandemError} error
  */
 const isAboutToken = (response, error) => response.status === 401 || error.type === "scope-missing";
-
-/**
- * The origin of the primary, if the node names it. It is never a step from HTTPS to HTTP, which would expose the token.
- * @param {Response} response
- * @param {TandemError} error
- * @param {string} node
- * @returns {string | undefined}
- */
-function redirection(response, error, node) {
-  const url = error.type === "not-primary" ? error.problem?.primary?.url : response.headers.get("Location");
-  const origin = /^https?:\/\/[^/]+/.exec(url ?? "")?.[0];
-  return node.startsWith("https:") && origin?.startsWith("http:") ? undefined : origin;
-}
 
 /**
  * @param {any} error

@@ -86,8 +86,10 @@ function checkFetched(token) {
 export function origins({ url = "127.0.0.1:12345,127.0.0.1:12346", token, ca }) {
   const texts = [url].flat().flatMap((list) => String(list).split(",")).map((text) => text.trim()).filter(Boolean);
   check(texts.length > 0, "url must name a node, such as http://127.0.0.1:12345");
+  // Check all first: a comma in a password splits it, and other errors quote their part.
+  const hasUser = texts.some((text) => text.includes("@"));
+  check(!hasUser, "a node's URL must not contain a user or password; use the token option");
   return texts.map((text) => {
-    check(!text.includes("@"), "a node's URL must not contain a user or password; use the token option");
     const node = parse(text.includes("://") ? text : `${token ? "https" : "http"}://${text}`, ca !== undefined);
     const isOrigin = /^https?:$/.test(node?.protocol ?? "") && node?.href === `${node?.origin}/`;
     if (!node || !isOrigin) throw new TypeError(`"${text}" is not a node's URL; use http[s]://HOST:PORT or HOST:PORT`);

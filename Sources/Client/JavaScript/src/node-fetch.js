@@ -4,6 +4,8 @@ import https from "node:https";
 
 /** Clients share their connections, because some applications create a client for each request. */
 const byCA = new Map();
+/** Some firewalls refuse a request without this header. Every other `fetch` sends its own. */
+const userAgent = "tandem-client-javascript";
 const fetchAtImport = globalThis.fetch;
 const dispatcherKeys = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`));
 
@@ -61,7 +63,8 @@ function pooledFetch(ca) {
     new Promise((resolve, reject) => {
       const { protocol, agent } = url.startsWith("https:") ? secure : plain;
       const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) };
-      const request = protocol.request(url, { method, headers: { ...headers, ...length }, signal, agent });
+      const fields = { "User-Agent": userAgent, ...headers, ...length };
+      const request = protocol.request(url, { method, headers: fields, signal, agent });
       request.on("response", resolve);
       request.on("error", (/** @type {Error} */ error) => {
         // If a NAT has forgotten one idle connection, each retry would otherwise wait on another dead one.

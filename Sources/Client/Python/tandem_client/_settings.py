@@ -15,6 +15,8 @@ from ._health import Health
 from ._routes import Route
 from ._values import Duration, seconds
 
+_URL_USAGE = "Use http://HOST:PORT, https://HOST:PORT or HOST:PORT."
+
 
 class Settings:
     # While a test has its own node, these are the settings of that node.
@@ -38,7 +40,10 @@ class Settings:
             url = default_url
         self._has_default_url = url in (default_url, default_url.split(","))
         self._test_at_creation = Settings.of_test
-        urls = url.split(",") if isinstance(url, str) else url
+        urls = url.split(",") if isinstance(url, str) else list(url)
+        # Check all first: a comma in a password splits it, and other errors quote their part.
+        if any("@" in each for each in urls):
+            raise ValueError(f"A node's URL can't have a user name. {_URL_USAGE}")
         self.nodes = [_node(each.strip(), has_ca=bool(ca), has_token=bool(self._token)) for each in urls]
         if not self.nodes:
             raise ValueError("The list of URLs is empty. Name at least one node.")
@@ -96,18 +101,15 @@ def _context(certificates: str) -> ssl.SSLContext:
 
 def _node(url: str, has_ca: bool, has_token: bool) -> str:
     has_scheme = "://" in url
-    usage = "Use http://HOST:PORT, https://HOST:PORT or HOST:PORT."
-    if "@" in url:
-        raise ValueError(f"A node's URL can't have a user name. {usage}")
     try:
         parts = urlsplit(url if has_scheme else f"//{url}")
         has_port = parts.port is not None
     except ValueError as error:
-        raise ValueError(f"{url!r} is not a node's URL. {usage}") from error
+        raise ValueError(f"{url!r} is not a node's URL. {_URL_USAGE}") from error
     has_only_address = parts.path in ("", "/") and not parts.query and not parts.fragment and " " not in url
     is_complete = parts.scheme in ("http", "https") if has_scheme else has_port
     if not (parts.hostname and has_only_address and is_complete):
-        raise ValueError(f"{url!r} is not a node's URL. {usage}")
+        raise ValueError(f"{url!r} is not a node's URL. {_URL_USAGE}")
     uses_tls = parts.scheme == "https" or has_ca or (has_token and not has_scheme)
     if has_token and not uses_tls and not _is_loopback(parts.hostname):
         raise ValueError(f"{url} would send the token unencrypted. Use https://.")

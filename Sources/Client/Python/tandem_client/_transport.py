@@ -14,10 +14,12 @@ import uuid
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from dataclasses import dataclass
 from typing import Any, Protocol
-from urllib.parse import parse_qs, quote, urlencode, urlsplit
+from urllib.parse import parse_qs, quote, urlencode
 
 from ._errors import Intercepted, OutcomeUnknown, Rejected, TandemError, Unavailable
 from ._health import PROBE_SECONDS, Probe
+from ._redirects import is_move, origin, parse_target
+from ._retry_after import retry_after
 from ._settings import Settings
 from ._values import decode, encode, seconds, without_none
 
@@ -118,7 +120,7 @@ def is_temporary(error: TandemError) -> bool:
 
 
 def _is_temporary_status(status: int, name: str) -> bool:
-    return status in (307, 308, 408, 429) or name == "not-primary" or (status >= 500 and status not in (501, 505))
+    return status in (408, 429) or name == "not-primary" or (status >= 500 and status not in (501, 505))
 
 
 @dataclass
@@ -309,7 +311,12 @@ class Transport:
         problem = {"status": response.status, **(body if is_from_tandem else {})}
         text = problem.get("detail") or f"{node} responded with status {response.status}."
         error = Unavailable(text, problem)
+        location = parse_target(response.headers.get("location", "") if response.status < 400 else "")
+        if is_move(response.status, location, call.method, node, call.path):
+            return _Failure(error, origin(location, node), retry_after(response.headers))
         if not _is_temporary_status(response.status, error.type):
+            if location.geturl():
+                text += f" It redirects to {location.geturl()}, so a proxy probably wants a login."
             # The response to HEAD has no body that could show its origin.
             if not is_temporary(error) or call.method == "HEAD":
                 raise call.final(Rejected(text, problem))
@@ -317,12 +324,9 @@ class Transport:
         # Other nodes have no more space.
         if response.status == 507:
             raise call.final(error)
-        retry_after = response.headers.get("retry-after", "")
-        failure = _Failure(error, retry_after=int(retry_after) if retry_after.isdecimal() else 0)
-        primary = urlsplit(response.headers.get("location") or (problem.get("primary") or {}).get("url", ""))
-        if response.status < 500 and primary.netloc:
-            # A redirect never leaves TLS, which would expose the token.
-            failure.redirect = f"{'https' if node.startswith('https:') else primary.scheme}://{primary.netloc}"
+        failure = _Failure(error, retry_after=retry_after(response.headers))
+        if response.status < 500:
+            failure.redirect = origin(parse_target((problem.get("primary") or {}).get("url", "")), node)
         is_unknown = response.status >= 500 and problem.get("outcome") != "not-accepted"
         return self._doubt(call, failure) if is_unknown else failure
 

@@ -87,7 +87,7 @@ struct Call: Hashable, Sendable {
     }
 
     func headers(token: String?) -> HTTPFields {
-        var headers: HTTPFields = [.accept: "application/json"]
+        var headers: HTTPFields = [.accept: "application/json", .userAgent: TandemClient.userAgent]
         if let keepAlive, let name = HTTPField.Name("Prefer") {
             headers[.accept] = "text/event-stream, application/json;q=0.5"
             headers[name] = keepAlive.preference

@@ -131,19 +131,8 @@ struct CallPlan {
 
     /// The URL to which a response redirects, if any.
     private func redirection(in response: HTTPClientResponse, problem: ProblemDetails?, from url: String) -> String? {
-        var target: String?
-        if response.status.isRedirection {
-            target = response.headers[.location].map { $0.hasPrefix("/") ? Nodes.base(of: url) + $0 : $0 }
-        } else if response.status == .misdirectedRequest {
-            target = problem?.primary.map { Nodes.base(of: $0.url) + call.target }
-        }
-        guard let target, target.hasPrefix("http://") || target.hasPrefix("https://") else { return nil }
-        // Never redirect from HTTPS to HTTP, which would expose the token.
-        return Nodes.isHTTPS(url) && !Nodes.isHTTPS(target) ? nil : target
+        guard response.status == .misdirectedRequest else { return Redirect(response, to: call, from: url)?.url }
+        guard let primary = problem?.primary?.url, Nodes.mayRedirect(from: url, to: primary) else { return nil }
+        return Nodes.base(of: primary) + call.target
     }
-}
-
-extension HTTPResponse.Status {
-    /// Whether this is a redirect that preserves the method (RFC 9110 §15.4).
-    fileprivate var isRedirection: Bool { self == .temporaryRedirect || self == .permanentRedirect }
 }

@@ -105,6 +105,7 @@ final class HangMonitor: Sendable {
 
     private func health(of node: String) async -> Health {
         var request = HTTPClientRequest(url: node + "/livez", timeout: Self.checkTimeout)
+        request.headers[.userAgent] = TandemClient.userAgent
         request.bypassesQueue = true
         do throws(HTTPClientError) {
             _ = try await http.send(request, cancellation: CancellationToken())

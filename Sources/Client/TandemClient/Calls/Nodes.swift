@@ -63,10 +63,15 @@ final class Nodes: Sendable {
         clusterID.withLock { $0 = $0 ?? cluster }
     }
 
-    /// Normalizes a URL that may have surrounding spaces or lack `http://`.
+    /// Normalizes a URL that may have surrounding spaces or lack `http://`. It hides a user and a password, because
+    /// errors quote URLs, and the client refuses such a URL anyway.
     static func tidied(_ url: String) -> String {
         var text = url.drop(while: \.isWhitespace)
         while text.last?.isWhitespace == true { text.removeLast() }
+        if let userEnd = text.lastIndex(of: "@") {
+            let userStart = text[..<userEnd].firstRange(of: "://")?.upperBound ?? text.startIndex
+            text = "\(text[..<userStart])***\(text[userEnd...])"
+        }
         return withoutTrailingSlash(text.contains("://") ? String(text) : "http://\(text)")
     }
 
@@ -75,7 +80,12 @@ final class Nodes: Sendable {
 
     static func isHTTPS(_ url: String) -> Bool { url.prefix(8).lowercased() == "https://" }
 
-    static func withoutTrailingSlash(_ url: String) -> String {
+    /// A redirect never leads from HTTPS to HTTP, which would expose the token.
+    static func mayRedirect(from source: String, to target: String) -> Bool {
+        isHTTPS(target) || (target.hasPrefix("http://") && !isHTTPS(source))
+    }
+
+    private static func withoutTrailingSlash(_ url: String) -> String {
         url.hasSuffix("/") ? String(url.dropLast()) : url
     }
 

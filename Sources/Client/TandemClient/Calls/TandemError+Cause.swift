@@ -1,4 +1,6 @@
 import HTTPTypes
+import Messaging
+import TandemAPI
 import TandemHTTPTransport
 
 #if canImport(FoundationEssentials)
@@ -12,14 +14,13 @@ extension TandemError {
     init(_ response: HTTPClientResponse, to call: Call, from url: String) {
         let problem = ProblemDetails(response)
         let status = response.status.code
-        // A 4xx without problem details suggests that this is not a Tandem server. A 5xx may just come from a proxy.
-        let hint = 400..<500 ~= status ? "; check that the URL points to Tandem" : ""
-        let text = problem.map { "\($0.title): \($0.detail ?? "")" } ?? "status \(status)\(hint)"
+        let redirect = Redirect(response, to: call, from: url)
+        let text = problem.map { "\($0.title): \($0.detail ?? "")" } ?? Self.explanation(of: status, redirect)
         let message = call.redacting("\(call.method.rawValue) \(url): \(text)")
-        self.init(Self.code(status, problem, call), message, problem: problem)
+        self.init(Self.code(status, problem, redirect, call), message, problem: problem)
         lacksProblem = problem == nil
         isTooLarge = status == 413
-        hints.pause = response.headers[.retryAfter].flatMap { UInt32($0) }.map { .seconds($0) } ?? .zero
+        hints.pause = Self.pause(askedIn: response.headers)
     }
 
     /// The error for a problem that a stream reports.
@@ -32,10 +33,27 @@ extension TandemError {
         hints.isTokenFailure = true
     }
 
-    private static func code(_ status: Int, _ problem: ProblemDetails?, _ call: Call) -> Code {
+    /// Explains a response without problem details.
+    private static func explanation(of status: Int, _ redirect: Redirect?) -> String {
+        if let redirect, !redirect.isMove {
+            return "status \(status) redirects to \(redirect.target); a proxy probably wants a login: "
+                + "let the API's requests pass, or correct the URL"
+        }
+        // A 4xx suggests that this is not a Tandem server. A 5xx may just come from a proxy.
+        return 400..<500 ~= status ? "status \(status); check that the URL points to Tandem" : "status \(status)"
+    }
+
+    /// Measures a date against the response's own, because the client's clock may be wrong.
+    private static func pause(askedIn headers: HTTPFields) -> Duration {
+        guard let text = headers[.retryAfter] else { return .zero }
+        let now = headers[.date].flatMap(RetryAfter.time(httpDate:)) ?? Timestamp(Date())
+        return .seconds(UInt32(clamping: RetryAfter.seconds(in: text, now: now) ?? 0))
+    }
+
+    private static func code(_ status: Int, _ problem: ProblemDetails?, _ redirect: Redirect?, _ call: Call) -> Code {
         switch status {
         case _ where call.isWrite && problem?.outcome == .unknown: .outcomeUnknown
-        case 307, 308: .unavailable
+        case 307, 308: redirect?.isMove == true ? .unavailable : .invalidResponse
         case 300..<400: .invalidResponse
         case 421 where problem?.name == "not-primary": .unavailable
         case 408, 429: .unavailable
@@ -72,10 +90,11 @@ extension TandemError {
 }
 
 extension ProblemDetails {
-    /// Parses the problem details of a response; nil if it has none.
+    /// Parses the problem details of a response; nil if it has none, or those of a proxy.
     init?(_ response: HTTPClientResponse) {
         guard let type = response.headers[.contentType], type.hasPrefix("application/problem+json"),
-            let problem = try? JSONDecoder().decode(ProblemDetails.self, from: Data(response.body))
+            let problem = try? JSONDecoder().decode(ProblemDetails.self, from: Data(response.body)),
+            problem.type.hasPrefix("/problems/")
         else { return nil }
         self = problem
     }

@@ -84,7 +84,7 @@ struct BenchLoad: Sendable {
     private func prepare(_ body: [UInt8], of number: Int) async -> HTTPClientRequest? {
         let url = gateways.isEmpty ? try? await finder.status().leader?.url : gateways[number % gateways.count]
         guard let url else { return nil }
-        var headers: HTTPFields = [.contentType: "application/json"]
+        var headers: HTTPFields = [.contentType: "application/json", .userAgent: TandemClient.userAgent]
         if let token = try? await finder.token(for: url, before: .now + timeout) {
             headers[.authorization] = "Bearer \(token)"
         }

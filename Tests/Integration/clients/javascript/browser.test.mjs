@@ -36,7 +36,7 @@ test("a page of another origin runs jobs and subscribes, without a bundler", { .
   </script>`;
   const page = await serve(t, (request, response) => {
     if (request.url === "/report") return text(request).then(report).then(() => response.end());
-    const isModule = /^\/\w+\.js$/.test(request.url);
+    const isModule = /^\/[\w-]+\.js$/.test(request.url);
     response.writeHead(200, { "Content-Type": isModule ? "text/javascript" : "text/html" });
     response.end(isModule ? readFileSync(new URL(`.${request.url}`, sources)) : html);
   });

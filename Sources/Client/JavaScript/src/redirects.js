@@ -1,0 +1,46 @@
+// Decides which redirects to follow. A server that has moved keeps the request's path. A login page does not, and must
+// get neither the token nor the message.
+
+/**
+ * @typedef {object} Redirect
+ * @property {string} target Without its query, which may have secrets.
+ * @property {boolean} isMove Whether the server has moved, or another node is the primary.
+ */
+
+/**
+ * The `Location` of a 3xx response. A browser can't see it.
+ * @param {Response} response
+ * @param {string} path The request's path, with its query.
+ * @returns {Redirect | undefined}
+ */
+export function readRedirect(response, path) {
+  const location = response.headers.get("Location");
+  if (response.status < 300 || response.status >= 400 || !location) return undefined;
+  const target = location.replace(/[?#].*/, "").replace(/\/\/[^/]*@/, "//");
+  const origin = originOf(target);
+  const keepsPath = decoded(target.slice(origin?.length)).endsWith(decoded(path.split("?")[0]));
+  return { target, isMove: origin !== undefined && keepsPath };
+}
+
+/**
+ * Where to repeat a request to `node`. It is never a step from HTTPS to HTTP, which would expose the token.
+ * @param {string | undefined} url
+ * @param {string} node
+ */
+export function nextOrigin(url, node) {
+  const origin = originOf(url ?? "");
+  return node.startsWith("https:") && origin?.startsWith("http:") ? undefined : origin;
+}
+
+/** @param {string} url */
+const originOf = (url) => /^https?:\/\/[^/]+/.exec(url)?.[0];
+
+/** @param {string} path */
+function decoded(path) {
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    // A proxy has already decoded a name that contains a percent sign.
+    return path;
+  }
+}

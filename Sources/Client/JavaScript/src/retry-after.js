@@ -1,0 +1,17 @@
+/**
+ * The seconds of `Retry-After`. A date is measured against the response's own, because the client's clock may be wrong.
+ * @param {Headers} headers
+ */
+export function retryAfter(headers) {
+  const text = headers.get("Retry-After") ?? "";
+  if (!Number.isNaN(Number(text))) return Number(text);
+  // A page sees `Date` only if the server exposes it.
+  const now = parseDate(headers.get("Date") ?? "") || Date.now();
+  return Math.max((parseDate(text) - now) / 1000, 0) || 0;
+}
+
+/**
+ * One of HTTP's date formats has no zone, for which `Date` would assume the local one.
+ * @param {string} text
+ */
+const parseDate = (text) => Date.parse(text.replace(/:\d\d \d{4}$/, "$& GMT"));

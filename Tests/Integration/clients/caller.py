@@ -1,0 +1,17 @@
+"""The Python caller for callers.py, which describes what it does."""
+
+import sys
+
+from tandem_client import Tandem, TandemError
+
+operation, name, timeout = sys.argv[1:]
+try:
+    tandem = Tandem(timeout=float(timeout))
+    if operation == "send":
+        tandem.send("alice", name, "hello")
+    elif operation == "read":
+        list(tandem.messages(recipient=name))
+    else:
+        tandem.queue(name).status()
+except (TandemError, ValueError) as error:
+    sys.exit(f"{type(error).__name__}: {error}")

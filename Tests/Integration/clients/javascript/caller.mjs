@@ -1,0 +1,14 @@
+// The JavaScript caller for callers.py, which describes what it does.
+import process from "node:process";
+import { Tandem } from "../../../../Sources/Client/JavaScript/src/node.js";
+
+const [operation, name, timeout] = process.argv.slice(2);
+try {
+  const tandem = new Tandem({ timeout: Number(timeout) });
+  if (operation === "send") await tandem.send("alice", name, "hello");
+  else if (operation === "read") await tandem.messages({ recipient: name }).next();
+  else await tandem.queue(name).status();
+} catch (error) {
+  console.error(`${error}`);
+  process.exitCode = 1;
+}

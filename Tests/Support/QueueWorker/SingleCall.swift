@@ -1,0 +1,23 @@
+import Foundation
+import TandemClient
+
+/// The Swift caller for Tests/Integration/callers.py, which describes what it does.
+enum SingleCall {
+    static func run(_ operation: String, name: String, timeout: Double) async {
+        let environment = ProcessInfo.processInfo.environment
+        var configuration = TandemClient.Configuration()
+        configuration.timeout = .seconds(timeout)
+        configuration.token = environment["TANDEM_TOKEN"]
+        let client = TandemClient(urls: [environment["TANDEM_URL"] ?? ""], configuration: configuration)
+        do throws(TandemError) {
+            switch operation {
+            case "send": _ = try await client.send(from: "alice", to: name, content: "hello")
+            case "read": _ = try await client.messages(recipient: name)
+            default: _ = try await client.consumer(name).status()
+            }
+        } catch {
+            FileHandle.standardError.write(Data("\(error)\n".utf8))
+            exit(1)
+        }
+    }
+}
