@@ -55,7 +55,7 @@ package final class RaftNode {
     /// The member that reported this node's removal. Once set, the node ignores all peers, as after a divergence.
     package internal(set) var removedBy: NodeID?
     /// Set once, when this node's history cannot match a majority's. The node then stops participating.
-    var stopped: HistoryDifference?
+    var provenDifference: HistoryDifference?
     var doubt: SuspectedMismatch?
     /// The last corrupt entry on this node's disk.
     var corruptThrough: LogIndex?
@@ -200,7 +200,7 @@ package final class RaftNode {
         guard isHeard || isOutgoingLeader(sender, request), request.term <= Self.termMax else {
             return dropped.append(token)
         }
-        guard stopped == nil else { return replyWhileStopped(request, from: sender.id, epoch, token: token) }
+        guard provenDifference == nil else { return replyWithComparison(request, from: sender.id, epoch, token: token) }
         guard mayAccept(request, from: sender.id, in: epoch) else { return dropped.append(token) }
         switch request {
         case .requestVote(let request): receive(request, from: sender.id, token: token)
@@ -213,7 +213,7 @@ package final class RaftNode {
     }
 
     private func receive(_ reply: RPCReply, from sender: MemberIdentity, _ epoch: Epoch) {
-        guard isPeer(sender), reply.term <= Self.termMax, epoch == self.epoch, !hasStopped else { return }
+        guard isPeer(sender), reply.term <= Self.termMax, epoch == self.epoch, !ignoresPeers else { return }
         switch reply {
         case .requestVote(let reply): receive(reply, from: sender.id)
         case .appendEntries(let reply): receive(reply, from: sender.id)

@@ -23,7 +23,7 @@ extension RaftNode {
     /// B14: a node with corrupt entries that may be uncommitted must not lead, because it could not replicate them.
     var isFitToLead: Bool {
         // A node that is joining another epoch must not campaign among the voters of its old epoch.
-        guard !hasStopped, !isJoining else { return false }
+        guard !ignoresPeers, !isJoining else { return false }
         guard (corruptThrough ?? .zero) <= commit else { return false }
         return true
     }

@@ -23,7 +23,7 @@ extension RaftNode {
     /// Whether to accept a request from a sender in epoch `theirs`. As a side effect, this node may join that epoch or
     /// stop.
     func mayAccept(_ request: RPCRequest, from sender: NodeID, in theirs: Epoch) -> Bool {
-        guard !hasStopped else { return false }
+        guard !ignoresPeers else { return false }
         if theirs == epoch { return true }
         guard theirs.number >= epoch.number, isAcceptedAcrossEpochs(request) else { return false }
         // A new member simply joins the epoch. It can't compare epochs before it has the entry that adds it.
@@ -48,7 +48,7 @@ extension RaftNode {
 
     /// Handles a rejection from a member in another epoch. A non-member has no data to protect, and ignores it.
     func handleEpoch(_ theirs: Epoch, from sender: MemberIdentity) {
-        guard isMember, membership.recognizes(sender), !hasStopped, isSplitBrain(theirs) else { return }
+        guard isMember, membership.recognizes(sender), !ignoresPeers, isSplitBrain(theirs) else { return }
         diverge(from: sender.id, theirs)
     }
 

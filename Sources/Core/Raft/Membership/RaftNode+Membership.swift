@@ -215,7 +215,7 @@ extension RaftNode {
     /// so they would otherwise never learn of a missed removal. The probe also lets the primary find a node that moved.
     /// Learners are not asked, because without a leader they could mistake a stale copy of a node for the original.
     func askWhetherRemoved() {
-        guard !hasStopped, membership.recognizes(identity) else { return }
+        guard !ignoresPeers, membership.recognizes(identity) else { return }
         // Send the last committed entry only if this node was a member at that entry. Otherwise a peer could wrongly
         // conclude that this node was removed.
         let isKnown = memberships.membership(at: commit).recognizes(identity)
@@ -229,14 +229,14 @@ extension RaftNode {
     /// C15: handles a member's report that this node was removed. This node then never campaigns or leads, even after a
     /// promotion. The removal entry in its own log is not enough, because it may not know that the entry is committed.
     func handleRemoval(from sender: MemberIdentity) {
-        guard membership.recognizes(sender), isMember, !hasStopped else { return }
+        guard membership.recognizes(sender), isMember, !ignoresPeers else { return }
         removedBy = sender.id
         cancelTransfer()
         becomeFollower()
     }
 
     /// Whether this node ignores all peers until it restarts.
-    var hasStopped: Bool { divergence != nil || removedBy != nil || stopped != nil || isPromoting }
+    var ignoresPeers: Bool { divergence != nil || removedBy != nil || provenDifference != nil || isPromoting }
 
     /// E6: a follower may learn of its leader's removal before the leadership transfer. It still accepts that leader's
     /// requests in the same term.

@@ -78,7 +78,7 @@ extension RaftNode {
             return refuse(request, to: leader, token: token)
         }
         store(request.entries, from: leader, token: token)
-        guard fault == nil, !hasStopped else { return }
+        guard fault == nil, !ignoresPeers else { return }
         // A2, A8: acknowledge only what this request verified, even if the log is longer.
         let match = request.proves
         // Figure 2: "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)".

@@ -6,7 +6,7 @@
 /// entries could no longer judge independently.
 extension RaftNode {
     /// A history mismatch that makes this node's data suspect. It has stopped the node, or is still undecided.
-    package var historyDifference: HistoryDifference? { stopped ?? doubt?.difference ?? undecidedDifference }
+    package var historyDifference: HistoryDifference? { provenDifference ?? doubt?.difference ?? undecidedDifference }
 
     /// The point at which a follower's history appears to differ from the leader's.
     struct SuspectedMismatch: Hashable, Sendable {
@@ -80,14 +80,14 @@ extension RaftNode {
 
     /// Stops replicating and serving permanently.
     private func stop(_ difference: HistoryDifference) {
-        stopped = difference
+        provenDifference = difference
         cancelTransfer()
         becomeFollower()
         forgetOutbound()
     }
 
     /// Replies to heartbeats on a stopped node with a history comparison, so that the leader learns why it stopped.
-    func replyWhileStopped(
+    func replyWithComparison(
         _ request: RPCRequest,
         from sender: NodeID,
         _ theirs: Epoch,
