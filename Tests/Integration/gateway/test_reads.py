@@ -133,4 +133,4 @@ def test_until_ends_a_list_at_a_time(gateway):
         pages = gateway.pages(f"/messages?recipient=bob&limit=5&order={order}&until={until}", "messages")
         assert [message["id"] for message in pages] == expected
     assert list(gateway.pages(f"/messages?recipient=bob&after={sent[-1]['id']}&until={until}", "messages")) == []
-    assert "until=2099" in gateway.call("GET", "/messages?recipient=bob&until=2099-01-01")["next"]
+    assert "until=2099" in gateway.call("GET", "/messages?recipient=bob&until=2099-01-01").json()["next"]
