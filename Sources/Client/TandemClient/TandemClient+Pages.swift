@@ -126,10 +126,46 @@ extension TandemClient {
         return try await firstNonemptyPage(list)
     }
 
+    /// Returns a page of the messages whose timestamp is earlier than `until`.
+    ///
+    /// ```swift
+    /// let page = try await client.messages(since: .ago(.seconds(7200)), until: .ago(.seconds(3600)))
+    /// ```
+    ///
+    /// To continue, repeat the call with `after: page.next`, or in descending order with `before: page.next`. An
+    /// `after` other than 0 replaces `since`. The call requires nodes of version 0.15.0 or newer.
+    ///
+    /// The other parameters are those of ``messages(matching:contains:after:limit:consistency:order:before:)``.
+    public func messages(
+        matching filter: ReadFilter = ReadFilter(),
+        contains text: String? = nil,
+        since: StartTime? = nil,
+        until: StartTime,
+        after: UInt64 = 0,
+        limit: Int? = nil,
+        consistency: ReadConsistency = .linearizable,
+        order: MessageOrder = .ascending,
+        before: UInt64? = nil
+    ) async throws(TandemError) -> MessagePage {
+        let list = ListCall(
+            filter: filter,
+            contains: text,
+            after: String(after),
+            since: after == 0 ? since : nil,
+            until: until,
+            before: before,
+            order: order,
+            limit: limit,
+            consistency: consistency
+        )
+        return try await firstNonemptyPage(list)
+    }
+
     /// Like `messages`, but a search also returns an empty page whose cursor has moved, so that it can show progress.
     package func nextPage(
         matching filter: ReadFilter,
         contains text: String?,
+        until: StartTime?,
         after: UInt64,
         limit: Int,
         order: MessageOrder = .ascending,
@@ -139,6 +175,7 @@ extension TandemClient {
             filter: filter,
             contains: text,
             after: String(after),
+            until: until,
             before: before,
             order: order,
             limit: limit
@@ -250,6 +287,7 @@ private struct ListCall {
     var after: String
     /// Sent instead of `after`.
     var since: StartTime?
+    var until: StartTime?
     var before: UInt64?
     var order = MessageOrder.ascending
     var limit: Int?
@@ -266,6 +304,7 @@ private struct ListCall {
             if order == .ascending { call.query("skip_gaps", "true") }
         }
         call.query("since", since)
+        call.query("until", until)
         // Omit `order` and `before` unless needed, because earlier releases don't support them.
         if since == nil, order == .ascending || after != "0" { call.query("after", after) }
         call.query("before", before)
@@ -287,8 +326,10 @@ private struct ListCall {
     /// Moves the cursor to `next`. Returns false if it is unchanged.
     mutating func proceed(from next: UInt64) -> Bool {
         guard next != place else { return false }
-        since = nil
-        if order == .ascending { after = String(next) } else { before = next }
+        switch order {
+        case .ascending: (since, after) = (nil, String(next))
+        case .descending: before = next
+        }
         return true
     }
 }

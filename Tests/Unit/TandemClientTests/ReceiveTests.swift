@@ -77,6 +77,24 @@ class ReceiveTests: TandemClientTestCase {
         XCTAssertEqual((first.messages + second.messages).map(\.id), [2, 3])
     }
 
+    func testPeriodKeepsItsBoundsAcrossEmptyPagesAndCalls() async throws {
+        let node = try node { number, _ in
+            let messages = number.isMultiple(of: 3) ? "" : Message.example(id: 4).json
+            return .json(#"{"messages":[\#(messages)],"next":"/messages?after=5&before=8","more":true}"#)
+        }
+        let client = client(node.url)
+        let since = StartTime.ago(.seconds(7200))
+        let until = StartTime.ago(.seconds(3600))
+        let first = try await client.messages(since: since, until: until)
+        _ = try await client.messages(since: since, until: until, after: first.next)
+        _ = try await client.messages(since: since, until: until, order: .descending)
+        let queries = [
+            "since=2h&until=1h", "until=1h&after=5", "since=2h&until=1h&order=desc",
+            "since=2h&until=1h&before=8&order=desc",
+        ]
+        XCTAssertEqual(node.lines, queries.map { "GET /messages?\($0) HTTP/1.1" })
+    }
+
     func testErrorsOmitTheSearchText() async throws {
         let answers: [ScriptedNode.Answer] = [
             .problem(403, "scope-missing"), .respond("404 Not Found"), .respond("200 OK", body: "a page"), .hangUp,

@@ -53,7 +53,8 @@ export async function conversations(cluster, { signal, ...filter }) {
 
 /** @param {import("../tandem-client").Filter} filter */
 export function listPath({ attributes = {}, ...filter }, path = "/messages") {
-  const parameters = { ...filter, since: time("since", filter.since), wait: time("wait", filter.wait) };
+  const times = { since: time("since", filter.since), until: time("until", filter.until) };
+  const parameters = { ...filter, ...times, wait: time("wait", filter.wait) };
   // Here an empty list is no mistake: the participant has no rooms.
   const hasNoRooms = Boolean(filter.participant) && Array.isArray(filter.recipient) && filter.recipient.length === 0;
   if (hasNoRooms) parameters.recipient = undefined;

@@ -37,6 +37,7 @@ export async function* subscribe(cluster, options) {
   check(interval > 0, "keepAlive must be more than 0 seconds");
   check(onOpen === undefined || typeof onOpen === "function", "onOpen must be a function");
   check((filter.contains ?? null) === null, "only messages() accepts contains; filter a subscription by attributes");
+  check((filter.until ?? null) === null, "only messages() accepts until, because a subscription has no end");
   const end = new AbortController();
   const { signal } = end;
   const removeListener = onAbort(stop, () => end.abort());

@@ -72,6 +72,7 @@ class Tandem:
         """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`.
 
         `contains="invoice 17"` selects the messages whose content contains that text, ignoring case.
+        `since` and `until` each take a `datetime` or an age. `until` selects the messages with an earlier timestamp.
         """
         return _iterate(self._client.messages(**filters))
 

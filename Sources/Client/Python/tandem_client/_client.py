@@ -43,6 +43,7 @@ class Client:
         """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`.
 
         `contains="invoice 17"` selects the messages whose content contains that text, ignoring case.
+        `since` and `until` each take a `datetime` or an age. `until` selects the messages with an earlier timestamp.
         """
         page: JSON = {"next": target("/messages", _parameters(filters)), "more": True}
         while page["more"]:
@@ -82,6 +83,8 @@ class Client:
         """
         if filters.get("contains") is not None:
             raise ValueError("Only messages() accepts contains. Filter a subscription by attributes.")
+        if filters.get("until") is not None:
+            raise ValueError("Only messages() accepts until, because a subscription has no end.")
         subscription = Subscription(
             self._transport, _parameters(filters), Callbacks(on_gap, on_open, on_error), keep_alive
         )
@@ -144,7 +147,8 @@ def _parameters(filters: JSON) -> JSON:
             raise ValueError(f"The filter {name} is an empty list. Give it a value, or omit it.")
     if attributes := parameters.pop("attributes", None):
         parameters["attribute"] = [f"{name}={value}" for name, value in attributes.items()]
-    if parameters.get("since") is not None:
-        parameters["since"] = time_text(parameters["since"])
+    for name in ("since", "until"):
+        if parameters.get(name) is not None:
+            parameters[name] = time_text(parameters[name])
     flags = {name: str(value).lower() for name, value in parameters.items() if isinstance(value, bool)}
     return {"content": "json", **parameters, **flags}

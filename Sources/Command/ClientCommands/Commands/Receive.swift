@@ -10,6 +10,7 @@ struct Receive: AsyncParsableCommand {
               tandem receive --to bob
               tandem receive --to bob --last 10
               tandem receive --to bob --since 10m
+              tandem receive --since 2026-12-18T02:00:00Z --until 2026-12-18T03:00:00Z
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
               tandem receive --to-prefix orders. --match kind=paid
@@ -44,12 +45,15 @@ struct Receive: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp("Only messages since \(StartTime.forms).", valueName: "time"),
-        transform: { text in
-            guard let time = StartTime(lenient: text) else { throw ValidationError("Use \(StartTime.forms).") }
-            return time
-        }
+        transform: Self.time(parsing:)
     )
     var since: StartTime?
+
+    @Option(
+        help: ArgumentHelp("Only messages before this time, which has the same forms as --since.", valueName: "time"),
+        transform: Self.time(parsing:)
+    )
+    var until: StartTime?
 
     @Option("Start with this many of the newest messages.", valueName: "count")
     var last: Int?
@@ -67,6 +71,11 @@ struct Receive: AsyncParsableCommand {
         var filter = selection.filter
         filter.participants = participant.isEmpty ? nil : participant
         return filter
+    }
+
+    private static func time(parsing text: String) throws -> StartTime {
+        guard let time = StartTime(lenient: text) else { throw ValidationError("Use \(StartTime.forms).") }
+        return time
     }
 
     func validate() throws {
@@ -87,6 +96,11 @@ struct Receive: AsyncParsableCommand {
             throw ValidationError(
                 "--contains searches stored messages, so it can't be combined with --follow or --consumer. To select "
                     + "new messages, send them with --attribute, and filter with --match."
+            )
+        }
+        if until != nil, follow || consumer != nil {
+            throw ValidationError(
+                "--until selects stored messages, so it can't be combined with --follow or --consumer."
             )
         }
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
@@ -188,6 +202,7 @@ struct Receive: AsyncParsableCommand {
                 let page = try await client.nextPage(
                     matching: filter,
                     contains: contains,
+                    until: until,
                     after: start,
                     limit: min(left, Self.pageSize),
                     order: .descending,
@@ -224,6 +239,7 @@ struct Receive: AsyncParsableCommand {
                 let page = try await client.nextPage(
                     matching: filter,
                     contains: contains,
+                    until: until,
                     after: place,
                     limit: min(left, Self.pageSize)
                 )

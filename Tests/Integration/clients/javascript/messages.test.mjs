@@ -33,6 +33,21 @@ test("contains searches a list, and a subscription refuses it", bounded, async (
   await assert.rejects(collect(tandem.subscribe(filter)), { name: "TypeError", message: /by attributes/ });
 });
 
+test("until ends a list, and a subscription refuses it", bounded, async () => {
+  const recipient = uniqueName();
+  const draft = (content) => ({ sender: "alice", recipient, content });
+  const [, last] = await tandem.sendBatch(["first", "second"].map(draft));
+  const until = new Date(Date.parse(last.timestamp) + 1);
+  let later = last;
+  while (new Date(later.timestamp) < until) {
+    [later] = await tandem.sendBatch([{ ...draft("tick"), recipient: "clock" }]);
+  }
+  await tandem.sendBatch([draft("later")]);
+  assert.deepEqual(await collect(tandem.messages({ recipient, until, limit: 1 })), ["first", "second"]);
+  assert.deepEqual(await collect(tandem.messages({ recipient, until: 3600 })), []);
+  await assert.rejects(collect(tandem.subscribe({ recipient, until })), { name: "TypeError", message: /has no end/ });
+});
+
 test("a search continues after empty pages, and its errors omit the text", bounded, async (t) => {
   const pages = [[], [], [{ content: "found" }]];
   const url = await serve(t, (_, response) => {
