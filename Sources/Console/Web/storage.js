@@ -73,7 +73,7 @@ function recipientList({ recipients, measuredAt }) {
     const name = h("div", "", h("a", { href: withQuery("#messages", { recipient: usage.recipient }) }, usage.recipient),
       svg("svg", { class: "bar", "aria-hidden": "true" },
         bar(totalBytes(usage), "accent"), bar(usage.unhandledBytes, "warn")),
-      !!usage.scheduledBytes && h("small", "", `${bytes(usage.scheduledBytes)} scheduled `),
+      !!usage.scheduledBytes && h("small", "block", `${bytes(usage.scheduledBytes)} scheduled`),
       usage.heldBy.length > 0 && h("small", "", "Held by ", ...holderLinks(usage.heldBy)))
     const unhandled = usage.unhandledBytes ? h("span", "toned warn", bytes(usage.unhandledBytes)) : "–"
     const cells = [name, bytes(totalBytes(usage)), unhandled, count(usage.messages), usage.rule ?? "–"]
