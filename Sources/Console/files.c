@@ -59,6 +59,9 @@ static const struct {
     {"job-search.js", (const unsigned char[]){
 #embed "Web/job-search.js" suffix(, 0)
     }},
+    {"job-states.js", (const unsigned char[]){
+#embed "Web/job-states.js" suffix(, 0)
+    }},
     {"jobs.js", (const unsigned char[]){
 #embed "Web/jobs.js" suffix(, 0)
     }},
@@ -79,6 +82,9 @@ static const struct {
     }},
     {"overview.js", (const unsigned char[]){
 #embed "Web/overview.js" suffix(, 0)
+    }},
+    {"period.js", (const unsigned char[]){
+#embed "Web/period.js" suffix(, 0)
     }},
     {"preview.js", (const unsigned char[]){
 #embed "Web/preview.js" suffix(, 0)

@@ -18,6 +18,8 @@ export class APIError extends Error {
     this.status = status
     this.title = title
     this.type = type
+    /** In seconds, or 0 if the response names no time. */
+    this.retryAfter = 0
   }
 }
 
@@ -75,6 +77,7 @@ export async function request(path, { node = client.node, body, method, headers 
     ? JSON.parse(text)
     : { title: `HTTP ${response.status}`, detail: "A proxy responded instead of the node. Check the proxy's log." }
   const error = new APIError(response.status, problem.title, problem.detail, problem.type)
+  error.retryAfter = Number(response.headers.get("Retry-After")) || 0
   if (error.status === 401 && node === client.node && sentToken === token) client.onUnauthorized?.(error)
   throw error
 }

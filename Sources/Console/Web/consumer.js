@@ -38,7 +38,7 @@ export function mayChange({ push, recipient, recipients, recipientPrefix }) {
 }
 
 /** @param {string} scope */
-const hasForAllOwnNames = (scope) => may(scope) || !!confinement(scope)
+export const hasForAllOwnNames = (scope) => may(scope) || !!confinement(scope)
 
 export const mayKeep = () => hasForAllOwnNames("receive")
 

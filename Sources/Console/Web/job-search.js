@@ -62,15 +62,16 @@ const matches = (copy, { group, reason = "" }) =>
   (!group || copy.group === group) && (copy.dead?.reason ?? "").toLowerCase().includes(reason.toLowerCase())
 
 /**
- * @param {List} list
+ * @param {string} queue
  * @param {string} text What the user typed.
+ * @param {AbortSignal} [signal]
  * @returns {Promise<FoundJob | string>} The job, or why there is none.
  */
-export async function findJob({ view: { signal }, consumer }, text) {
+export async function findJob(queue, text, signal) {
   const id = /^#?(\d+)$/.exec(text)?.[1]
   if (!id) return "A job's ID is a number. The sender got it in the response."
   try {
-    return await json(withQuery(`${consumerPath(consumer.name)}/messages/${id}`, { preview: PREVIEW }), { signal })
+    return await json(withQuery(`${consumerPath(queue)}/messages/${id}`, { preview: PREVIEW }), { signal })
   } catch (error) {
     if (error instanceof APIError && [400, 404].includes(error.status)) return error.message
     throw error

@@ -114,15 +114,19 @@ async function loadList(list, failures) {
   return { bulk: mayChange(consumer) ? bulk : [], content }
 }
 
+/** @param {import("./job-search.js").FoundJob} job */
+export function describeState({ state, outcome = "", waitsFor = "" }) {
+  const [tone, label, usualMeaning] = (state === "done" && OUTCOMES[outcome]) || VERDICTS[state]
+  return [badge(tone, label), h("span", "muted", OBSTACLES[waitsFor] ?? usualMeaning)]
+}
+
 /** @param {List} list @param {string} text @param {Failure[]} failures */
 async function loadOne(list, text, failures) {
-  const job = await findJob(list, text)
+  const job = await findJob(list.consumer.name, text, list.view.signal)
   if (typeof job === "string") return { bulk: [], content: [empty("No such job", job)] }
-  const { id, state, message, reason, detail, due, blockedBy, outcome = "", waitsFor = "" } = job
-  const [tone, label, usualMeaning] = (state === "done" && OUTCOMES[outcome]) || VERDICTS[state]
-  const meaning = OBSTACLES[waitsFor] ?? usualMeaning
+  const { id, state, message, reason, detail, due, blockedBy } = job
   const others = { state, reason: reason ?? "", job: undefined, group: undefined, after: undefined }
-  const verdict = h("p", "row verdict", h("strong", "", `Job #${id}`), badge(tone, label), h("span", "muted", meaning),
+  const verdict = h("p", "row verdict", h("strong", "", `Job #${id}`), ...describeState(job),
     due && when(due, "Due "),
     !!blockedBy && list.view.link({ job: `${blockedBy}` }, { class: "end" }, `Show job #${blockedBy}`),
     reason && state !== "done" && list.view.link(others, { class: "end" }, "All with this reason"))

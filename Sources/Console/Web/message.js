@@ -1,6 +1,6 @@
 // One message, as a row that expands to its full content.
 import { json, request } from "./api.js"
-import { MarkedText } from "./content.js"
+import { jsonError, MarkedText } from "./content.js"
 import { h, patch } from "./dom.js"
 import { bytes, count, time } from "./format.js"
 import { mayAny } from "./session.js"
@@ -29,6 +29,7 @@ import { badge, button, confirmAndPerform, copyButton, directionOf, failure } fr
  * @property {string} [searchText] The row highlights its matches.
  * @property {() => Promise<Message>} [loadWhole] The default reads the message with this ID.
  * @property {() => unknown} [afterDelete] Makes the row offer to delete the message.
+ * @property {(message: Message) => Promise<HTMLElement[]>} [loadStates] Called each time the row opens.
  */
 
 /** How many bytes of each message a list loads. */
@@ -36,19 +37,6 @@ export const PREVIEW = 200
 
 /** Laying out more characters than this would freeze the page. */
 const SHOWN_MAX = 100000
-
-/**
- * The reason why a text is not JSON, or an empty string.
- * @param {string} text
- */
-export function jsonError(text) {
-  try {
-    JSON.parse(text)
-    return ""
-  } catch (error) {
-    return /** @type {Error} */ (error).message
-  }
-}
 
 /**
  * Indents and colours JSON. It works on tokens, because parsing would round large numbers.
@@ -75,22 +63,35 @@ function highlight(content) {
 /** @param {Message} message @param {RowOptions} options */
 function details(message, { afterDelete, searchText }) {
   const { id, sender, recipient, content, contentBytes, timestamp, expires, contentType, group, priority } = message
-  const isCut = content.length > SHOWN_MAX || contentBytes !== undefined
-  const shown = new MarkedText({ content: content.slice(0, SHOWN_MAX), contentType }, searchText)
+  const shown = new MarkedText(message, searchText)
+  const { length } = shown.text
+  const start = Math.max(0, Math.min(shown.marks.indexOf(1) - SHOWN_MAX / 2, length - SHOWN_MAX))
+  const end = Math.min(start + SHOWN_MAX, length)
+  const isCut = length > SHOWN_MAX || contentBytes !== undefined
   const text = h("pre", { tabindex: "0", dir: directionOf(shown.text) },
-    isCut || jsonError(content) ? shown.slice() : highlight(shown))
+    isCut || jsonError(content) ? shown.slice(start, end) : highlight(shown))
+  const extent = start ? `characters ${count(start + 1)} to ${count(end)}` : `the first ${count(end)} characters`
   const facts = [timestamp, bytes(contentBytes ?? new Blob([content]).size), contentType, group && `group ${group}`,
     priority !== undefined && `priority ${priority}`, expires && `expires ${time(expires)}`,
     message.recurring && `recurring ${message.recurring.name}, due ${time(message.recurring.due)}`]
   const attributes = Object.entries(message.attributes ?? {})
   return [
     text,
-    isCut && h("small", "", `Showing the first ${count(shown.text.length)} characters.`),
+    isCut && h("small", "", `Showing ${extent}.`),
     h("div", "row optional", ...attributes.map((pair) => badge("neutral", pair.join(": ")))),
     h("div", "row", h("small", "", ...parties(sender, recipient), ` · ${facts.filter(Boolean).join(" · ")}`),
       afterDelete && mayAny("send") && button("Delete", () => confirmDelete(id, afterDelete), "small danger"),
       copyButton(text, content)),
   ]
+}
+
+/**
+ * Scrolls only the content. `scrollIntoView` would also move the page.
+ * @param {HTMLElement} body
+ */
+function revealMatch(body) {
+  const [text, mark] = [body.querySelector("pre"), body.querySelector("mark")]
+  if (text && mark) text.scrollTop = mark.offsetTop - text.offsetTop - text.clientHeight / 2
 }
 
 /** @param {number} id @param {() => unknown} afterDelete */
@@ -116,7 +117,7 @@ export const parties = (sender, recipient) =>
   [h("bdi", "", sender), h("span", "muted", " → "), h("bdi", "", recipient)]
 
 /** @param {Message} message @param {RowOptions} options */
-export function messageRow(message, { isNew, loadWhole, afterDelete, searchText } = {}) {
+export function messageRow(message, { isNew, loadWhole, loadStates, afterDelete, searchText } = {}) {
   const { id, sender, recipient, content, timestamp, group, priority } = message
   const row = h("details",
     { class: isNew ? "message arrived" : "message", "data-key": id + timestamp, "data-static": "" },
@@ -126,13 +127,18 @@ export function messageRow(message, { isNew, loadWhole, afterDelete, searchText 
         h("code", { class: "clip", dir: directionOf(content) }, ...new MarkedText(message, searchText).excerpt())),
       h("time", { datetime: timestamp }, time(timestamp))))
   const body = h("div", "stack tight")
-  row.append(body)
+  const states = h("div", "stack tight optional")
+  row.append(body, states)
+  row.addEventListener("toggle", async () => {
+    if (row.open && loadStates) patch(states, ...await loadStates(message))
+  })
   row.addEventListener("toggle", async () => {
     // Opening the row again retries a failed load.
     if (!row.open || body.querySelector("pre")) return
     try {
       const whole = message.contentBytes === undefined ? message : await (loadWhole?.() ?? json(`/messages/${id}`))
       patch(body, ...details(whole, { afterDelete, searchText }))
+      revealMatch(body)
     } catch (error) {
       patch(body, failure(error))
     }

@@ -2,7 +2,9 @@
 import { poll, sleep, withQuery } from "./api.js"
 import { problemArea, problemList } from "./cluster.js"
 import { h, patch } from "./dom.js"
+import { loadStates } from "./job-states.js"
 import { messageRow } from "./message.js"
+import { periodFields } from "./period.js"
 import { Search } from "./search.js"
 import { sendForm } from "./send.js"
 import { mayAny, namesFor } from "./session.js"
@@ -12,8 +14,7 @@ import { alertArea, badge, button, card, empty, failure, field, input } from "./
 /** @typedef {import("./main.js").Context} Context */
 /** @typedef {import("./tail.js").Filter} Filter */
 
-const NO_FILTER = { sender: "", recipient: "", since: "", before: "", contains: "" }
-const PERIODS = { "": "All time", "10m": "Last 10 minutes", "1h": "Last hour", "1d": "Last day", "7d": "Last 7 days" }
+const NO_FILTER = { sender: "", recipient: "", since: "", until: "", before: "", contains: "" }
 
 /** @param {Context} context */
 export function messagesView(context) {
@@ -57,20 +58,24 @@ function filterForm(filter) {
   const contains = input({ id: "search", type: "search", value: filter.contains, placeholder: "Any text" })
   const sender = input({ id: "sender", value: filter.sender, placeholder: "Anyone" })
   const recipient = input({ id: "recipient", value: filter.recipient, placeholder: "Anyone" })
-  const periods = Object.entries(filter.since in PERIODS ? PERIODS : { ...PERIODS, [filter.since]: filter.since })
-  const since = h("select", { id: "since" },
-    ...periods.map(([value, label]) => h("option", { value, selected: value === filter.since }, label)))
+  const period = periodFields(filter)
+  const verb = () => contains.value.trim() ? "Search" : "Filter"
+  const submit = h("button", { id: "filter" }, verb())
   const onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault()
     const previous = location.hash
     location.hash = withQuery("messages",
-      { contains: contains.value, sender: sender.value, recipient: recipient.value, since: since.value })
-    // Results are not live, so submitting the same search repeats it.
-    if (contains.value && location.hash === previous) dispatchEvent(new HashChangeEvent("hashchange"))
+      { contains: contains.value.trim(), sender: sender.value, recipient: recipient.value, ...period.read() })
+    // These results are not live, so submitting the same form repeats the request.
+    const isRepeated = (filter.contains || filter.until) && location.hash === previous
+    if (isRepeated) dispatchEvent(new HashChangeEvent("hashchange"))
+  }
+  contains.oninput = (event) => {
+    submit.textContent = verb()
+    if (filter.contains && !contains.value) onsubmit(event)
   }
   return h("form", { class: "row filters", role: "search", onsubmit }, field("Search", contains),
-    field("Sender", sender), field("Recipient", recipient), field("Period", since),
-    h("button", { id: "filter" }, "Filter"))
+    field("Sender", sender), field("Recipient", recipient), ...period.fields, submit)
 }
 
 /**
@@ -81,6 +86,7 @@ function filterForm(filter) {
 function messageList(filter, { monitor, signal }, { form, rowsMax, offersSend }) {
   const tail = new Tail(filter, signal)
   const [controls, alert, rows] = [h("span", "row"), alertArea(), h("div")]
+  const hasEnd = !!(filter.before || filter.until)
   let [isPaused, isLoaded] = [false, false]
 
   function stateBadge() {
@@ -91,8 +97,9 @@ function messageList(filter, { monitor, signal }, { form, rowsMax, offersSend })
     return isLoaded && badge("good", "Live")
   }
 
-  const renderControls = () => filter.before
-    ? patch(controls, h("a", { href: withQuery("#messages", { ...filter, before: "" }) }, "Back to the newest"))
+  const newest = withQuery("#messages", { ...filter, before: "" })
+  const renderControls = () => hasEnd
+    ? patch(controls, filter.before && h("a", { href: newest }, "Back to the newest"))
     : patch(controls, stateBadge(), button(isPaused ? "Resume" : "Pause", () => setPaused(!isPaused)))
 
   function renderRows() {
@@ -101,8 +108,9 @@ function messageList(filter, { monitor, signal }, { form, rowsMax, offersSend })
     const older = withQuery("#messages", { ...filter, before: messages[messages.length - 1]?.id })
     const title = Object.values(filter).some(Boolean) ? "No matching messages" : "No messages yet"
     patch(rows,
-      ...messages.map((message) => messageRow(message, { isNew: isLoaded, afterDelete: () => forget(message.id) })),
-      !messages.length && empty(title, filter.before ? "" : "New messages appear here as they arrive."),
+      ...messages.map((message) =>
+        messageRow(message, { isNew: isLoaded, loadStates, afterDelete: () => forget(message.id) })),
+      !messages.length && empty(title, hasEnd ? "" : "New messages appear here as they arrive."),
       h("footer", "row optional", hasOlder && h("a", { href: older }, "Older messages"),
         offersSend && h("a", { href: "#messages", "data-key": "send" }, "Send a message")))
     isLoaded = true
@@ -125,7 +133,7 @@ function messageList(filter, { monitor, signal }, { form, rowsMax, offersSend })
   rows.addEventListener("toggle", () => setPaused(rows.querySelector("[open]") !== null), true)
   monitor.addEventListener("change", renderControls, { signal })
   poll(signal, 250, async () => {
-    if (isPaused || isLoaded && filter.before) return
+    if (isPaused || isLoaded && hasEnd) return
     try {
       await tail.advance()
       patch(alert)
@@ -136,6 +144,7 @@ function messageList(filter, { monitor, signal }, { form, rowsMax, offersSend })
     renderControls()
     if (alert.firstChild) await sleep(1000)
   })
-  const title = filter.before ? `Messages before #${filter.before}` : "Latest messages"
+  const title = filter.before ? `Messages before #${filter.before}`
+    : hasEnd ? "Messages in this period" : "Latest messages"
   return card(title, controls, form, alert, rows)
 }

@@ -1,8 +1,8 @@
 // The form that sends a message, and shows the equivalent curl command.
 import { APIError, curl, request } from "./api.js"
+import { jsonError } from "./content.js"
 import { h, patch } from "./dom.js"
 import { plural, time } from "./format.js"
-import { jsonError } from "./message.js"
 import { claims, namesFor, prefixFor, token } from "./session.js"
 import { alertArea, copyButton, directionOf, failure, field, input, notice } from "./widgets.js"
 

@@ -5,7 +5,10 @@ import { PREVIEW } from "./message.js"
 import { prefixFor } from "./session.js"
 
 /** @typedef {import("./message.js").Message} Message */
-/** @typedef {{sender: string, recipient: string, since: string, before: string, contains: string}} Filter */
+/**
+ * @typedef {{sender: string, recipient: string, since: string, until: string, before: string,
+ *   contains: string}} Filter
+ */
 
 export const PAGE_SIZE = 50
 
@@ -56,9 +59,9 @@ export class Tail {
 
   /** @param {number | undefined} after The newest message that is already loaded. */
   async load(after) {
-    const { since, before } = this.filter
+    const { since, until, before } = this.filter
     const { next } = await this.list({ after: "latest", limit: 1 })
-    let page = await this.list({ order: "desc", limit: PAGE_SIZE, ...after ? { after } : { since, before } })
+    let page = await this.list({ order: "desc", limit: PAGE_SIZE, ...after ? { after } : { since, until, before } })
     while (page.more && !page.messages.length) page = await json(page.next, { signal: this.signal })
     const isContiguous = after && !page.more
     const messages = isContiguous ? [...page.messages, ...this.messages] : page.messages

@@ -9,11 +9,11 @@ import { relative, time } from "./format.js"
 /** @param {Tone} tone @param {string} text */
 export const badge = (tone, text) => h("span", `badge ${tone}`, text)
 
-/**
- * The attribute `dir` for an application's text. JSON runs from left to right, whatever the language of its strings.
- * @param {string} text It can be only the start of a message.
- */
-export const directionOf = (text) => /^\s*[{[][\s{[]*"/.test(text) ? "ltr" : "auto"
+/** @param {string} text It can be only the start of a message. */
+export const startsLikeJSON = (text) => /^\s*[{[][\s{[]*"/.test(text)
+
+/** The attribute `dir` for an application's text. JSON runs from left to right, whatever its strings' language. */
+export const directionOf = (text = "") => startsLikeJSON(text) ? "ltr" : "auto"
 
 /** An application's text, such as a message or the reason for a failure. */
 export const excerpt = (style = "", text = "") => h("code", { class: style, dir: directionOf(text) }, text)

@@ -74,5 +74,18 @@ def test_text_has_its_own_direction_and_json_is_left_to_right(page, node):
     page.get_by_label("Content").fill(HEBREW)
     expect(page.get_by_label("Content")).to_have_css("direction", "rtl")
     press(page, "Queues", "link")
-    press(page, "jobs", "link")
+    press(page.get_by_role("table"), "jobs", "link")
     expect(page.locator(".attempt .reason")).to_have_css("direction", "rtl")
+
+
+def test_storage_fits_five_tiles_and_separates_a_recipients_notes(page, node):
+    call(node, "PUT", "/consumers/emails", recipient="bob", keep=True)
+    node.send("now")
+    call(node, "POST", "/messages", sender="alice", recipient="bob", content="later", deliver="1h")
+    page.goto(f"{node.url}/#storage")
+    tiles = page.locator(".stats > div")
+    expect(tiles).to_have_count(5)
+    assert len({tile.bounding_box()["y"] for tile in tiles.all()}) == 1
+    assert page.get_by_text("B scheduled").bounding_box()["y"] < page.get_by_text("Held by").bounding_box()["y"]
+    page.set_viewport_size(PHONE)
+    assert tiles.last.bounding_box()["width"] == 2 * tiles.first.bounding_box()["width"]

@@ -1,9 +1,12 @@
 """The search field of the Messages view, and how JSON escapes are shown."""
 
 import re
+from datetime import UTC, datetime, timedelta
+from urllib.parse import parse_qsl
 
 import pytest
 from browsing import LARGE_NUMBER, MARKUP, call, confirm, press, previews, sign_in
+from harness import wait_until
 from playwright.sync_api import expect
 
 
@@ -24,10 +27,12 @@ def send_json(node, text):
 def test_json_escapes_are_decoded_and_nothing_else_changes(page, node):
     kept = r"\"\\u00fc\n\u0022\u202e"
     send_json(node, rf'{{"n":{LARGE_NUMBER},"x":1.10,"M\u00fcller":"\/\u0026\ud83d\ude00\u003cb\u003e{kept}"}}')
-    text = r'{"text":"M\u00fcller"}'
-    node.send(text)
+    # Only text that is JSON is decoded, and a broken escape in a preview is harmless.
+    plain, broken = r"[note] M\u00fcller", r'{"path":"C:\users\ud83d\uzzzz'
+    node.send(plain, r'{"text":"M\u00fcller"}', broken + "x" * 300)
     page.goto(f"{node.url}/#messages")
-    expect(previews(page)).to_have_text([text, f'{{"n":{LARGE_NUMBER},"x":1.10,"Müller":"/&😀<b>{kept}"}}'])
+    compact = f'{{"n":{LARGE_NUMBER},"x":1.10,"Müller":"/&😀<b>{kept}"}}'
+    expect(previews(page)).to_have_text([broken.ljust(200, "x"), '{"text":"Müller"}', plain, compact])
     page.locator("summary").last.press("Enter")
     formatted = f'{{\n  "n": {LARGE_NUMBER},\n  "x": 1.10,\n  "Müller": "/&😀<b>{kept}"\n}}'
     assert page.locator("details pre").text_content() == formatted
@@ -41,8 +46,15 @@ def test_json_escapes_are_decoded_and_nothing_else_changes(page, node):
         ({"text": 'say "hi"'}, 'Y "HI', r"y \"hi"),
         ("İİ😀" * 100 + " ΟΔΟΣ a+b&c (.*)", "οδοσ a+b&c (.*", "ΟΔΟΣ a+b&c (.*"),
         (MARKUP, "<img src=x", "<img src=x"),
+        (r'{"summary":"usage \u003e 90%"}', "usage > 90%", "usage > 90%"),
+        (r'{"summary":"usage \u003e 90%"}', r"usage \u003e", "usage >"),
+        (r'{"door":"T\u00fcr \u0022A\u0022"} and more', 'tür "a"', r"T\u00fcr \u0022A\u0022"),
+        ({"order": 17, "paid": True}, '"order": 17, "paid"', '"order":17,"paid"'),
+        ("İstanbul, i\u0307stanbul", "istanbul", "İstanbuli\u0307stanbul"),
+        ("ΟΔΟΣ", "οδος", "ΟΔΟΣ"),
+        ({"path": "\\" * 99 + "a" + "\\" * 60 + "b"}, "\\" * 60 + "b", "\\" * 120 + "b"),
     ],
-    ids=["escapes", "tokens", "quotes", "far", "markup"],
+    ids=["escapes", "tokens", "quotes", "far", "markup", "raw", "as-sent", "invalid", "spaces", "dot", "sigma", "path"],
 )
 def test_matches_are_highlighted(page, node, content, text, marked):
     node.send("before", content, "after")
@@ -54,6 +66,84 @@ def test_matches_are_highlighted(page, node, content, text, marked):
     expect(page.locator("details pre")).to_be_visible()
     for place in ["summary", "details pre"]:
         assert "".join(page.locator(f"{place} mark").all_text_contents()) == marked
+
+
+@pytest.mark.parametrize("size", [20_000, 100_000, 1_000_000])
+@pytest.mark.parametrize("width", [1280, 360])
+def test_a_match_at_the_end_of_a_long_message_is_shown(page, node, size, width):
+    node.send("hay " * (size // 4) + "the needle")
+    page.set_viewport_size({"width": width, "height": 1000})
+    page.goto(f"{node.url}/#messages?contains=needle")
+    expect(page.locator("summary mark")).to_be_in_viewport()
+    page.locator("summary").press("Enter")
+    expect(page.locator("details pre mark")).to_be_in_viewport()
+    extent = f"Showing characters {size - 99_989:,} to {size + 10:,}."
+    expect(page.get_by_text("Showing")).to_have_text([extent] if size >= 100_000 else [])
+
+
+def test_a_search_for_large_messages_pauses_early(page, node):
+    for _ in range(20):
+        node.send("x" * 1_000_000 + "needle")
+    page.goto(f"{node.url}/#messages?contains=needle")
+    expect(page.get_by_role("button", name="Find older messages")).to_be_visible()
+    assert previews(page).count() < 20
+    press(page, "Find older messages")
+    expect(previews(page)).to_have_count(20)
+
+
+def test_the_field_is_trimmed_names_the_button_and_clears_the_results(page, node):
+    node.send("order:40417", "other")
+    page.goto(f"{node.url}/#messages")
+    field, button = page.get_by_role("searchbox", name="Search"), page.get_by_role("search").get_by_role("button")
+    field.fill(" ")
+    expect(button).to_have_text("Filter")
+    field.fill(" 40417 ")
+    expect(button).to_have_text("Search")
+    button.click()
+    expect(previews(page)).to_have_text(["order:40417"])
+    expect(button).to_have_text("Search")
+    field.clear()
+    expect(previews(page)).to_have_text(["other", "order:40417"])
+    expect(button).to_have_text("Filter")
+    expect(field).to_be_focused()
+
+
+def test_a_period_has_a_start_and_an_end_in_local_time(page, node):
+    page.context.new_cdp_session(page).send("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Kolkata"})
+    for content in ["order 1", "order 2", "other", "order 3"]:
+        node.send(content)
+        sent = datetime.fromisoformat(list(node.messages("bob"))[-1]["timestamp"])
+        wait_until("a later timestamp", lambda sent=sent: datetime.now(UTC) > sent + timedelta(milliseconds=2))
+    _, start, _, end = [message["timestamp"] for message in node.messages("bob")]
+    page.goto(f"{node.url}/#messages")
+    page.get_by_label("Period").select_option(label="Custom")
+    for label, moment in [("Start", start), ("End", end)]:
+        local = datetime.fromisoformat(moment) + timedelta(hours=5, minutes=30)
+        # The browser accepts only the shortest form of a time.
+        text = re.sub(r"(:00)?\.0+$|0+$", "", f"{local:%Y-%m-%dT%H:%M:%S.%f}")
+        page.get_by_label(label, exact=True).fill(text)
+    press(page, "Filter")
+    expect(previews(page)).to_have_text(["other", "order 2"])
+    expect(page.get_by_text("Live", exact=True)).to_have_count(0)
+    page.reload()
+    search(page, "order")
+    expect(previews(page)).to_have_text(["order 2"])
+    assert dict(parse_qsl(page.url.partition("?")[2])) == {"contains": "order", "since": start, "until": end}
+    page.get_by_label("Period").select_option(label="Last hour")
+    press(page, "Search")
+    expect(previews(page)).to_have_text(["order 3", "order 2", "order 1"])
+
+
+def test_the_rate_limit_slows_a_search_and_is_no_error(page, secret):
+    node = secret.cluster()[0]
+    node.send("the needle")
+    for _ in range(4):
+        node.send("x" * 1_000_000)
+    page.goto(f"{node.url}/#messages?contains=needle")
+    sign_in(page, secret.token("new", "dana", "--scope", "read", "--rate", "5"))
+    expect(status(page)).to_contain_text("Searching, slowed by the rate limit…")
+    assert page.locator(".bad").count() == 0
+    expect(status(page)).to_have_text("Search complete · 1 found")
 
 
 def test_a_search_pages_repeats_and_ends(page, node):
