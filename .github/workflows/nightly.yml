@@ -22,7 +22,7 @@ jobs:
           - upgrade
           - readme lint site api neighbours contract console monitoring kubernetes
           - gateway nats
-          - disks changes links drill
+          - disks changes links drill leaks
           - clients runtimes django integrations
           - clients-load overload security sqs
           - scale compaction

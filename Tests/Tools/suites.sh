@@ -24,6 +24,7 @@ declare -A suites=(
     [kubernetes]='   mixed    all   bubblewrap'
     [languages]='    mixed    openapi-generator-cli,pyjwt,pyyaml  go=golang-go javac=default-jdk-headless
                               /usr/share/java/geronimo-annotation-1.3-spec.jar=libgeronimo-annotation-1.3-spec-java'
+    [leaks]='        mixed    pyjwt,pyyaml'
     [links]='        mixed    pyjwt'
     [manual]='       mixed    pyjwt'
     [monitoring]='   mixed    all'
