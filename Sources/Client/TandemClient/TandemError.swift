@@ -64,7 +64,7 @@ public struct TandemError: Error, Hashable, Sendable {
     /// this key stores no duplicate. Nil if the write had no key.
     public internal(set) var idempotencyKey: String?
     var isTLSFailure = false
-    /// Whether the cause is an error response without problem details.
+    /// Whether the cause is an error response without Tandem's problem details.
     var lacksProblem = false
     /// Whether the request or the response exceeds a size limit.
     var isTooLarge = false

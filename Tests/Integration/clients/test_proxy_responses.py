@@ -182,6 +182,16 @@ def test_error_hides_the_password_of_an_argument(sandbox):
         assert status == 2 and "[redacted]@127.0.0.1" in errors and "PASS" not in errors
 
 
+@pytest.mark.parametrize("client", ["swift", "command"])
+def test_error_keeps_the_problem_details_of_a_proxy(sandbox, new_proxy, client):
+    front = new_proxy()
+    problem = {"type": "about:blank", "title": "Forbidden", "status": 403, "detail": "The address is blocked."}
+    front.intercept = lambda _: (403, {"Content-Type": "application/problem+json"}, json.dumps(problem).encode())
+    result = call(sandbox, client, "read", front.url)
+    assert result.kind == REJECTED[client]
+    assert "Forbidden: The address is blocked." in result.text
+
+
 @every_client
 @pytest.mark.parametrize("page", ["login", "problem"])
 def test_running_worker_outlasts_a_proxy(sandbox, plain, new_proxy, login, client, page):

@@ -18,7 +18,7 @@ extension TandemError {
         let text = problem.map { "\($0.title): \($0.detail ?? "")" } ?? Self.explanation(of: status, redirect)
         let message = call.redacting("\(call.method.rawValue) \(url): \(text)")
         self.init(Self.code(status, problem, redirect, call), message, problem: problem)
-        lacksProblem = problem == nil
+        lacksProblem = problem?.isFromTandem != true
         isTooLarge = status == 413
         hints.pause = Self.pause(askedIn: response.headers)
     }
@@ -90,11 +90,13 @@ extension TandemError {
 }
 
 extension ProblemDetails {
-    /// Parses the problem details of a response; nil if it has none, or those of a proxy.
+    /// A proxy may send problem details of its own.
+    var isFromTandem: Bool { type.hasPrefix("/problems/") }
+
+    /// Parses the problem details of a response; nil if it has none.
     init?(_ response: HTTPClientResponse) {
         guard let type = response.headers[.contentType], type.hasPrefix("application/problem+json"),
-            let problem = try? JSONDecoder().decode(ProblemDetails.self, from: Data(response.body)),
-            problem.type.hasPrefix("/problems/")
+            let problem = try? JSONDecoder().decode(ProblemDetails.self, from: Data(response.body))
         else { return nil }
         self = problem
     }

@@ -65,7 +65,7 @@ extension TandemConsumer {
         do throws(TandemError) {
             _ = try await client.perform(call)
         } catch {
-            guard error.code == .rejected, error.problem != nil else { throw error }
+            guard error.code == .rejected, error.problem?.isFromTandem == true else { throw error }
         }
     }
 
