@@ -13,7 +13,7 @@ from tandem_client import Tandem
 from workers import start_worker
 
 TOKEN = "the-token"
-QUEUE = "shop/e mails.v2"
+QUEUE = "café/e mails.v2"
 LOGIN = {"Location": "{login}/sign-in?state=SECRET&rd={path}"}
 MOVED = {"Location": "{moved}{target}"}
 OTHER_HOST = {"Location": "{other_host}{target}"}
@@ -73,7 +73,8 @@ def login(new_proxy):
 
 def response_to(target, status, headers, **urls):
     path = urlsplit(target).path
-    values = urls | {"target": target, "path": path, "decoded_path": quote(unquote(path))}
+    # nginx's $uri has the raw bytes of a name. The proxy sends each character as one byte.
+    values = urls | {"target": target, "path": path, "decoded_path": unquote(path, "latin-1")}
     return status, {name: value.format(**values) for name, value in headers.items()}, b""
 
 

@@ -35,12 +35,8 @@ export function nextOrigin(url, node) {
 /** @param {string} url */
 const originOf = (url) => /^https?:\/\/[^/]+/.exec(url)?.[0];
 
-/** @param {string} path */
-function decoded(path) {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    // A proxy has already decoded a name that contains a percent sign.
-    return path;
-  }
-}
+/**
+ * Decodes to one character for each byte, as in a header. A proxy may have decoded a name in its `Location`.
+ * @param {string} path
+ */
+const decoded = (path) => path.replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
