@@ -8,8 +8,7 @@ extension RecoveryPlanner {
             // Such a node skips no ids, because it believes that it lacks nothing.
             return restore(because: "The directory of \(node.name) is old, so a promotion would assign ids again.")
         }
-        let need = duty("Its promotion needs as much free space as its messages use", section: "IDs after a loss")
-        if let step = freeingOfSpace(among: [node], advice: [need]) { return step }
+        if let step = freeingOfSpace(among: [node], advice: adviceForFullSurvivor(node)) { return step }
         // Version 0.8.0 does not say whether a catch-up began with a snapshot.
         let mayBeInSnapshot =
             node.isOlderVersion && node.status?.catchUp != nil && node.status?.storage.oldestIndex != 1
@@ -22,6 +21,13 @@ extension RecoveryPlanner {
         lines.append(.command(promoteCommand(for: node) + ["--accept-loss"]))
         lines += [lossDuty, joinListDuty]
         return step(.promote, [node.name], lines, mayLose: loss, next: callAfterPromotion(of: node))
+    }
+
+    /// A disk that holds only the data directory may have no space to free.
+    private func adviceForFullSurvivor(_ node: ObservedNode) -> [RecoveryStep.Line] {
+        let need = "Its promotion needs as much free space as its messages use. Save it on another disk first:"
+        let alternative = duty("If you can't free that much, restore that file instead", section: "Restore a cluster")
+        return [.text(need)] + backups(of: [node]) + [alternative]
     }
 
     private var lossDuty: RecoveryStep.Line {

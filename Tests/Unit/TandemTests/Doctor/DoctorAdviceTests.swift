@@ -106,6 +106,7 @@ final class DoctorAdviceTests: XCTestCase {
         let result = step([report(survivor)], lost: ["a", "c"])
         XCTAssertEqual(result.action, .free)
         assert(result, says: "Next: free disk space on b.", "as much free space as its messages use")
+        assert(result, says: "tandem backup --stale", "If you can't free that much, restore that file")
     }
 
     func testAPrimaryIsNotBlamedForTheDiskOfItsBackup() {
