@@ -68,7 +68,8 @@ def test_only_the_journal_gets_a_priority_for_each_line_of_an_exit(sandbox: Sand
 
     plain = reason(is_journal=False)
     assert len(plain) > 1 and plain[0].startswith("Error: ")
-    assert reason(is_journal=True) == [f"<3>{line}" for line in plain]
+    # The journal drops empty lines.
+    assert [line for line in reason(is_journal=True) if line] == [f"<3>{line}" for line in plain]
 
 
 @pytest.mark.parametrize("output", ["echo own >&2", "printf own >&2", "printf own"])
@@ -81,6 +82,18 @@ def test_a_workers_failed_job_is_a_warning_in_the_journal(sandbox: Sandbox, outp
     process.wait(TIMEOUT)
     # The journal drops empty lines.
     assert re.match(r"own\n+<4>tandem: message ", log.read_text())
+
+
+def test_a_workers_exit_is_an_error_in_the_journal_after_an_unfinished_line(sandbox: Sandbox) -> None:
+    [node] = sandbox.cluster(1)
+    node.call("PUT", "/consumers/jobs", {"recipient": "bob"})
+    node.send("job")
+    work = [TANDEM, "work", "jobs", f"--url={node.url}", "--", "sh", "-c", "printf own >&2"]
+    process, log = start_logged(sandbox, *work, is_journal=True)
+    wait_until("the ack", lambda: log.read_text() and node.get("/consumers/jobs").json()["leased"] == 0)
+    node.call("DELETE", "/consumers/jobs")
+    assert process.wait(TIMEOUT) != 0
+    assert re.match(r"own\n+<3>tandem: ", log.read_text())
 
 
 def test_serve_does_not_create_the_doctors_placeholder(sandbox: Sandbox) -> None:

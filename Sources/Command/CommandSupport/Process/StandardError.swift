@@ -7,14 +7,16 @@ package enum StandardError {
         Array((line + ending).utf8).withUnsafeBytes { write(bytes: $0) }
     }
 
-    package static func writeWarning(_ text: String) {
+    package static func writeWarning(_ text: String) { write(text, level: .warning) }
+
+    static func writeError(_ text: String) { write(text, level: .error) }
+
+    private static func write(_ text: String, level: Logger.Level) {
         // The journal reads a priority only at the start of a line, and a job may have left one unfinished on either of
         // its outputs. The journal drops empty lines.
         let lineBreak = Journal.isStandardError ? "\n" : ""
-        write(lineBreak + Journal.addingPriority(.warning, to: text))
+        write(lineBreak + Journal.addingPriority(level, to: text))
     }
-
-    static func writeError(_ text: String) { write(Journal.addingPriority(.error, to: text)) }
 
     package static func write(bytes: UnsafeRawBufferPointer) {
         var rest = bytes
