@@ -70,7 +70,7 @@ def test_the_documented_move_takes_every_job(sandbox, report):
     send(node, "mail", ["retried", "read", "moved", "unread"], priority=4)
     retried, read, moved = mail.lease(max=3)
     mail.post("ack", leases=leases([read]))
-    mail.post("nack", leases=leases([moved]), dead=True)
+    mail.post("nack", leases=leases([moved]), dead=True, reason="no mailbox")
     mail.post("release", leases=leases([retried]), delay="1h")
     # Some come due before the move, some during it, and some afterwards.
     timed = [f"timed {number}" for number in range(300)]
@@ -93,7 +93,9 @@ def test_the_documented_move_takes_every_job(sandbox, report):
     assert sorted(job for job in arrived if not job.startswith("job")) == sorted(timed)
     dead = list(gateway.messages("jobs.dead"))
     assert [copy["content"] for copy in dead] == backlog[2:400:4]
-    assert json.loads(dead[0]["attributes"]["dead"])["reason"] == "no disk"
+    for copy, queue in [(dead[0], "jobs"), (next(gateway.messages("failed")), "mail")]:
+        origin = json.loads(copy["attributes"]["dead"])
+        assert (origin["consumer"], origin["attempts"], origin.get("reason")) == (queue, 1, None)
     assert drain(Queue([gateway], "mail"), 2) == ["retried", "unread"] and gateway.contents("failed") == ["moved"]
     assert sorted(gateway.contents("mail")) == sorted(node.contents("mail"))
     settings = Queue([gateway], "jobs").show()

@@ -20,7 +20,7 @@ struct Migration {
     /// The raw values are the lines of the report.
     private enum Count: String, CaseIterable {
         case jobs = "Unhandled jobs copied (retries are due now, and attempts start again)"
-        case dead = "Dead letters copied (their origin is in the attribute dead)"
+        case dead = "Dead letters copied (their origin is in the attribute dead; read their reasons from the cluster)"
         case schedules = "Scheduled messages copied"
         case history = "Other messages copied"
         case late = "Messages copied that arrived during the move (check that the senders have stopped)"
@@ -167,8 +167,8 @@ struct Migration {
             counts[.results, default: 0] += 1
             return
         }
-        // Only a server can set the field `dead`.
-        let origin = origin ?? message.dead
+        // Only a server can set the field `dead`. The sender can read attributes, so this one omits the worker's error.
+        let origin = (origin ?? message.dead)?.withoutReason
         if let origin {
             let text = draft.attributes["dead"] == nil ? try? JSONLine.text(of: origin) : nil
             if let text, let marked = draft.adding(["dead": text]) {

@@ -54,7 +54,7 @@ extension EncodedMessage {
 }
 
 extension DeadLetter {
-    fileprivate var withoutReason: DeadLetter {
+    package var withoutReason: DeadLetter {
         var origin = DeadLetter(consumer: consumer, id: id, recipient: recipient, attempts: attempts, reason: nil)
         origin.scheduled = scheduled
         return origin
