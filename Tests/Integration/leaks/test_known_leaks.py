@@ -170,6 +170,15 @@ def test_a_tenant_keeps_its_own_gaps_and_its_messages_with_outsiders(node, tenan
     assert (gap.status_code, gap.json()["firstId"]) == (410, incoming[0] + 1)
 
 
+def test_a_tenant_that_names_no_recipient_skips_hidden_messages(node, tenant):
+    """A page that reads them instead ends at its limit of work, so a long range causes a gap on every page."""
+    last = send(node, "shop-app", "shop-other")
+    node.call("PUT", "/retention/rules/all", {"recipientPrefix": "", "maxAge": "1s"})
+    target = f"/messages?sender=shop-app&order=desc&before={last + 1}"
+    wait_until("the skip", lambda: f"before={last + 1}" in node.get(target).json()["next"])
+    assert read(node, target, tenant) == node.get(target).json()
+
+
 def test_the_link_of_a_list_of_schedules_follows_only_the_matches(node, alice):
     own = [send(node, "alice", "bob", deliver="1h") for _ in range(2)]
     for recipient in ("bob", "carol"):

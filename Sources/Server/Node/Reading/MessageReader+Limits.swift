@@ -143,13 +143,17 @@ extension MessageReader {
     /// The result lies within the query's range.
     private func extent(of query: MessageQuery, _ limits: RuleLimits, at now: Timestamp) throws -> RuleLimits.Extent {
         let own = query.gapFilter
-        var extent = try limits.extent(of: own ?? query.filter) { age in
+        func lastOlder(than age: UInt64) throws -> ClosedRange<UInt64> {
             let second = (now.millisecondsSinceEpoch - min(age, now.millisecondsSinceEpoch)) / 1000
             let earlier = try place(beforeSecond: second, limits)
             return try earlier...max(earlier, place(beforeSecond: second + 1, limits))
         }
-        // A skip could pass visible messages to outsiders, and their limits must not show in the page's links.
-        if query.addressesOutsiders { extent.allThrough = 0 }
+        var extent = try limits.extent(of: own ?? query.filter, lastOlder: lastOlder)
+        if query.addressesOutsiders {
+            // A skip must not pass visible messages to outsiders, or reveal the limits of one that the filter names.
+            let hasNames = !query.filter.addressees.isEmpty || query.filter.recipientPrefix != nil
+            extent.allThrough = try hasNames ? 0 : limits.extent(of: query.filter, lastOlder: lastOlder).allThrough
+        }
         if own == nil { extent.someThrough = 0 }
         extent.allThrough = max(query.after, min(extent.allThrough, query.through))
         extent.someThrough = max(query.after, min(extent.someThrough, query.through))
