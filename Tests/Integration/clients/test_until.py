@@ -1,6 +1,7 @@
 """`until` in the Python package and in `tandem receive`, which uses the Swift library."""
 
 import json
+import subprocess
 from datetime import datetime, timedelta
 
 import pytest
@@ -63,6 +64,20 @@ def test_receive_combines_until_with_its_other_options(sandbox, plain, times):
     for options in ([], ["--last=2"], ["--contains=word"]):
         assert received("1d", *options) == []
         assert received(times[1], "--since", times[3], *options) == []
+
+
+def test_an_age_does_not_move_while_receive_prints(sandbox, plain):
+    message = {"sender": "alice", "recipient": "slowly-read", "content": "early " * 100}
+    for _ in range(2):
+        plain.call("POST", "/messages", [message] * 600)
+    command = [TANDEM, "receive", "--url", plain.url, "--to", "slowly-read", "--until=1ms"]
+    process = sandbox.start(*command, stdout=subprocess.PIPE)
+    # The first page does not fit into the pipe, so the command has not requested the second one.
+    assert "early" in process.stdout.readline()
+    plain.call("POST", "/messages", message | {"content": "late"})
+    rest = process.stdout.read()
+    assert "late" not in rest
+    assert len(rest.splitlines()) == 1199
 
 
 @pytest.mark.parametrize(

@@ -186,6 +186,12 @@ struct Receive: AsyncParsableCommand {
         return try await client.messages(matching: filter, since: since, limit: 1).start
     }
 
+    /// The id before which an age in `--until` ends. The age itself would move with each page.
+    private func endID(with client: TandemClient) async throws -> UInt64? {
+        guard let until, until.fixed == nil else { return nil }
+        return try await client.messages(matching: filter, since: until, limit: 1).start + 1
+    }
+
     /// Prints the newest messages, if `--last` is given.
     ///
     /// - Returns: the id after which to continue.
@@ -229,19 +235,21 @@ struct Receive: AsyncParsableCommand {
     private func printPages(with client: TandemClient, progress: SearchProgress?) async throws {
         var left = limit ?? .max
         let start = try await startID(with: client)
+        let end = try await endID(with: client)
         var place = start
         var hasMore = true
         var hasPrinted = false
         // A search moves its position through many pages without a match, and is retryable until it has printed one.
         var hasProgress: Bool { contains == nil ? place > start : hasPrinted }
-        while hasMore && left > 0 {
+        while hasMore && left > 0 && place < end ?? .max {
             do {
                 let page = try await client.nextPage(
                     matching: filter,
                     contains: contains,
                     until: until,
                     after: place,
-                    limit: min(left, Self.pageSize)
+                    limit: min(left, Self.pageSize),
+                    before: end
                 )
                 progress?.clear()
                 try printLines(page.messages)
