@@ -82,6 +82,20 @@ final class SearchCostTests: XCTestCase {
         return try XCTUnwrap(Int(line.dropFirst("syscr: ".count)))
     }
 
+    private func corruptMessage(with text: String) throws {
+        let files = URL(filePath: try cluster.primary().path + "/log")
+        var corruptCount = 0
+        for file in try FileManager.default.contentsOfDirectory(at: files, includingPropertiesForKeys: nil) {
+            guard let place = try Data(contentsOf: file).firstRange(of: Data(text.utf8)) else { continue }
+            let handle = try FileHandle(forUpdating: file)
+            try handle.seek(toOffset: UInt64(place.lowerBound))
+            try handle.write(contentsOf: Data("w".utf8))
+            try handle.close()
+            corruptCount += 1
+        }
+        XCTAssertEqual(corruptCount, 1)
+    }
+
     func testSparsePrefixWithManyNamesDoesNotPayForItsNeighbor() throws {
         // The tenant has most of the entries, including the newest and the oldest, but few of the bytes.
         let tenant = (0..<300).map { "tenant/\($0)" }
@@ -126,20 +140,18 @@ final class SearchCostTests: XCTestCase {
     func testCorruptMessageOfAnotherRecipientDoesNotFailASearch() throws {
         let recipients = (0..<400).map { $0 % 2 == 0 ? "mail" : "news" }
         try store(to: recipients)
-        let files = URL(filePath: try cluster.primary().path + "/log")
-        var corruptCount = 0
-        for file in try FileManager.default.contentsOfDirectory(at: files, includingPropertiesForKeys: nil) {
-            guard let place = try Data(contentsOf: file).firstRange(of: Data("Word 97".utf8)) else { continue }
-            let handle = try FileHandle(forUpdating: file)
-            try handle.seek(toOffset: UInt64(place.lowerBound))
-            try handle.write(contentsOf: Data("w".utf8))
-            try handle.close()
-            corruptCount += 1
-        }
-        XCTAssertEqual(corruptCount, 1)
+        try corruptMessage(with: "Word 97")
         for order in MessageQuery.Order.allCases {
             _ = try search(MessageFilter(recipient: "mail"), among: recipients, order: order)
         }
+    }
+
+    func testCorruptMessageInTheSampleDoesNotFailASearch() throws {
+        // The log is so short that the sample has every message.
+        let recipients = ["tenant/a", "neighbor", "tenant/b"]
+        try store(to: recipients) { $0 == "neighbor" ? 200 : 10 }
+        try corruptMessage(with: String(repeating: "x", count: 200))
+        for order in MessageQuery.Order.allCases { _ = try search(prefix("tenant/"), among: recipients, order: order) }
     }
 
     func testNearbyMessagesOfARecipientAreReadTogether() throws {

@@ -29,7 +29,8 @@ extension MessageReader {
             return number * spacing + (hash >> 32) % spacing
         }
         let ids = offsets.map { query.order == .ascending ? remaining.lowerBound + $0 : remaining.upperBound - $0 }
-        let sample = try payloads(of: ids, in: snapshot, bytesMax: Self.sampleBytesMax)
+        // A scan would fail at an unreadable entry, but the index passes it unless it belongs to the prefix.
+        guard let sample = try? payloads(of: ids, in: snapshot, bytesMax: Self.sampleBytesMax) else { return true }
         var ownBytes = 0
         var allBytes = 0
         for payload in sample.compactMap(\.payload) {
