@@ -77,7 +77,7 @@ package struct IndexQuery {
                 guard let party = try reader.party(named: list.name) else { continue }
                 cursors.append(PartyCursor(table: list.table, party: party))
             }
-            conditions.append(Heap((first..<cursors.count).lazy.map { CursorHead(key: .min, cursor: $0) }))
+            conditions.append(CursorHead.heap(of: first..<cursors.count))
             return first < cursors.count
         }
         if let laneName, try !require([NameList(name: laneName, table: .received)]) { return }
@@ -148,9 +148,11 @@ package struct IndexMatches {
 }
 
 /// A lower bound for the next key of a cursor.
-private struct CursorHead: Comparable {
+struct CursorHead: Comparable {
     let key: Int64
     let cursor: Int
+
+    static func heap(of cursors: Range<Int>) -> Heap<Self> { Heap(cursors.lazy.map { Self(key: .min, cursor: $0) }) }
 
     static func < (left: Self, right: Self) -> Bool { (left.key, left.cursor) < (right.key, right.cursor) }
 }

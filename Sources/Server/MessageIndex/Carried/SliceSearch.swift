@@ -1,3 +1,4 @@
+import HeapModule
 package import TandemBroker
 
 /// Finds the first slices in a range of ids that may hold a query's carried messages.
@@ -81,10 +82,12 @@ package struct SliceSearch {
     /// - Parameter open: returns the source's list with a name; nil if it has none.
     mutating func add(_ open: (ExactText) throws -> RowScan?) throws {
         var cursors: [[Cursor]] = []
+        var heads: [Heap<CursorHead>] = []
         for names in conditions {
             let lists = try names.compactMap(open)
             guard !lists.isEmpty else { return }
             cursors.append(lists.map { Cursor(scan: $0) })
+            heads.append(CursorHead.heap(of: lists.indices))
         }
         var slices: [BlockSlice] = []
         // A condition with many lists, as for a prefix, must load each of them once.
@@ -96,7 +99,7 @@ package struct SliceSearch {
             var end = keys.upperBound
             var smallest: BlockSlice?
             for condition in cursors.indices {
-                guard let slice = try seek(key, in: &cursors[condition], loads: &loads) else {
+                guard let slice = try seek(key, in: &cursors[condition], heads: &heads[condition], loads: &loads) else {
                     key = keys.upperBound + 1
                     break search
                 }
@@ -174,11 +177,13 @@ package struct SliceSearch {
     }
 
     /// The first slice of any of these lists that ends at or after `key`.
-    private func seek(_ key: Int64, in cursors: inout [Cursor], loads: inout Int) throws -> BlockSlice? {
+    private func seek(_ key: Int64, in cursors: inout [Cursor], heads: inout Heap<CursorHead>, loads: inout Int) throws
+        -> BlockSlice?
+    {
         // A join skips many slices, so it loads few at a time.
         let count = (conditions.count == 1 ? limit : min(limit, 8)) / cursors.count
-        var first: (key: Int64, slice: BlockSlice)?
-        for list in cursors.indices {
+        while let head = heads.min {
+            let list = head.cursor
             while let slice = cursors[list].slices.first, slice.ids.keys(newestFirst).upperBound < key {
                 cursors[list].slices.removeFirst()
             }
@@ -186,11 +191,15 @@ package struct SliceSearch {
                 loads += 1
                 try load(&cursors[list], from: key, count: max(count, 1))
             }
-            guard let slice = cursors[list].slices.first else { continue }
+            guard let slice = cursors[list].slices.first else {
+                _ = heads.popMin()
+                continue
+            }
             let start = slice.ids.keys(newestFirst).lowerBound
-            if start < first?.key ?? .max { first = (start, slice) }
+            if start == head.key { return slice }
+            heads.replaceMin(with: CursorHead(key: start, cursor: list))
         }
-        return first?.slice
+        return nil
     }
 
     /// Loads rows from `key` on, until they have `count` slices.
