@@ -82,6 +82,8 @@ package struct QueryResult: Sendable {
     package var messages: [Message]
     /// The messages of a query with `allowsEncoded`. Either this or `messages` is empty.
     package var encoded: [EncodedMessage] = []
+    /// False if no message has `dead`, so that nothing needs to be withheld from a reader.
+    package var mayHaveDeadLetters = true
     /// Whether there may be more messages for the query.
     package var more: Bool
     /// The last id that was checked, in the order of the query. The next page continues from there.

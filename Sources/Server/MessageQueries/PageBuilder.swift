@@ -11,6 +11,7 @@ package struct PageBuilder: Sendable {
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
     private var messages: [Message] = []
     private var encoded: [EncodedMessage] = []
+    private var hasDeadLetters = false
     /// The ids of the messages so far.
     package private(set) var ids: [UInt64] = []
     /// The ids that are not checked yet; nil once all are.
@@ -55,7 +56,9 @@ package struct PageBuilder: Sendable {
 
     /// Adds a matching message. If the page is already full, marks it as done instead.
     package mutating func take(_ message: Message) {
-        if makeRoom(for: message.id, contentBytes: message.contentBytes) { messages.append(message) }
+        guard makeRoom(for: message.id, contentBytes: message.contentBytes) else { return }
+        if message.dead != nil { hasDeadLetters = true }
+        messages.append(message)
     }
 
     /// Like `take`, if the payload is a matching message.
@@ -85,6 +88,7 @@ package struct PageBuilder: Sendable {
             return false
         }
         guard makeRoom(for: id, contentBytes: contentBytes) else { return true }
+        if message?.dead != nil { hasDeadLetters = true }
         if let message, !needsOnlyNames {
             messages.append(message)
         } else {
@@ -138,6 +142,7 @@ package struct PageBuilder: Sendable {
             }
         var result = QueryResult(messages: messages, more: remaining != nil, scannedThrough: scannedThrough)
         result.encoded = encoded
+        result.mayHaveDeadLetters = hasDeadLetters
         result.scannedBytes = scannedBytes
         result.isCutShort = result.more && !isFull
         let lastRemoved = max(lastRemoved, lastHidden)

@@ -14,7 +14,7 @@ extension Caller {
     }
 
     func view(of page: QueryResult) -> QueryResult {
-        guard !has(.read(nil)) else { return page }
+        guard page.mayHaveDeadLetters, !has(.read(nil)) else { return page }
         var visible = page
         for index in page.messages.indices where page.messages[index].hasReason {
             visible.messages[index] = view(of: page.messages[index])
