@@ -37,7 +37,8 @@ extension String {
     package var withoutCredentials: String {
         JWT.redacting(self).replacing(/-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
             .replacing(/(nats|tls):\/\/\S*@/) { "\($0.1)://[redacted]@" }
-            .replacing(/(https?):\/\/[^\s\/]*@/) { "\($0.1)://[redacted]@" }
+            // The doctor's `--stopped` line has no user part, but lists members: `url=http://a:1,voter=b@http://b:1`.
+            .replacing(/(https?):\/\/[^\s\/]*@(?!https?:\/\/)/) { "\($0.1)://[redacted]@" }
             // An invalid URL may lack its scheme, and its password may have any character.
             .replacing(/The value '.*@(?=.*' is invalid for '[^']*<url>)/, with: "The value '[redacted]@")
     }

@@ -77,6 +77,12 @@ final class DoctorTests: XCTestCase {
         XCTAssertEqual(step([primary, backup]).action, .start)
     }
 
+    func testHidingCredentialsLeavesTheCommandOfAStoppedNodeIntact() throws {
+        let referral = try XCTUnwrap(voters[0].line.referral)
+        XCTAssertTrue(referral.contains("@http://"), referral)
+        XCTAssertEqual(referral.withoutCredentials, referral)
+    }
+
     func testTheAddressThatASalvageStoresIsNeverAsked() throws {
         let placeholder = "http://127.0.0.1:0"
         var line = voters[0].line
