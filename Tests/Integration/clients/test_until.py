@@ -87,7 +87,7 @@ def test_an_age_does_not_move_while_receive_prints(sandbox, plain):
         (["--until=1h", "--consumer=jobs"], "can't be combined with --follow or --consumer"),
         (["--until=yesterday"], "or an age such as 10m"),
     ],
-    ids=["follow", "consumer", "malformed"],
+    ids=["follow", "consumer", "no-time"],
 )
 def test_receive_explains_a_wrong_until(sandbox, plain, options, text):
     status, errors = sandbox.attempt(TANDEM, "receive", "--url", plain.url, *options)
