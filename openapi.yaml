@@ -1833,7 +1833,7 @@ paths:
           description: |
             How long to wait for the state `dead`, `moved` or `done`. Up to 60 s is accepted, but the node returns the
             current state after at most 45 s, or earlier if it stops. The default is 0.
-          schema: { $ref: '#/components/schemas/Duration' }
+          schema: { $ref: '#/components/schemas/Wait' }
         - $ref: '#/components/parameters/preview'
       responses:
         '200':
@@ -2575,7 +2575,7 @@ paths:
           description: |
             The node counts for about a second. While it has found no effect, it continues for up to this long, but at
             most 45 s. Up to 60 s is accepted. Ignored for confined tokens and those of applications.
-          schema: { $ref: '#/components/schemas/Duration' }
+          schema: { $ref: '#/components/schemas/Wait' }
       requestBody:
         required: true
         content:
@@ -3552,7 +3552,7 @@ components:
         How long to wait if there is no message. Up to 60 s is accepted, but the node returns an empty page after at
         most 45 s, before proxies time out, or earlier if it stops or loses its primary. Cannot be combined with
         `before` or `order=desc`. The default is 0.
-      schema: { $ref: '#/components/schemas/Duration' }
+      schema: { $ref: '#/components/schemas/Wait' }
       example: 20s
     follow:
       name: follow
@@ -4133,6 +4133,11 @@ components:
         milliseconds, and at most ten years. Responses use a single unit, so `1h30m` is returned as `90m`.
       pattern: '^([0-9]{1,12}(\.[0-9]{1,9})?(ms|s|m|h|d)){1,5}$'
       examples: [30s, 1.5s, 1h30m]
+    Wait:
+      type: string
+      description: A duration such as `20s`, or a number of seconds without a unit.
+      pattern: '^([0-9]{1,12}(\.[0-9]{1,9})?|([0-9]{1,12}(\.[0-9]{1,9})?(ms|s|m|h|d)){1,5})$'
+      examples: [20s, 1.5s]
     Rate:
       type: string
       description: |
