@@ -13,6 +13,7 @@ import XCTest
 final class SearchCostTests: XCTestCase {
     private var cluster: LocalCluster!
     private var replica: NodeRuntime!
+    private let noise = Array(repeating: "noise", count: 1000)
 
     override func setUpWithError() throws {
         cluster = try LocalCluster(1)
@@ -25,6 +26,7 @@ final class SearchCostTests: XCTestCase {
     /// Every 97th message has the word, and its position. Returns once the index has them.
     private func store(to recipients: [String], bytes: (String) -> Int = { _ in 100 }) throws {
         let replica: NodeRuntime = replica
+        let messageCount = replica.status.messageCount + UInt64(recipients.count)
         let drafts = recipients.enumerated().map { position, recipient in
             let content = position % 97 == 0 ? "Word \(position)" : String(repeating: "x", count: bytes(recipient))
             return Draft(sender: "sender", recipient: recipient, content: content)
@@ -37,7 +39,21 @@ final class SearchCostTests: XCTestCase {
         try cluster.eventually("the messages are indexed") { () -> Bool? in
             let status = replica.status
             let indexed = replica.reader.indexer?.position.rawValue ?? 0
-            return status.messageCount == drafts.count && indexed >= status.appliedIndex ? true : nil
+            return status.messageCount == messageCount && indexed >= status.appliedIndex ? true : nil
+        }
+    }
+
+    /// Removes the messages to `noise`, so that compaction carries most others. Returns once the index has them.
+    private func carryAllButNoise(of recipients: [String]) throws {
+        var rule = RetentionRule(name: "noise", recipient: "noise", isPrefix: false)
+        rule.limits.maxAge = 1
+        let replica: NodeRuntime = replica
+        let keptCount = recipients.count { $0 != "noise" }
+        XCTAssertEqual(try cluster.wait { [rule] in replica.retain(.setRule(rule), completion: $0) }, .set)
+        try cluster.eventually("the carried messages are indexed") { () -> Bool? in
+            let status = replica.status
+            let isCarried = status.messageCount == keptCount && status.oldestIndex > keptCount
+            return isCarried && replica.reader.indexer?.position.rawValue ?? 0 >= status.appliedIndex ? true : nil
         }
     }
 
@@ -121,19 +137,40 @@ final class SearchCostTests: XCTestCase {
     func testSparsePrefixIsLookedUpAmongCarriedMessages() throws {
         let recipients = (0..<4000).map { ["noise", "neighbor", "tenant/\($0 % 800)", "tenant/\($0 % 800)"][$0 % 4] }
         try store(to: recipients) { ["noise": 16_000, "neighbor": 3000][$0] ?? 10 }
-        var rule = RetentionRule(name: "noise", recipient: "noise", isPrefix: false)
-        rule.limits.maxAge = 1
-        let replica: NodeRuntime = replica
-        XCTAssertEqual(try cluster.wait { [rule] in replica.retain(.setRule(rule), completion: $0) }, .set)
-        try cluster.eventually("the carried messages are indexed") { () -> Bool? in
-            let status = replica.status
-            let isCarried = status.messageCount == 3000 && status.oldestIndex > 3000
-            return isCarried && replica.reader.indexer?.position.rawValue ?? 0 >= status.appliedIndex ? true : nil
-        }
+        try carryAllButNoise(of: recipients)
         for order in MessageQuery.Order.allCases {
             XCTAssertLessThan(try scannedBytes(search(prefix("tenant/"), among: recipients, order: order)), 1 << 20)
             let steps = try search(prefix("neighbor"), among: recipients, order: order, scanBytesMax: 100_000)
             XCTAssertLessThan(steps.map(\.scannedBytes).max() ?? 0, 110_000)
+        }
+    }
+
+    func testBlocksOfACompactionDoNotMakeAPrefixSparse() throws {
+        let recipients = (0..<9000).map { $0 % 10 == 1 ? "neighbor" : "large/\($0 % 400)" } + noise
+        try store(to: recipients) { $0 == "noise" ? 16_000 : 100 }
+        try carryAllButNoise(of: recipients)
+        try store(to: Array(recipients.prefix(500)))
+        // The range has few messages, and between them the entries with the blocks of all carried ones.
+        func scannedBytes(of filter: MessageFilter) throws -> Int {
+            var query = MessageQuery(filter, after: 8500, through: replica.status.appliedIndex, limit: 1000)
+            query.contains = "word"
+            return try replica.reader.page(query).scannedBytes
+        }
+        let all = try scannedBytes(of: MessageFilter())
+        XCTAssertEqual(try scannedBytes(of: prefix("large/")), all, accuracy: all / 100, "the prefix is scanned")
+    }
+
+    func testNearbyCarriedMessagesOfARecipientAreReadTogether() throws {
+        let recipients = (0..<12_000).map { $0 % 2 == 0 ? "mail" : "news" } + noise
+        try store(to: recipients) { $0 == "noise" ? 16_000 : 100 }
+        try carryAllButNoise(of: recipients)
+        let mail = MessageFilter(recipient: "mail")
+        for order in MessageQuery.Order.allCases {
+            let readsBefore = try readCount()
+            let steps = try search(mail, among: recipients, order: order)
+            XCTAssertLessThan(try readCount() - readsBefore, 600)
+            XCTAssertLessThan(scannedBytes(steps), 6000 * 200, "other recipients' messages are free")
+            _ = try search(mail, among: recipients, order: order, limit: 7)
         }
     }
 

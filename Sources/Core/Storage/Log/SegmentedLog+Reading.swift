@@ -51,10 +51,29 @@ extension SegmentedLog {
     /// Reads a part of an entry's payload, and verifies it with a CRC-32C that the caller computed from the intact
     /// entry. Returns nil on any failure; `entry(at:)` then finds and records the cause.
     package func payload(at index: LogIndex, bytes: Range<Int>, checksum: UInt32) -> [UInt8]? {
+        guard let part = readPayload(at: index, bytes: bytes) else { return nil }
+        return part[...].checksum == checksum ? part : nil
+    }
+
+    /// Like `payload(at:bytes:checksum:)` for several parts, with one read. It does not verify the bytes between them.
+    package func payloadParts(at index: LogIndex, _ parts: [(bytes: Range<Int>, checksum: UInt32)]) -> [[UInt8]]? {
+        guard let start = parts.map(\.bytes.lowerBound).min(), let end = parts.map(\.bytes.upperBound).max(),
+            let whole = readPayload(at: index, bytes: start..<end)
+        else { return nil }
+        var verified: [[UInt8]] = []
+        for (bytes, checksum) in parts {
+            let part = whole[bytes.lowerBound - start..<bytes.upperBound - start]
+            guard part.checksum == checksum else { return nil }
+            verified.append(Array(part))
+        }
+        return verified
+    }
+
+    private func readPayload(at index: LogIndex, bytes: Range<Int>) -> [UInt8]? {
         guard let (file, start) = locatePayload(at: index),
             let part = try? file.read(at: start + bytes.lowerBound, count: bytes.count)
         else { return nil }
-        return part.count == bytes.count && part[...].checksum == checksum ? part : nil
+        return part.count == bytes.count ? part : nil
     }
 
     /// The length of an entry's payload, and a function that reads a part of it without verifying that. Only estimates

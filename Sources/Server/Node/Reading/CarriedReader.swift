@@ -6,6 +6,11 @@ import TandemStorage
 /// Reads the items that compaction has moved into blocks. It reads only the slices of a block that the message index
 /// lists, and whole blocks if the index does not cover them.
 struct CarriedReader {
+    /// Slices are read together if each starts within this many bytes of the previous one.
+    private static let gapBytesMax = 4096
+    /// How far such a group reaches, so that a page that is soon full reads little in vain.
+    private static let groupBytesMax = 16 << 10
+
     private let log: SegmentedLog
     private let indexer: BackgroundIndexer?
     private let directory: BlockDirectory
@@ -48,13 +53,31 @@ struct CarriedReader {
     }
 
     /// The items with the ids of a slice, in ascending order.
-    func items(of slice: BlockSlice) throws -> [Carry.Item] {
+    ///
+    /// - Parameter bytes: the slice's bytes, if `nearbyBytes(startOf:)` has already read them.
+    func items(of slice: BlockSlice, bytes: [UInt8]? = nil) throws -> [Carry.Item] {
         let index = LogIndex(slice.index)
-        let part = slice.checksum.flatMap { log.payload(at: index, bytes: slice.bytes, checksum: $0) }
+        let part = bytes ?? slice.checksum.flatMap { log.payload(at: index, bytes: slice.bytes, checksum: $0) }
         // If the slice is corrupt or was trimmed, reading the whole entry reports that.
         var items = try part.map(Carry.items(in:)) ?? Carry(payload: log.entry(at: index).payload).items
         items.removeAll { !slice.ids.contains($0.id) }
         return items
+    }
+
+    /// The bytes of the first slices, as far as one read gets them faster than a read for each. Empty if the first
+    /// slice has no close neighbor, or if one of them is unreadable.
+    func nearbyBytes(startOf slices: ArraySlice<BlockSlice>) -> [[UInt8]] {
+        guard let first = slices.first else { return [] }
+        var parts: [(bytes: Range<Int>, checksum: UInt32)] = []
+        for slice in slices {
+            let previous = parts.last?.bytes ?? slice.bytes
+            let isNear = abs(slice.bytes.lowerBound - previous.lowerBound) <= Self.gapBytesMax
+            let fits = abs(slice.bytes.lowerBound - first.bytes.lowerBound) <= Self.groupBytesMax
+            guard slice.index == first.index, isNear, fits, let checksum = slice.checksum else { break }
+            parts.append((slice.bytes, checksum))
+        }
+        guard parts.count > 1 else { return [] }
+        return log.payloadParts(at: LogIndex(first.index), parts) ?? []
     }
 
     func willRead(_ slices: ArraySlice<BlockSlice>) {

@@ -80,9 +80,12 @@ extension MessageReader {
                 limit: limit
             )
             var prefetch = PrefetchTrigger()
+            var nearby: ArraySlice<[UInt8]> = []
             for (position, slice) in search.found.enumerated() {
-                if prefetch.isDue() { reader.willRead(search.found[position...]) }
-                var items = try reader.items(of: slice)
+                let unread = search.found[position...]
+                if prefetch.isDue() { reader.willRead(unread) }
+                if query.contains != nil, nearby.isEmpty { nearby = reader.nearbyBytes(startOf: unread)[...] }
+                var items = try reader.items(of: slice, bytes: nearby.popFirst())
                 if !isAscending { items.reverse() }
                 for item in items {
                     if let payloadFilter, try !payloadFilter.admits(item.payload) { continue }

@@ -39,8 +39,14 @@ extension MessageReader {
             if query.filter.includes(recipient: recipient) { ownBytes += payload.count }
         }
         // The sample may have missed a few large entries.
-        let logBytes = Self.range(of: ids.prefix(sample.count)).map { log.bytes(of: $0) } ?? 0
+        let logBytes = Self.range(of: ids.prefix(sample.count)).map { bytesToScan(in: $0, of: snapshot) } ?? 0
         return ownBytes * Self.sparseRatio <= max(allBytes, logBytes / Int(spacing))
+    }
+
+    /// The size of these entries, without those that hold blocks, which a scan skips.
+    private func bytesToScan(in range: ClosedRange<LogIndex>, of snapshot: Snapshot) -> Int {
+        let blocks = snapshot.contents.directory.blocks(storedIn: range.lowerBound.rawValue...range.upperBound.rawValue)
+        return blocks.reduce(log.bytes(of: range)) { $0 - Int($1.summary.byteCount) }
     }
 
     /// Searches the entries with these ids, which are in the page's order. Only their bytes count as scanned.
