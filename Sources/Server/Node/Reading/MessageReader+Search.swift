@@ -38,9 +38,10 @@ extension MessageReader {
             guard let recipient = try Command.envelope(of: payload)?.recipient else { continue }
             if query.filter.includes(recipient: recipient) { ownBytes += payload.count }
         }
+        if ownBytes * Self.sparseRatio <= allBytes { return true }
         // The sample may have missed a few large entries.
         let logBytes = Self.range(of: ids.prefix(sample.count)).map { bytesToScan(in: $0, of: snapshot) } ?? 0
-        return ownBytes * Self.sparseRatio <= max(allBytes, logBytes / Int(spacing))
+        return ownBytes * Self.sparseRatio <= logBytes / Int(spacing)
     }
 
     /// The size of these entries, without those that hold blocks, which a scan skips.
