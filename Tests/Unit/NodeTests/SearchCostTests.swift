@@ -43,12 +43,13 @@ final class SearchCostTests: XCTestCase {
         }
     }
 
-    /// Removes the messages to `noise`, so that compaction carries most others. Returns once the index has them.
+    /// Removes all but one message to `noise`, so that compaction carries most others. Waits for the index.
     private func carryAllButNoise(of recipients: [String]) throws {
         var rule = RetentionRule(name: "noise", recipient: "noise", isPrefix: false)
-        rule.limits.maxAge = 1
+        // With an age limit, a pass could begin before the newest noise is old enough, and no other would follow.
+        rule.limits.maxMessages = 1
         let replica: NodeRuntime = replica
-        let keptCount = recipients.count { $0 != "noise" }
+        let keptCount = recipients.count { $0 != "noise" } + 1
         XCTAssertEqual(try cluster.wait { [rule] in replica.retain(.setRule(rule), completion: $0) }, .set)
         try cluster.eventually("the carried messages are indexed") { () -> Bool? in
             let status = replica.status
