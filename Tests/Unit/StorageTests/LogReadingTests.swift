@@ -54,6 +54,19 @@ final class LogReadingTests: StorageTestCase {
         XCTAssertEqual(try directory.log.identity(at: 3).0, entries[2].id)
     }
 
+    func testEachPartOfAPayloadIsVerified() throws {
+        let (directory, entries) = try makeLog(batches: [1, 1])
+        let payload = entries[1].payload
+        let parts = [60..<100, 5..<15].map { (bytes: $0, checksum: payload[$0].checksum) }
+        XCTAssertEqual(directory.log.payloadParts(at: 2, parts), parts.map { Array(payload[$0.bytes]) })
+        for position in parts.indices {
+            var mismatched = parts
+            mismatched[position].checksum ^= 1
+            XCTAssertNil(directory.log.payloadParts(at: 2, mismatched))
+        }
+        XCTAssertNil(directory.log.payloadParts(at: 3, parts), "the log has no such entry")
+    }
+
     func testLongRangeIsReadInSteps() throws {
         let size = 1 << 20
         let settings = settings(segmentBytes: size, firstSegmentBytes: size)
