@@ -88,10 +88,12 @@ export interface Filter extends CallOptions {
   [parameter: string]: unknown;
 }
 
-/** A filter for `messages`. Subscriptions can't search. */
+/** A filter for `messages`. Subscriptions can't search, and have no end. */
 export interface ListFilter extends Filter {
   /** Only the messages whose content contains this text, ignoring case. It has 1 to 256 bytes, and is not a pattern. */
   contains?: string;
+  /** Only the messages with an earlier timestamp. As with `since`, a duration is an age. */
+  until?: Duration | Date;
 }
 
 /** The parameters of `GET /conversations`. */
