@@ -1964,6 +1964,40 @@ paths:
         '504': { $ref: '#/components/responses/TimedOut' }
         default: { $ref: '#/components/responses/Rejected' }
 
+  /consumers/{name}/recipients:
+    get:
+      operationId: getRecipients
+      tags: [consumers]
+      security: [{ bearer: [] }, {}]
+      summary: Get the recipients and the sender filter of a consumer.
+      description: |
+        The client libraries use it to address a job. Besides the scopes that can read the consumer, `send:NAME` for the
+        consumer's own name is enough.
+
+        ```
+        curl -s http://127.0.0.1:12345/consumers/jobs/recipients
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+      responses:
+        '200':
+          description: The parts of the filter that are set.
+          headers:
+            Cache-Control: { $ref: '#/components/headers/Cache-Control' }
+            Durability: { $ref: '#/components/headers/Durability' }
+            Primary: { $ref: '#/components/headers/Primary' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ConsumerRecipients' }
+              example: { recipient: jobs }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        default: { $ref: '#/components/responses/Rejected' }
   /consumers/{name}/groups:
     get:
       operationId: listGroups
@@ -4263,6 +4297,13 @@ components:
       maxProperties: 32
       additionalProperties:
         description: A string, or an array of strings.
+    ConsumerRecipients:
+      type: object
+      properties:
+        recipient: { $ref: '#/components/schemas/Party' }
+        recipients: { $ref: '#/components/schemas/Recipients' }
+        recipientPrefix: { $ref: '#/components/schemas/Party' }
+        sender: { $ref: '#/components/schemas/Party' }
     GroupList:
       type: object
       required: [total, groups]

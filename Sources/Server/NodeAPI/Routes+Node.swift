@@ -121,6 +121,7 @@ extension Routes {
             Route(.delete, path, needs: .receive, query: copies, consumers.remove),
             Route(.get, path + "/open", needs: .receive, query: openParameters, consumers.listOpen),
             Route(.get, path + "/messages/{id}", needs: .receive, query: jobParameters, mayLast: ["wait"], jobs.show),
+            Route(.get, path + "/recipients", needs: .receive, consumers.showRecipients),
             Route(.get, path + "/groups", needs: .receive, query: ["limit"], consumers.listGroups),
             Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: ["wait"], work.lease),
             Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, work.acknowledge),

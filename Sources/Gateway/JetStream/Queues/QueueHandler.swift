@@ -14,6 +14,7 @@ extension JetStreamLog {
             Route(.put, path, needs: .receive, query: copies, handler.set),
             Route(.patch, path, needs: .receive, query: copies, handler.set),
             Route(.get, path, needs: .receive, handler.show),
+            Route(.get, path + "/recipients", needs: .receive, handler.showRecipients),
             Route(.delete, path, needs: .receive, query: copies, handler.remove),
             Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: waits, handler.lease),
             Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, handler.acknowledge),

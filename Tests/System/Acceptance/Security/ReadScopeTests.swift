@@ -9,7 +9,7 @@ import XCTest
 final class ReadScopeTests: SecuredClusterTestCase {
     private static let forName: Set<String> = [
         "/messages", "/messages/{id}", "/consumers/{name}", "/consumers/{name}/open", "/consumers/{name}/groups",
-        "/consumers/{name}/activity", "/consumers/{name}/messages/{id}",
+        "/consumers/{name}/activity", "/consumers/{name}/messages/{id}", "/consumers/{name}/recipients",
     ]
     private static let forPrefix = forName.union(["/consumers"])
     private static let forAll = forPrefix.union([
