@@ -1,8 +1,10 @@
 import TandemClient
+import TandemHTTPServer
 import XCTest
 
 @testable import TandemClientCommands
 @testable import TandemCommandSupport
+@testable import TandemHTTPAPI
 
 /// How `tandem send` batches lines, and splits a rejected batch.
 final class LineBatchTests: XCTestCase {
@@ -38,6 +40,26 @@ final class LineBatchTests: XCTestCase {
         XCTAssertFalse(batch.splits(after: try refusal(422)), "it is this one")
         batch.drop(1)
         XCTAssertEqual(contents(batch), ["4", "5"])
+    }
+
+    func testOneRefusalDropsEveryLineThatHasExpiredByTheClustersClock() throws {
+        var batch = LineBatch()
+        for (index, expires) in ["2020-01-01", "2020-01-04", "2020-01-02", "1s", "2020-01-03", ""].enumerated() {
+            let message = OutgoingMessage(
+                sender: "a",
+                recipient: "b",
+                content: expires,
+                expires: .init(lenient: expires)
+            )
+            batch.add(message, of: TextLines.Line(number: index + 1, text: .success("")))
+        }
+        let now = try XCTUnwrap(Timestamp(lenient: "2020-01-03"))
+        let response = Problem.invalidField("expires", PastExpiry.rule(at: now)).response(instance: nil, outcome: nil)
+        let problem = try JSONDecoder().decode(ProblemDetails.self, from: Data(response.body))
+        XCTAssertEqual(batch.dropExpired(after: TandemError(.outcomeUnknown, "?", problem: problem)), 0)
+        XCTAssertEqual(batch.dropExpired(after: try refusal(422, position: 1)), 0)
+        XCTAssertEqual(batch.dropExpired(after: TandemError(.rejected, "no", problem: problem)), 3)
+        XCTAssertEqual(contents(batch), ["2020-01-04", "1s", ""])
     }
 
     func testOversizedBatchIsHalved() throws {

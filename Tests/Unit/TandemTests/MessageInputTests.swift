@@ -12,8 +12,13 @@ final class MessageInputTests: XCTestCase {
     /// Each message's fields, or its location and error.
     private func read(_ text: String, isComplete: Bool = true) -> [String] {
         var lines = TextLines()
-        var items = input.read(lines.take(Array(text.utf8)))
-        if isComplete { items += input.read(lines.end()) + input.read(nil) }
+        input.add(lines.take(Array(text.utf8)))
+        if isComplete {
+            input.add(lines.end())
+            input.add(nil)
+        }
+        var items: [MessageInput.Item] = []
+        while let item = input.next() { items.append(item) }
         return items.map { line, result in
             switch result {
             case .success(let message):
@@ -65,7 +70,7 @@ final class MessageInputTests: XCTestCase {
     }
 
     func testEachUnknownFieldCausesOneWarning() {
-        let line = #"{"id":4,"timestamp":"t","hlc":"0","recipient":"b","content":"c","colour":"red","to":"d"}"#
+        let line = #"{"id":4,"hlc":"0","recipient":"b","content":"c","colour":"red","to":"d"}"#
         XCTAssertEqual(read(line + "\n" + line), ["s b c", "s b c"])
         XCTAssertEqual(input.warnings.map { $0.components(separatedBy: "\"")[1] }, ["colour", "to"])
     }
@@ -80,6 +85,26 @@ final class MessageInputTests: XCTestCase {
 
     func testSynonymIsIgnoredIfItIsNullOrItsFieldIsGiven() {
         XCTAssertEqual(read(#"{"content":"c","delay":null,"groupId":"x","group":"g"}"#), ["s r c"])
+    }
+
+    func testElementsOfAnArrayAreDecodedOnlyWhenTheyAreNeeded() {
+        input.add([TextLines.Line(number: 1, text: .success(#" [ {"content":"1"} , {"content":"2","colour":1} ] "#))])
+        XCTAssertEqual(try input.next()?.message.get().content, "1")
+        XCTAssertEqual(input.warnings, [])
+        XCTAssertEqual(read(#"{"content":"3"}"#), ["s r 2", "s r 3"])
+        XCTAssertEqual(input.warnings.map { $0.hasPrefix("message 2 of the array at line 1") }, [true])
+    }
+
+    func testArrayWithASyntaxErrorYieldsNoMessage() {
+        XCTAssertEqual(read(#"[{"content":"1"},{"content":"2"}"#).map { $0.contains("invalid JSON") }, [true])
+    }
+
+    func testImportWarnsOnceThatTimestampsAreReplaced() {
+        XCTAssertEqual(read(#"{"content":"c","timestamp":null}"#), ["s r c"])
+        XCTAssertEqual(input.warnings, [])
+        let line = #"{"content":"c","timestamp":"2020-01-01T00:00:00.000Z"}"#
+        XCTAssertEqual(read(line + "\n" + line), ["s r c", "s r c"])
+        XCTAssertEqual(input.warnings.map { $0.contains("gets the current time") && $0.contains("attribute") }, [true])
     }
 
     func testImportWarnsOnceThatDeadLettersBecomeOrdinaryMessages() {

@@ -19,13 +19,9 @@ extension Send {
         var count = 0
         var isAtEnd = false
         while !isAtEnd {
-            let lines = try input.next()
-            isAtEnd = lines == nil
-            // If one line is not UTF-8, send no line of this chunk, because they probably all have the wrong encoding.
-            if !keepGoing, let line = lines?.first(where: \.isUnreadable) { try tally.failed(line.failure, line) }
-            let items = messages.read(lines)
-            while !messages.warnings.isEmpty { StandardError.write(messages.warnings.removeFirst()) }
-            for (line, result) in items {
+            isAtEnd = try !read(&input, into: &messages, &tally)
+            while let (line, result) = messages.next() {
+                while !messages.warnings.isEmpty { StandardError.write(messages.warnings.removeFirst()) }
                 count += 1
                 let message: OutgoingMessage
                 do throws(CommandFailure) {
@@ -50,6 +46,17 @@ extension Send {
         try tally.finish()
     }
 
+    /// Waits for lines. Returns false at the end of the input.
+    private func read(_ input: inout StandardInput, into messages: inout MessageInput, _ tally: inout LineTally) throws
+        -> Bool
+    {
+        let lines = try input.next()
+        // If one line is not UTF-8, send no line of this chunk, because they probably all have the wrong encoding.
+        if !keepGoing, let line = lines?.first(where: \.isUnreadable) { try tally.failed(line.failure, line) }
+        messages.add(lines)
+        return lines != nil
+    }
+
     /// Sends all buffered lines, in as many requests as necessary.
     private func send(
         _ batch: inout LineBatch,
@@ -66,16 +73,11 @@ extension Send {
             do throws(TandemError) {
                 stored = try await send(part.map(\.message), key: first.key, with: client)
             } catch {
-                if batch.splits(after: error) { continue }
-                // Skip a saved message that has expired since, according to the cluster's clock. A batch that was not
-                // split is in doubt, and may have live messages too.
-                let hasExpired =
-                    error.problem?.field == "expires" && error.problem?.detail?.contains("in the past") == true
-                if hasExpired, part.count == 1, json, expires == nil {
-                    expired += 1
-                    batch.drop(1)
+                if json, expires == nil, case let count = batch.dropExpired(after: error), count > 0 {
+                    expired += count
                     continue
                 }
+                if batch.splits(after: error) { continue }
                 var failure = failure(error, sending: first.message, count: part.count)
                 if part.count > 1, failure.status == .uncertain {
                     failure.message +=

@@ -1,4 +1,5 @@
 import TandemClient
+import TandemHTTPAPI
 
 /// Lines that are sent together. Does no I/O.
 ///
@@ -44,6 +45,22 @@ struct LineBatch {
         bytes = items.reduce(0) { $0 + $1.message.contentBytes }
         // The rejected line has been removed, so requests can be large again.
         partSize = isSingle ? 1 : Self.countMax
+    }
+
+    /// Removes the saved messages that have expired since, according to the cluster's clock, and returns their number.
+    mutating func dropExpired(after error: TandemError) -> Int {
+        guard error.problem?.field == "expires", let detail = error.problem?.detail, PastExpiry.isCause(of: detail)
+        else { return 0 }
+        if next.count == 1 {
+            drop(1)
+            return 1
+        }
+        // A batch that is in doubt may have been stored.
+        guard error.code == .rejected, let now = PastExpiry.clusterTime(in: detail) else { return 0 }
+        let count = items.count
+        items.removeAll { $0.message.expires.map { $0.moment(since: now) <= now } ?? false }
+        drop(0)
+        return count - items.count
     }
 
     /// Splits a rejected request. Returns false if a smaller request could not succeed either.

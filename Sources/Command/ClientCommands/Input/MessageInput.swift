@@ -7,9 +7,18 @@ import TandemCommandSupport
 struct MessageInput {
     typealias Item = (line: TextLines.Line, message: Result<OutgoingMessage, CommandFailure>)
 
+    /// Input that is complete, but not yet returned.
+    private enum Unread {
+        case item(Item)
+        case document(JSONDocument, at: TextLines.Line)
+        case array(ArrayElements, at: TextLines.Line)
+    }
+
     private let isJSON: Bool
     private let defaults: (sender: String?, recipient: String?, expires: Expiry?)
-    private var file = MessageFile(membersMax: .max, elementsMax: .max)
+    private var file = MessageFile(membersMax: .max, elementsMax: 0)
+    /// In reverse order.
+    private var unread: [Unread] = []
     private var reportedFields: Set<String> = []
     /// For the caller to print and remove.
     var warnings: [String] = []
@@ -30,11 +39,13 @@ struct MessageInput {
         "priority": ["priority"],
     ]
 
-    /// What a message loses with a field that only the server can set. The server's other fields are skipped silently,
-    /// so that `tandem receive --json | tandem send --json` works.
+    /// What a message loses with a field that only the server can set. Such fields are skipped, so that
+    /// `tandem receive --json | tandem send --json` works.
     private static let losses: [String: String] = [
         "dead": "the new message is not a dead letter, and can't be redriven to its original recipient",
         "recurring": "the new message has no planned time",
+        "timestamp": "the new message gets the current time. To keep the old one in an attribute, pipe the input "
+            + "through jq -c '.attributes.sent = (.timestamp | tostring) | del(.timestamp)'",
     ]
 
     init(isJSON: Bool, sender: String?, recipient: String?, expires: Expiry?) {
@@ -42,42 +53,52 @@ struct MessageInput {
         defaults = (sender, recipient, expires)
     }
 
-    /// Returns the messages that these lines complete.
+    /// Adds lines, whose messages `next` then returns.
     ///
     /// - Parameter lines: nil at the end of the input.
-    mutating func read(_ lines: [TextLines.Line]?) -> [Item] {
-        guard let lines else { return file.finish().flatMap { items(of: $0) } }
-        return lines.flatMap { items(of: $0) }
+    mutating func add(_ lines: [TextLines.Line]?) {
+        let added = lines?.flatMap { values(of: $0) } ?? file.finish().map(Self.value(of:))
+        unread.insert(contentsOf: added.reversed(), at: 0)
+    }
+
+    /// Returns the next message that the lines so far complete.
+    mutating func next() -> Item? {
+        switch unread.popLast() {
+        case nil: return nil
+        case .item(let item): return item
+        case .document(let document, let line): return item(document, at: line)
+        case .array(var elements, var line):
+            guard let element = elements.next() else {
+                return line.element == nil ? Self.refusal("the array has no messages", at: line) : next()
+            }
+            line.element = (line.element ?? 0) + 1
+            unread.append(.array(elements, at: line))
+            return item(element, at: line)
+        }
     }
 
     /// Whether an unfinished JSON value is too large to keep reading.
     var isOverfull: Bool { file.pendingBytes > StandardInput.lineBytesMax }
 
-    private mutating func items(of line: TextLines.Line) -> [Item] {
+    private mutating func values(of line: TextLines.Line) -> [Unread] {
         guard case .success(let text) = line.text else {
-            guard file.pendingBytes > 0 else { return [(line, .failure(line.failure))] }
             // Also fail the JSON value that contains this line. The line may name the recipient, and without it the
             // message would go to the default recipient.
-            return read(nil) + [(line, .failure(line.failure))]
+            return file.finish().map(Self.value(of:)) + [.item((line, .failure(line.failure)))]
         }
         if file.pendingBytes == 0, text.allSatisfy(\.isWhitespace) { return [] }
-        guard isJSON else { return [item(.object([.init(name: "content", value: .string(text))]), at: line)] }
-        return file.read(Array(text.utf8)[...], number: line.number).flatMap { items(of: $0) }
+        guard isJSON else { return [.document(.object([.init(name: "content", value: .string(text))]), at: line)] }
+        return file.read(Array(text.utf8)[...], number: line.number).map(Self.value(of:))
     }
 
-    private mutating func items(of record: MessageFile.Record) -> [Item] {
-        var line = TextLines.Line(number: record.line, text: .success(""))
+    private static func value(of record: MessageFile.Record) -> Unread {
+        let line = TextLines.Line(number: record.line, text: .success(""))
         switch record.document {
         case .failure(let error):
             let place = error.line == record.line ? "column \(error.column): \(error.reason)" : "\(error)"
-            return [Self.refusal("invalid JSON at \(place)", at: line)]
-        case .success(.array(_, count: 0)): return [Self.refusal("the array has no messages", at: line)]
-        case .success(.array(let elements, _)):
-            return elements.enumerated().map { index, element in
-                line.element = index + 1
-                return item(element, at: line)
-            }
-        case .success(let document): return [item(document, at: line)]
+            return .item(refusal("invalid JSON at \(place)", at: line))
+        case .success(.other(.array(let source))): return .array(ArrayElements(validated: source), at: line)
+        case .success(let document): return .document(document, at: line)
         }
     }
 

@@ -61,8 +61,7 @@ package struct MessageBody: Sendable {
         guard let index = times.first(where: { $0.expires.map { $0.moment(since: now) <= now } ?? false })?.index else {
             return nil
         }
-        // Keep the words "in the past", which released versions of `tandem send` look for.
-        return locate(.invalidField("expires", "is in the past"), at: index)
+        return locate(.invalidField("expires", PastExpiry.rule(at: now)), at: index)
     }
 
     func expiryProblem(at now: Timestamp) -> Problem { overdue(at: now) ?? .invalidField("expires", "is in the past") }
