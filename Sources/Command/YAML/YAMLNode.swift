@@ -47,6 +47,7 @@ package enum YAMLError: Error {
     case syntax(String, line: Int)
     case invalid(String, line: Int)
     case repeatedKey(String, line: Int)
+    case tooManyValues(line: Int)
     /// libyaml could not allocate memory, or refused to write a value.
     case library(String)
 }

@@ -8,9 +8,12 @@ package struct YAMLReader {
     private let parser: UnsafeMutablePointer<yaml_parser_t>
     private let input: UnsafeBufferPointer<UInt8>
     private var anchors: [String: YAMLNode] = [:]
+    private var valuesLeft: Int
 
     /// Returns the only document of `text`, or nil if it has none.
-    package static func document(in text: String) throws -> YAMLNode? {
+    ///
+    /// - Parameter valuesMax: limits the items and pairs of all collections together. An alias counts as one.
+    package static func document(in text: String, valuesMax: Int = .max) throws -> YAMLNode? {
         guard !text.isEmpty else { return nil }
         // libyaml keeps pointers to the parser and to its input.
         let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
@@ -20,14 +23,15 @@ package struct YAMLReader {
         return try Array(text.utf8).withUnsafeBufferPointer { input in
             yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
             yaml_parser_set_input_string(parser, input.baseAddress, input.count)
-            var reader = YAMLReader(parser: parser, input: input)
+            var reader = YAMLReader(parser: parser, input: input, valuesMax: valuesMax)
             return try reader.stream()
         }
     }
 
-    private init(parser: UnsafeMutablePointer<yaml_parser_t>, input: UnsafeBufferPointer<UInt8>) {
+    private init(parser: UnsafeMutablePointer<yaml_parser_t>, input: UnsafeBufferPointer<UInt8>, valuesMax: Int) {
         self.parser = parser
         self.input = input
+        valuesLeft = valuesMax
     }
 
     private mutating func stream() throws -> YAMLNode? {
@@ -68,7 +72,10 @@ package struct YAMLReader {
             return remember(YAMLNode(.scalar(scalar), line: line), as: source.anchor)
         case YAML_SEQUENCE_START_EVENT:
             var items: [YAMLNode] = []
-            while let item = try nextNode(depth: depth + 1) { items.append(item) }
+            while let item = try nextNode(depth: depth + 1) {
+                try count(item)
+                items.append(item)
+            }
             return remember(YAMLNode(.sequence(items), line: line), as: event.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT:
             let pairs = try pairs(depth: depth + 1)
@@ -84,6 +91,7 @@ package struct YAMLReader {
             if let name = key.scalar?.text, let first = lines.updateValue(key.line, forKey: Array(name.utf8)) {
                 throw YAMLError.repeatedKey(name, line: first)
             }
+            try count(key)
             pairs.append((key, value))
         }
         return pairs
@@ -92,6 +100,11 @@ package struct YAMLReader {
     private mutating func remember(_ node: YAMLNode, as anchor: UnsafeMutablePointer<UInt8>?) -> YAMLNode {
         if let anchor { anchors[String(cString: anchor)] = node }
         return node
+    }
+
+    private mutating func count(_ node: YAMLNode) throws {
+        valuesLeft -= 1
+        if valuesLeft < 0 { throw YAMLError.tooManyValues(line: node.line) }
     }
 
     private func require(depth: Int, line: Int) throws {

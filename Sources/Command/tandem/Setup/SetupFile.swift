@@ -67,8 +67,9 @@ struct SetupFile {
     private static func parse(_ text: String) throws -> SetupValue {
         let bytes = Array(text.utf8)
         do throws(JSONSyntaxError) {
-            return try SetupValue(json: bytes)
+            return try SetupValue(json: bytes, valuesMax: SetupValue.valuesMax)
         } catch {
+            if error.reason == SetupValue.tooManyValues { throw SetupError(error.line, error.reason) }
             // YAML would take a comment in the style of JavaScript for part of a name.
             let isComment = bytes.dropFirst(error.offset).first == UInt8(ascii: "/")
             if isComment { throw SetupError(error.line, "A comment must start with #.") }

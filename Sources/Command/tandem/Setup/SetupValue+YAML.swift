@@ -7,17 +7,16 @@ import TandemYAML
 extension SetupValue {
     /// Aliases can make a short file expand to any size.
     private struct Budget {
-        private static let valuesMax: Int = 2_000_000
-
+        let valuesMax: Int
         private var values = 0
         private var bytes = 0
+
+        init(valuesMax: Int) { self.valuesMax = valuesMax }
 
         mutating func spend(values count: Int, text: String?, line: Int) throws {
             values += count
             bytes += text?.utf8.count ?? 0
-            if values > Self.valuesMax {
-                throw SetupError(line, "The file has more than \(Self.valuesMax) values. Split it.")
-            }
+            if values > valuesMax { throw SetupError(line, SetupValue.tooManyValues) }
             guard bytes > SetupFile.bytesMax else { return }
             throw SetupError(
                 line,
@@ -26,21 +25,23 @@ extension SetupValue {
         }
     }
 
-    init(yaml text: String) throws {
+    init(yaml text: String, valuesMax: Int = SetupValue.valuesMax) throws {
         let root: YAMLNode?
         do {
-            root = try YAMLReader.document(in: text)
+            root = try YAMLReader.document(in: text, valuesMax: valuesMax)
         } catch let error as YAMLError {
-            throw SetupError(error)
+            throw SetupError(error, in: text)
         }
-        var budget = Budget()
+        var budget = Budget(valuesMax: valuesMax)
         self = try root.map { try SetupValue($0, line: $0.line, budget: &budget) } ?? .null
     }
 
     private init(_ node: YAMLNode, line: Int, budget: inout Budget) throws {
         try budget.spend(values: 1, text: node.scalar?.text, line: line)
         switch node.content {
-        case .scalar(let scalar): self.init(try Self.content(of: scalar, line: line), line: line)
+        case .scalar(let scalar):
+            try StraySpace.refuse(in: scalar, line: node.line)
+            self.init(try Self.content(of: scalar, line: line), line: line)
         case .sequence(let sequence):
             let items = try sequence.map { try SetupValue($0, line: $0.line, budget: &budget) }
             self.init(.list(items), line: line)
@@ -72,6 +73,7 @@ extension SetupValue {
             let line = key.line
             guard let name = key.scalar else { throw SetupError(line, "A name must be text. Put it in quotes.") }
             try budget.spend(values: 0, text: name.text, line: line)
+            try StraySpace.refuse(in: name, line: line)
             let value = try SetupValue(node, line: line, budget: &budget)
             guard name.text == "<<", name.isPlain else {
                 members.append((name.text, value))
@@ -88,13 +90,16 @@ extension SetupValue {
 }
 
 extension SetupError {
-    fileprivate init(_ error: YAMLError) {
+    fileprivate init(_ error: YAMLError, in text: String) {
         switch error {
         case .syntax(let problem, let line):
             let advice = "Indent with spaces, and quote text that starts with a symbol or has \": \"."
-            self.init(line, "Invalid YAML: \(problem). \(advice)")
+            self.init(line, "Invalid YAML: \(problem). \(StraySpace.advice(for: text, through: line) ?? advice)")
         case .invalid(let problem, let line): self.init(line, "Invalid YAML: \(problem).")
-        case .repeatedKey(let name, let line): self.init(line, repeated: name)
+        case .repeatedKey(let name, let line):
+            // Stray spaces don't indent, so the fields of different entries become the keys of one mapping.
+            self = StraySpace.error(in: name, line: line) ?? SetupError(line, repeated: name)
+        case .tooManyValues(let line): self.init(line, SetupValue.tooManyValues)
         case .library(let problem): self.init(1, "libyaml failed: \(problem).")
         }
     }
@@ -121,6 +126,7 @@ extension SetupValue {
     /// For the sake of other tools, this includes what YAML 1.1 could read as a Boolean, a number or a time.
     private static func needsQuotes(_ text: String) -> Bool {
         if keywords.contains(text.lowercased()) || text.contains(where: \.isNewline) { return true }
+        if StraySpace.first(in: text.unicodeScalars) != nil { return true }
         let unsigned = text.drop { "+-".contains($0) }
         guard let first = unsigned.first, first.isNumber || first == "." else { return false }
         let hasRadix = ["0b", "0o", "0x"].contains { unsigned.hasPrefix($0) }

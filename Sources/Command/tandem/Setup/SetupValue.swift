@@ -18,6 +18,10 @@ struct SetupValue: Sendable {
     /// Where it starts in its file; for a member, where its name is.
     var line: Int
 
+    /// The limit for a file. Each value takes far more memory than its text, so readers count while they read.
+    static let valuesMax: Int = 2_000_000
+    static let tooManyValues: String = "The file has more than \(valuesMax) values. Split it."
+
     static let null = SetupValue(.literal("null"))
     static let empty = SetupValue(.object([]))
 
@@ -68,9 +72,12 @@ extension SetupValue: Equatable {
 // MARK: JSON
 
 extension SetupValue {
-    init(json bytes: [UInt8]) throws(JSONSyntaxError) {
-        var (line, counted) = (1, 0)
+    /// - Throws: a syntax error, or one with the reason `tooManyValues`.
+    init(json bytes: [UInt8], valuesMax: Int = .max) throws(JSONSyntaxError) {
+        var (line, counted, values) = (1, 0, 0)
         func read(_ scanner: inout JSONScanner) throws(JSONSyntaxError) -> SetupValue {
+            values += 1
+            guard values <= valuesMax else { throw scanner.error(Self.tooManyValues) }
             let isObject = scanner.isAt("{")
             let start = scanner.rest.startIndex
             line += bytes[counted..<start].count { $0 == UInt8(ascii: "\n") }
