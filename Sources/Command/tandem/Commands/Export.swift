@@ -41,17 +41,14 @@ struct Export: AsyncParsableCommand {
 
     private static func warnAboutPushes(in setup: ClusterSetup) {
         for (name, settings) in setup.all(.consumer) {
-            guard let url = settings["push"]?["url"]?.text else { continue }
-            let subject = "Warning: \(ResourceKind.consumer.title(name)):"
-            let hasPathOrQuery = url.split { $0 == "/" || $0 == "?" }.count > 2
-            if hasPathOrQuery {
-                StandardError.write("\(subject) if its push URL is secret, replace it with {env: VARIABLE}.")
-            }
-            if setup.pushCredentials(of: name) == nil {
-                StandardError.write("\(subject) can't read the names of its push headers. Add any that it has.")
-            }
+            guard settings["push"] != nil, setup.pushCredentials(of: name) == nil else { continue }
+            let title = ResourceKind.consumer.title(name)
+            StandardError.write("Warning: \(title): can't read the names of its push headers. Add any that it has.")
         }
     }
+
+    /// Services such as Slack put the secret into the path or the query.
+    private static func mayBeSecret(_ url: String) -> Bool { url.split { $0 == "/" || $0 == "?" }.count > 2 }
 
     static func document(of setup: ClusterSetup) -> SetupValue {
         var document = SetupValue(.object([("version", SetupValue(.literal("2")))]))
@@ -76,6 +73,7 @@ struct Export: AsyncParsableCommand {
                 }
                 if kind == .hook { settings["secrets"] = SetupValue(.list([reference("hook \(name) secret")])) }
                 guard var push = settings["push"] else { return (name, settings) }
+                if push["url"]?.text.map(mayBeSecret) == true { push["url"] = reference("push \(name) url") }
                 let stored = setup.pushCredentials(of: name) ?? (headers: [], secrets: 1)
                 if stored.secrets > 0 { push["secrets"] = SetupValue(.list([reference("push \(name) secret")])) }
                 let headers: [SetupValue.Member] = stored.headers.map { ($0, reference("push \(name) \($0)")) }

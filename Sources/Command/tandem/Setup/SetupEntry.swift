@@ -1,3 +1,4 @@
+import Glibc
 import TandemCommandSupport
 import TandemHTTPAPI
 import TandemNodeAPI
@@ -12,7 +13,10 @@ struct SetupEntry {
     /// As the cluster would show them.
     private(set) var settings = SetupValue.empty
     private let directory: String
+    /// Whether the push's URL refers to a variable that is not set, so that `settings` has a placeholder.
+    private var lacksURL = false
 
+    private static let placeholderURL = SetupValue(.text("https://placeholder.invalid"))
     private static let gatewayMaxLeased = SetupValue(.literal("100000"))
 
     init(_ kind: ResourceKind, name: String, _ source: SetupValue, directory: String) throws {
@@ -26,6 +30,9 @@ struct SetupEntry {
         for field in ResourceKind.stateNames where source[field] != nil {
             let rule = "A file has no positions or pauses. Remove \(field), and set it with the command or the console."
             throw error(at: source.line(of: field), rule)
+        }
+        if let url = source["push"]?["url"], url.names.count == 1, let variable = url["env"]?.text {
+            lacksURL = getenv(variable).map { $0.pointee == 0 } ?? true
         }
         settings = try normalized(body(withSecrets: false), keepsSecrets: true)
     }
@@ -42,6 +49,14 @@ struct SetupEntry {
 
     func error(at line: Int? = nil, _ message: String) -> SetupError {
         SetupError(line ?? source.line, "\(title): \(message)")
+    }
+
+    /// Keeps the push's stored URL if its variable is not set, as the cluster keeps the other secrets.
+    func withStoredURL(current: SetupValue?) throws -> SetupEntry {
+        guard lacksURL, let reference = source["push"]?["url"] else { return self }
+        var entry = self
+        entry.settings["push"]?["url"] = try current?["push"]?["url"] ?? secret(reference, reading: true)
+        return entry
     }
 
     /// Gives the fields that the file omits the values that they have on a gateway.
@@ -101,7 +116,7 @@ struct SetupEntry {
         push["secrets"] = try secrets(push["secrets"], reading: withSecrets)
         if let headers = try pushHeaders(reading: withSecrets) { push["headers"] = withSecrets ? headers : nil }
         if let url = push["url"], hasSecretURL {
-            push["url"] = try secret(url, reading: true)
+            push["url"] = lacksURL && !withSecrets ? Self.placeholderURL : try secret(url, reading: true)
         } else if let url = push["url"], url.text.flatMap({ URLWithUser($0) })?.user != nil {
             throw error(at: url.line, "The URL has credentials. \(Self.referenceRule)")
         }

@@ -41,15 +41,18 @@ struct SetupPlan {
 
     init(_ file: SetupFile, cluster: ClusterSetup, prunes: Bool, updatesSecrets: Bool) throws {
         var errors = SetupErrors()
+        var entries: [SetupEntry] = []
         var changes: [SetupChange] = []
         var ruleNames: [[UInt8]: String] = [:]
         for (name, rule) in cluster.all(.rule) { ruleNames[Self.scope(of: rule)] = name }
-        for entry in file.entries {
+        for written in file.entries {
             _ = try errors.collect {
-                if let refusal = cluster.refusals[entry.kind] { throw entry.error(refusal.message) }
-                if entry.kind == .rule { try Self.claimScope(of: entry, among: &ruleNames) }
-                let current = cluster[entry.kind, entry.name]
+                if let refusal = cluster.refusals[written.kind] { throw written.error(refusal.message) }
+                if written.kind == .rule { try Self.claimScope(of: written, among: &ruleNames) }
+                let current = cluster[written.kind, written.name]
+                let entry = try written.withStoredURL(current: current)
                 let stored = entry.kind == .consumer ? cluster.pushCredentials(of: entry.name) : nil
+                entries.append(entry)
                 let wanted = cluster.isGateway ? entry.withGatewayDefaults(current: current) : entry
                 let change = try SetupChange(wanted, current: current, stored: stored, updatesSecrets: updatesSecrets)
                 if let change { changes.append(change) }
@@ -65,7 +68,7 @@ struct SetupPlan {
         removals = extra.filter { !mustStay($0) }
         draining = extra.filter(mustStay)
         let changed = Set(changes.filter { $0.entry.kind == .consumer }.map { ExactText($0.entry.name) })
-        unchanged = file.entries.filter { $0.kind == .consumer && !changed.contains(ExactText($0.name)) }.map {
+        unchanged = entries.filter { $0.kind == .consumer && !changed.contains(ExactText($0.name)) }.map {
             Step(method: .get, kind: .consumer, name: $0.name, source: $0.source, current: $0.settings)
         }
     }

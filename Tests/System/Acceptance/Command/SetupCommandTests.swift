@@ -136,11 +136,11 @@ final class SetupCommandTests: SecuredClusterTestCase {
             HOOK_GITHUB_SECRET=s tandem apply -f setup.yaml >log 2>&1
             for run in 1 2; do sed 's/{X-Key/{B: {file: key}, X-Key/' setup.yaml | tandem apply -f -; done
             tandem export 2>errors | grep -o 'PUSH_[A-Z_]*'
-            grep -o 'push URL is secret' errors
+            cat errors
             """#
         let expected = [
             "~ queue push", "    push.headers: from their references", "Applied 1 change.", "No changes.",
-            "PUSH_PUSH_B", "PUSH_PUSH_X_KEY", "push URL is secret",
+            "PUSH_PUSH_URL", "PUSH_PUSH_B", "PUSH_PUSH_X_KEY",
         ]
         XCTAssertEqual(try lines(script), expected)
     }
