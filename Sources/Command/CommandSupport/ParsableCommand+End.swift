@@ -36,10 +36,15 @@ extension String {
     /// Hides JWTs, PEM blocks and the user part of URLs. Errors quote invalid arguments, which may be any of these.
     package var withoutCredentials: String {
         JWT.redacting(self).replacing(/-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
-            .replacing(/(nats|tls):\/\/\S*@/) { "\($0.1)://[redacted]@" }
-            // The doctor's `--stopped` line has no user part, but lists members: `url=http://a:1,voter=b@http://b:1`.
-            .replacing(/(https?):\/\/[^\s\/]*@(?!https?:\/\/)/) { "\($0.1)://[redacted]@" }
             // An invalid URL may lack its scheme, and its password may have any character.
-            .replacing(/The value '.*@(?=.*' is invalid for '[^']*<url>)/, with: "The value '[redacted]@")
+            .replacing(/The value '.*@(?=.*' is invalid for ')/, with: "The value '[redacted]@")
+            .replacing(/(nats|tls):\/\/\S*@/) { "\($0.1)://[redacted]@" }
+            // A password may have a slash, but an @ after `HOST:PORT/` is in a path. The doctor's `--stopped` line has
+            // no user part either, but lists members: `url=http://a:1,voter=b@http://b:1`.
+            .replacing(/(https?):\/\/(?![^\s\/@]*:\d+\/)(?:[^\s\/:]*:\S*|[^\s\/]*)@(?!https?:\/\/)/) {
+                "\($0.1)://[redacted]@"
+            }
+            // An unexpected argument of the form `USER:PASSWORD@HOST:PORT`.
+            .replacing(/'[^\s':]+:(?!\/\/)\S*@(?=[\w.:\[\]-]+:\d+\/?')/, with: "'[redacted]@")
     }
 }

@@ -17,7 +17,7 @@ package struct SocketAddress: Hashable, Sendable {
 
     /// - Throws: `ValidationError` with the expected format.
     package init(parsing text: String) throws {
-        guard !text.contains("://") else {
+        guard !text.contains("://"), !text.contains("@") else {
             throw ValidationError("Use HOST:PORT, such as 127.0.0.1:12345, not a URL.")
         }
         if text.hasPrefix("*:") || text.hasPrefix(":") && !text.hasPrefix("::") {

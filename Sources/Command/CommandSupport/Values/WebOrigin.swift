@@ -11,6 +11,8 @@ package enum WebOrigin {
     /// - Throws: `ValidationError` with the expected format.
     package static func text(parsing argument: String) throws -> String {
         guard argument != "*" else { return argument }
+        // Check this first, because later errors quote the address.
+        guard !argument.contains("@") else { throw ValidationError("An origin can't contain a user name.") }
         let parts = argument.lowercased().split(separator: "://", maxSplits: 1)
         guard parts.count == 2, parts[0].wholeMatch(of: /[a-z][a-z0-9+.-]*/) != nil else {
             throw ValidationError("Include the scheme in the origin, such as https://app.example.com.")
