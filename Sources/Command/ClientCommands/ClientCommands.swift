@@ -39,6 +39,8 @@ package enum ClientCommands {
         case is TokenCommand.New.Type, is TokenCommand.Key.Type: ["prefix"]
         // An inherited key would make unrelated messages look like retries.
         case is Send.Type: ["idempotency-key"]
+        // TANDEM_FROM names the user. As a filter, it would hide what others have sent to her.
+        case is Receive.Type: ["from"]
         default: []
         }
     }

@@ -15,6 +15,8 @@ package struct CommandOption: Hashable, Sendable {
     package var isRepeating: Bool
     /// The text in `--help`.
     package var help: String?
+    /// The placeholder in `--help`, such as `file`.
+    package var valueName: String?
 
     package var flag: String { "--\(name)" }
 }
@@ -38,7 +40,8 @@ package struct CommandDescription: Sendable {
                 name: name,
                 kind: argument.kind,
                 isRepeating: argument.isRepeating,
-                help: argument.abstract
+                help: argument.abstract,
+                valueName: argument.valueName
             )
         }
     }
@@ -53,6 +56,7 @@ package struct CommandDescription: Sendable {
             var isRepeating: Bool
             var names: [Name]?
             var abstract: String?
+            var valueName: String?
         }
 
         struct Name: Decodable {

@@ -19,7 +19,7 @@ package struct EnvironmentArguments {
     ///   - options: the options of that subcommand.
     ///   - unsplit: the repeatable options whose variable holds one value, even if it has commas.
     ///   - environment: returns the value of a variable, if there is one.
-    /// - Throws: `EnvironmentError` if a flag's variable is not a Boolean.
+    /// - Throws: `EnvironmentError` if a flag's variable is not a Boolean, or if `LeftoverSyntax` refuses a value.
     package init(
         _ arguments: [String],
         words: Int = 1,
@@ -37,14 +37,20 @@ package struct EnvironmentArguments {
             guard let value = try environment(variable), !value.isEmpty,
                 !given.contains(where: { word in flags.contains { word == $0 || word.hasPrefix($0 + "=") } })
             else { continue }
+            try LeftoverSyntax.refuse(in: value, of: variable, for: option)
             // A password may contain a comma. An error can hide it only if it stays in one piece.
-            let hasPassword = option.name == "url" && value.contains("@")
+            let hasPassword = ["url", "id=url"].contains(option.valueName) && value.contains("@")
             switch option.kind {
             case .flag:
                 switch value.lowercased() {
                 case "1", "true", "yes": added.append(option.flag)
                 case "0", "false", "no": continue
-                default: throw EnvironmentError(variable: variable, value: value)
+                default:
+                    throw EnvironmentError(
+                        variable: variable,
+                        value: value,
+                        rule: "expected 1, true, yes, 0, false or no"
+                    )
                 }
             case .option where option.isRepeating && !unsplit.contains(option.name) && !hasPassword:
                 for part in Self.values(in: value) { added.append("\(option.flag)=\(part)") }
@@ -80,6 +86,9 @@ package struct EnvironmentArguments {
 package struct EnvironmentError: Error, CustomStringConvertible {
     package var variable: String
     package var value: String
+    package var rule: String
 
-    package var description: String { "\(variable) is \"\(value)\"; expected 1, true, yes, 0, false or no" }
+    package var description: String {
+        "\(variable) is \"\(PlainText.line(value.replacing("\"", with: "\\\"")))\"; \(rule)"
+    }
 }
