@@ -4,6 +4,7 @@ import TandemCoding
 extension MessageFields {
     package static func expiry(_ text: String) throws(Invalid) -> Expiry {
         guard let expiry = Expiry(lenient: text) else {
+            if Timestamp.lacksZone(text) { throw .field("expires", rule: Timestamp.zoneRule) }
             throw .field(
                 "expires",
                 rule: "must be a duration such as \"10m\", \"2h\" or \"7d\" (ten years at most), "
@@ -33,7 +34,8 @@ extension MessageFields {
     /// Parses `deliver`. A delay of zero or a past time is due immediately.
     package static func delivery(_ text: String) throws(Invalid) -> Expiry {
         if let delay = Duration(shortForm: text), delay <= Draft.deliveryDelayMax { return .after(delay) }
-        if let time = Timestamp(lenient: text) { return .at(time) }
+        if let time = Timestamp(unambiguous: text) { return .at(time) }
+        if Timestamp.lacksZone(text) { throw .field("deliver", rule: Timestamp.zoneRule) }
         throw .field(
             "deliver",
             rule: #"must be a delay such as "10m" or "2h" (365d at most), or a time such as "2026-12-18T09:30:00Z""#

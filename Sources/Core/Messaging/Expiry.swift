@@ -4,11 +4,11 @@ public enum Expiry: Hashable, Sendable {
     case after(Duration)
     case at(Timestamp)
 
-    /// Parses a duration such as `10m`, or a time in lenient RFC 3339; nil for anything else.
+    /// Parses a duration such as `10m`, a date, or a time with its offset; nil for anything else.
     package init?(lenient text: String) {
         if let duration = Duration(shortForm: text), duration > .zero {
             self = .after(duration)
-        } else if let moment = Timestamp(lenient: text) {
+        } else if let moment = Timestamp(unambiguous: text) {
             self = .at(moment)
         } else {
             return nil

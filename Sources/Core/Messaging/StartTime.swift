@@ -7,11 +7,11 @@ public enum StartTime: Hashable, Sendable, CustomStringConvertible {
 
     /// The accepted forms, for error messages.
     package static let forms =
-        "a time such as 2026-12-18T09:30:00Z, a date such as 2026-12-18, or an age such as 10m, 2h or 7d"
+        "a time such as 2026-12-18T09:30:00Z, a UTC date such as 2026-12-18, or an age such as 10m, 2h or 7d"
 
     /// Parses one of `forms`.
     package init?(lenient text: String) {
-        guard let time = Duration(shortForm: text).map(Self.ago) ?? Timestamp(lenient: text).map(Self.at) else {
+        guard let time = Duration(shortForm: text).map(Self.ago) ?? Timestamp(unambiguous: text).map(Self.at) else {
             return nil
         }
         self = time

@@ -12,6 +12,19 @@ extension Timestamp {
         self.init(millisecondsSinceEpoch: UInt64(max(0, days * 86_400_000 + time)))
         guard self <= .latest else { return nil }
     }
+
+    /// Like `init(lenient:)`, but a time of day needs an offset, because without one it is usually a local time.
+    package init?(unambiguous text: String) {
+        guard !Self.lacksZone(text) else { return nil }
+        self.init(lenient: text)
+    }
+
+    /// Whether the text is a date and a time of day without an offset.
+    package static func lacksZone(_ text: String) -> Bool { Timestamp(lenient: text + "Z") != nil }
+
+    /// Completes a sentence that starts with the name of a value that lacks a zone.
+    package static let zoneRule: String =
+        "has a time of day without a time zone; add its offset, as in 2026-12-18T09:30:00+01:00, or Z for UTC"
 }
 
 private struct TimeParser {

@@ -74,8 +74,8 @@ struct Receive: AsyncParsableCommand {
     }
 
     private static func time(parsing text: String) throws -> StartTime {
-        guard let time = StartTime(lenient: text) else { throw ValidationError("Use \(StartTime.forms).") }
-        return time
+        if let time = StartTime(lenient: text) { return time }
+        throw ValidationError(Timestamp.lacksZone(text) ? "It \(Timestamp.zoneRule)." : "Use \(StartTime.forms).")
     }
 
     func validate() throws {
@@ -103,6 +103,7 @@ struct Receive: AsyncParsableCommand {
                 "--until selects stored messages, so it can't be combined with --follow or --consumer."
             )
         }
+        try requirePeriod()
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
         if let last, last < 1 { throw ValidationError("--last must be at least 1.") }
         if last != nil, limit != nil { throw ValidationError("--last can't be combined with --limit.") }
@@ -126,7 +127,7 @@ struct Receive: AsyncParsableCommand {
             } else if let id = UInt64(text) {
                 self = .id(id)
             } else {
-                throw ValidationError("Use a message id as printed by tandem send, or latest.")
+                throw ValidationError("Use a message id as printed by tandem send, or latest. For a time, use --since.")
             }
         }
 
@@ -136,6 +137,7 @@ struct Receive: AsyncParsableCommand {
 
     func run() async throws {
         selection.warnAboutPatterns()
+        warnAboutPeriod()
         let readerWatch = Task { [follow] in
             guard follow else { return }
             while !StandardOutput.isAbandoned { try await Task.sleep(for: .milliseconds(100)) }

@@ -35,11 +35,14 @@ struct Send: AsyncParsableCommand {
     @Option("Send the message only if this many nodes can store it.", valueName: "count")
     var copies: Int?
 
-    @Option("When the message expires: a duration such as 10m, or a time (UTC by default).")
+    @Option("When the message expires: a duration such as 10m, a time with its zone, or a UTC date.")
     var expires: Expiry?
 
     @Option(
-        help: ArgumentHelp("Deliver later: a delay such as 10m, or a time (UTC by default).", valueName: "time"),
+        help: ArgumentHelp(
+            "Deliver later: a delay such as 10m, a time with its zone, or a UTC date.",
+            valueName: "time"
+        ),
         transform: MessageFields.delivery
     )
     var deliver: Expiry?

@@ -81,7 +81,7 @@ extension Problem {
     static func unassigned(_ id: UInt64, in view: LogView) -> Problem {
         let detail =
             "Id \(id) is beyond the end of the log: the message was lost, or belongs to another cluster. Resume with "
-            + "after=\(view.lastCertain)."
+            + "after=\(view.lastCertain). To start at a time, use since instead of after."
         return .noLongerKept(detail, firstID: view.lastCertain + 1)
     }
 

@@ -14,8 +14,9 @@ extension Query {
     /// A time (RFC 3339), a date, or an age such as `10m`, `2h` or `7d`.
     func startTime(_ name: String) throws(Problem) -> StartTime? {
         guard let text = try one(name) else { return nil }
-        guard let time = StartTime(lenient: text) else { throw Self.invalid(name, text, StartTime.forms) }
-        return time
+        if let time = StartTime(lenient: text) { return time }
+        guard Timestamp.lacksZone(text) else { throw Self.invalid(name, text, StartTime.forms) }
+        throw Problem(.invalidParameter, "The parameter \(name) \(Timestamp.zoneRule).", .init(parameter: name))
     }
 }
 
