@@ -15,6 +15,8 @@ package struct MessageFields: Equatable {
     private var recipientText: Text?
     private var contentText: Text?
     package var expires: Expiry?
+    /// Whether a time of day without a zone is in UTC, instead of an error. For messages that are already stored.
+    package var assumesUTC = false
     private var extras = MessageExtras()
     private var contentType: String?
     private var seen = MessageFieldSet()
@@ -144,6 +146,9 @@ package struct MessageFields: Equatable {
             guard isNullable, value == .null else { throw .field(name, rule: "must be a string, not \(value.kind)") }
             return nil
         }
+        func time(_ field: MessageField) throws(Invalid) -> String? {
+            try text(field, isNullable: true).map { assumesUTC && Timestamp.lacksZone($0) ? $0 + "Z" : $0 }
+        }
         switch name {
         case "sender": sender = try text(.sender, isNullable: isPartial)
         case "recipient":
@@ -151,10 +156,10 @@ package struct MessageFields: Equatable {
             recipient = try text(.recipient, isNullable: isPartial)
         case "content": try setContent(once(.content))
         case "expires":
-            if let time = try text(.expires, isNullable: true) { expires = try Self.expiry(time) }
+            if let time = try time(.expires) { expires = try Self.expiry(time) }
         case "contentType": contentType = try text(.contentType, isNullable: true)
         case "attributes": extras.fields.attributes = try Self.attributes(once(.attributes))
-        case "deliver": extras.fields.deliver = try text(.deliver, isNullable: true).map(Self.delivery)
+        case "deliver": extras.fields.deliver = try time(.deliver).map(Self.delivery)
         case "group": extras.fields.group = try text(.group, isNullable: true)
         case "priority": extras.fields.priority = try Self.priority(of: once(.priority))
         case _ where isPartial: others.append(name)
@@ -172,8 +177,8 @@ package struct MessageFields: Equatable {
 
     private mutating func setContent(_ value: JSONDocument.Value) throws(Invalid) {
         switch value {
-        case .string(let text):
-            content = text
+        case .string, .markedText:
+            content = value.freeText
             return
         case .null: throw .field("content", rule: "must be a string or another JSON value, not null")
         case .number(let text): content = text
@@ -248,13 +253,16 @@ package struct MessageFields: Equatable {
 
     private static func attributes(_ value: JSONDocument.Value) throws(Invalid) -> [String: String] {
         if value == .null { return [:] }
-        // Parse at most one attribute beyond the limit, which is enough for `Draft.violation` to report it.
-        guard case .object(let source) = value,
-            case .object(let members) = try? JSONScanner.document(
-                Array(source),
-                membersMax: MessageExtras.attributesMax + 1
-            )
-        else { throw .field("attributes", rule: #"must be an object such as {"trace":"4bf9"}, not \#(value.kind)"#) }
+        let document: JSONDocument?
+        do {
+            // Parse at most one attribute beyond the limit, which is enough for `Draft.violation` to report it.
+            document = try value.nested(membersMax: MessageExtras.attributesMax + 1)
+        } catch {
+            throw .field("attributes", rule: "is invalid: \(error.reason)")
+        }
+        guard case .object(let members) = document else {
+            throw .field("attributes", rule: #"must be an object such as {"trace":"4bf9"}, not \#(value.kind)"#)
+        }
         return try attributes(members)
     }
 
@@ -271,7 +279,11 @@ package struct MessageFields: Equatable {
     private static func attributes(_ members: [JSONDocument.Member]) throws(Invalid) -> [String: String] {
         var attributes: [String: String] = [:]
         for member in members {
-            guard case .string(let text) = member.value else {
+            // Hashing a long name is slow, so this can't wait for `Draft.violation`.
+            if member.name.utf8.count > Draft.partyBytesMax, let rule = Draft.partyViolation(member.name) {
+                throw .field("attributes", rule: "has a name that \(rule)")
+            }
+            guard let text = member.value.freeText else {
                 throw .field("attributes", rule: "has \(member.value.kind) as \(member.name.excerpt); use a string")
             }
             guard attributes.updateValue(text, forKey: member.name) == nil else {

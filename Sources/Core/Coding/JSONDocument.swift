@@ -17,7 +17,10 @@ package enum JSONDocument: Equatable {
     }
 
     package enum Value: Equatable {
+        /// A string that is safe to compare and to hash.
         case string(String)
+        /// A string that exceeds the limit of `CombiningMarks`, as UTF-8. Only `freeText` returns it.
+        indirect case markedText([UInt8])
         /// The number as it is written.
         case number(String)
         case boolean(Bool)
@@ -25,6 +28,28 @@ package enum JSONDocument: Equatable {
         /// The source text, including the brackets. It is boxed to keep the other cases small.
         indirect case array(ArraySlice<UInt8>)
         indirect case object(ArraySlice<UInt8>)
+
+        package init(text: String) { self = text.hasTooManyMarks ? .markedText(Array(text.utf8)) : .string(text) }
+
+        /// Any string, for a value that is stored or shortened, but never compared or hashed as a `String`.
+        package var freeText: String? {
+            switch self {
+            case .string(let text): text
+            case .markedText(let bytes): String(decoding: bytes, as: UTF8.self)
+            default: nil
+            }
+        }
+
+        /// Parses an array or an object, with the limits of `JSONScanner.document`. Nil for any other value.
+        ///
+        /// - Throws: only if a name has too many combining marks, because the syntax is already checked.
+        package func nested(membersMax: Int = 0, elementsMax: Int = 0) throws(JSONSyntaxError) -> JSONDocument? {
+            switch self {
+            case .array(let source), .object(let source):
+                try JSONScanner.document(Array(source), membersMax: membersMax, elementsMax: elementsMax)
+            case .string, .markedText, .number, .boolean, .null: nil
+            }
+        }
 
         /// The value as an unsigned integer, in any notation: JSON does not distinguish 1.0 from 1. Nil for any other
         /// value.
@@ -37,6 +62,7 @@ package enum JSONDocument: Equatable {
         package var kind: String {
             switch self {
             case .string: "a string"
+            case .markedText: "text with \(CombiningMarks.excess)"
             case .number: "a number"
             case .boolean: "a boolean"
             case .null: "null"

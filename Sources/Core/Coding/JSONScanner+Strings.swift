@@ -90,17 +90,16 @@ extension JSONScanner {
 
     private mutating func escapedScalar(from start: Int) throws(JSONSyntaxError) -> Unicode.Scalar {
         let first = try codeUnit()
+        let endOfFirst = position
         var value = UInt32(first)
-        if UTF16.isLeadSurrogate(first) {
-            guard take(UInt8(ascii: "\\")), take(UInt8(ascii: "u")) else {
-                throw error("half of a surrogate pair", at: start)
-            }
+        if UTF16.isLeadSurrogate(first), take(source: "\\u") {
             let second = try codeUnit()
-            guard UTF16.isTrailSurrogate(second) else { throw error("half of a surrogate pair", at: start) }
-            value = 0x10000 + (UInt32(first) - 0xD800) << 10 + (UInt32(second) - 0xDC00)
+            if UTF16.isTrailSurrogate(second) { value = 0x10000 + (value - 0xD800) << 10 + (UInt32(second) - 0xDC00) }
         }
-        guard let scalar = Unicode.Scalar(value) else { throw error("half of a surrogate pair", at: start) }
-        return scalar
+        if let scalar = Unicode.Scalar(value) { return scalar }
+        guard repairsSurrogates else { throw error("half of a surrogate pair", at: start) }
+        position = endOfFirst
+        return "\u{FFFD}"
     }
 
     private static func hexadecimalDigit(_ byte: UInt8) -> UInt8? {

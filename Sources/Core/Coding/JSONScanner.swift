@@ -4,6 +4,8 @@
 /// duplicate names, and does not report error positions.
 package struct JSONScanner {
     package let bytes: [UInt8]
+    /// Whether half of a surrogate pair becomes U+FFFD, instead of an error.
+    package var repairsSurrogates = false
     var position = 0
     private var depth = 0
     /// The greatest depth since `compactValue` started.
@@ -131,7 +133,7 @@ package struct JSONScanner {
     /// Reads the next value. The contents of an array or object are checked, but not decoded.
     package mutating func value() throws(JSONSyntaxError) -> JSONDocument.Value {
         skipWhitespace()
-        if next == UInt8(ascii: "\"") { return .string(try string()) }
+        if next == UInt8(ascii: "\"") { return JSONDocument.Value(text: try string()) }
         let start = position
         try skipValue()
         switch bytes[start] {
@@ -202,8 +204,16 @@ package struct JSONScanner {
         try list(from: "{", to: "}", member)
     }
 
-    /// Reads a name and its colon.
+    /// Reads a name that is safe to compare and to hash, and its colon.
     package mutating func memberName() throws(JSONSyntaxError) -> String {
+        let start = position
+        let name = try freeMemberName()
+        guard !name.hasTooManyMarks else { throw error("a name has \(CombiningMarks.excess)", at: start) }
+        return name
+    }
+
+    /// Like `memberName()`, but the name may exceed the limit of `CombiningMarks`.
+    package mutating func freeMemberName() throws(JSONSyntaxError) -> String {
         try requireName()
         let name = try string()
         try colon()

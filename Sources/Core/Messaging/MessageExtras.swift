@@ -71,8 +71,9 @@ package struct MessageExtras: Equatable, Sendable {
     package var sortedAttributes: [Attribute] { box.map { Attribute.sorted($0.fields.attributes) } ?? [] }
 
     @usableFromInline package static func == (left: Self, right: Self) -> Bool {
+        // Compare the bytes first. Strings that differ can be slow to compare; see `CombiningMarks`.
         left.box === right.box
-            || left.fields == right.fields && left.sortedAttributes == right.sortedAttributes && left.lane == right.lane
+            || left.sortedAttributes == right.sortedAttributes && left.lane == right.lane && left.fields == right.fields
     }
 }
 

@@ -10,6 +10,8 @@ struct MessageAttribute: Sendable {
     /// In base64 if the type is binary.
     let value: String
 
+    private static let typeBytesMax = 256
+
     private var isBinary: Bool { type.hasPrefix("Binary") }
     private var valueField: String { isBinary ? "BinaryValue" : "StringValue" }
     private var bytes: [UInt8] { isBinary ? Array(Data(base64Encoded: value) ?? Data()) : Array(value.utf8) }
@@ -25,7 +27,7 @@ struct MessageAttribute: Sendable {
 
     private static func parse(_ name: String, typed text: String) -> MessageAttribute? {
         let parts = text.unicodeScalars.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        guard parts.count == 2 else { return nil }
+        guard parts.count == 2, Substring(parts[0]).utf8.count <= typeBytesMax else { return nil }
         let attribute = MessageAttribute(name: name, type: String(parts[0]), value: String(parts[1]))
         return attribute.valueViolation == nil ? attribute : nil
     }
@@ -38,7 +40,7 @@ struct MessageAttribute: Sendable {
             let entry = try map.object(name, names: ["DataType", "StringValue", "BinaryValue"] + lists)
             for list in lists where try entry?.strings(list).isEmpty == false { throw SQSError.unsupported(list) }
             let type = try entry?.string("DataType") ?? ""
-            let value = try entry?.string(type.hasPrefix("Binary") ? "BinaryValue" : "StringValue") ?? ""
+            let value = try entry?.freeText(type.hasPrefix("Binary") ? "BinaryValue" : "StringValue") ?? ""
             let attribute = MessageAttribute(name: name, type: type, value: value)
             let isAmbiguous = entry?["StringValue"] != nil && entry?["BinaryValue"] != nil
             if let rule = isAmbiguous ? "has two values" : attribute.nameViolation ?? attribute.valueViolation {
@@ -58,7 +60,7 @@ struct MessageAttribute: Sendable {
 
     private var valueViolation: String? {
         let base = type.prefix { $0 != "." }
-        guard ["String", "Number", "Binary"].contains(base), type.utf8.count <= 256,
+        guard ["String", "Number", "Binary"].contains(base), type.utf8.count <= Self.typeBytesMax,
             !type.utf8.contains(UInt8(ascii: ":"))
         else {
             return "needs the DataType String, Number or Binary, with an optional .label that has no colon"

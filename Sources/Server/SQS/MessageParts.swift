@@ -1,4 +1,5 @@
 import TandemBroker
+import TandemCoding
 import TandemSecurity
 
 /// The body and the attributes of an SQS message, and how they are stored.
@@ -21,7 +22,7 @@ struct MessageParts: Sendable {
 
     init(_ message: Message) {
         (body, attributes) = (message.content, message.attributes)
-        guard let list = attributes[Self.appended] else { return }
+        guard let list = attributes[Self.appended], !list.hasTooManyMarks else { return }
         var rest: ArraySlice<UInt8> = Array(body.utf8)[...]
         for item in list.split(separator: " ").reversed() {
             let parts: [Substring] = item.split(separator: ":")

@@ -107,7 +107,7 @@ package final class SQSAdapter: ConsumerAdapter {
         // An invalid body has no target. The handler reports the error.
         var fields: JSONFields?
         if case .object(let members)? = try? JSONScanner.document(request.body, membersMax: 16) {
-            fields = try? JSONFields(request, members.map { $0.name })
+            fields = try? JSONFields(request, members.map(\.name).filter { $0.isIdentifier() })
         }
         let queue =
             switch field {

@@ -61,7 +61,8 @@ private struct OutgoingMessage: Sendable {
 
     /// - Parameter trace: the request's trace header, which applies unless the message has its own.
     init(_ fields: JSONFields, trace: String?) throws {
-        body = try fields.required("MessageBody")
+        body = try fields.freeText("MessageBody") ?? ""
+        guard !body.isEmpty else { throw SQSError.missing("MessageBody") }
         guard body.isXMLText else {
             throw SQSError(.invalidMessageContents, "The body has a character that XML forbids. Encode it as base64.")
         }

@@ -1,3 +1,5 @@
+import TandemCoding
+
 /// How a lease ran out without a reply from its worker, which may therefore still be running and resume it.
 ///
 /// The raw values are stored on disk, as bits of an open message's state.
@@ -16,9 +18,9 @@ package enum LeaseExpiry: UInt8, CaseIterable, Sendable {
     }
 
     init?(legacyReason: String?) {
-        guard let legacyReason, let expiry = Self.allCases.first(where: { $0.reason == legacyReason }) else {
-            return nil
-        }
+        guard let legacyReason, !legacyReason.hasTooManyMarks,
+            let expiry = Self.allCases.first(where: { $0.reason == legacyReason })
+        else { return nil }
         self = expiry
     }
 }

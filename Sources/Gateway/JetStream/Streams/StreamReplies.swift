@@ -218,6 +218,7 @@ struct StoredMessage: Sendable {
 
     private var plainDraft: Draft? {
         var fields = MessageFields()
+        fields.assumesUTC = true
         var json = JSONScanner(data)
         guard (try? fields.read(from: &json)) != nil, (try? json.end()) != nil else { return nil }
         return try? fields.draft()

@@ -1,6 +1,7 @@
 // Swift wrappers for the C shim's connection functions.
 import CTandemMicroHTTPD
 import HTTPTypes
+import TandemCoding
 
 /// The library's connection. Valid from `connectionOpened` to `connectionClosed`, on the loop's thread only.
 struct MHDConnection {
@@ -31,7 +32,8 @@ struct MHDConnection {
         scratch.withUnsafeBufferPointer { packed.append(contentsOf: $0.extracting(..<head.packed_bytes)) }
         buffer.keep(packed)
         return InspectedHead(
-            refusal: InspectedHead.refusal(forViolations: Int32(bitPattern: head.violations)),
+            refusal: InspectedHead.refusal(forViolations: Int32(bitPattern: head.violations))
+                ?? (packed[...].hasTooManyMarks ? .badRequest(HeaderLine.marksRule) : nil),
             announcedBytes: head.has_length ? Int(clamping: head.content_length) : nil,
             isChunked: head.is_chunked,
             packed: packed

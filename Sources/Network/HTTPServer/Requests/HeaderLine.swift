@@ -1,3 +1,5 @@
+import TandemCoding
+
 /// One raw header line. It is validated here, because the library silently drops some malformed lines.
 struct HeaderLine {
     let name: ArraySlice<UInt8>
@@ -14,8 +16,10 @@ struct HeaderLine {
         guard !name.isEmpty, name.allSatisfy(\.isToken) else { throw .badRequest(Self.nameRule) }
         let start = line[(colon + 1)...].drop(while: \.isBlank)
         value = start.dropLast(start.reversed().prefix(while: \.isBlank).count)
+        guard !value.hasTooManyMarks else { throw .badRequest(Self.marksRule) }
     }
 
+    static let marksRule = "A header value has \(CombiningMarks.excess)."
     static let nameRule = "A header name must consist of one or more letters, digits or !#$%&'*+-.^_`|~."
 
     func isNamed(_ lowercased: String) -> Bool {

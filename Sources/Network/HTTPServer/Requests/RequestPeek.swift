@@ -1,3 +1,5 @@
+import TandemCoding
+
 /// The result of peeking at a connection's first bytes. It is either what the acceptor needs to choose a loop, or an
 /// error that the library would miss or would reject with its own HTML.
 enum RequestPeek: Equatable {
@@ -82,6 +84,7 @@ enum RequestPeek: Equatable {
         }
         guard major == UInt8(ascii: "1") else { throw .unsupportedVersion }
         guard words[1].count <= limits.urlBytesMax else { throw .urlTooLong }
+        guard !words[1].hasTooManyMarks else { throw .badRequest(RequestTarget.marksRule) }
         return RequestSummary(
             method: String(decoding: words[0], as: UTF8.self),
             target: String(decoding: words[1], as: UTF8.self)

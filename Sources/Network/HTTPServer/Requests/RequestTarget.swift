@@ -10,6 +10,8 @@ struct RequestTarget: Sendable {
     let authority: String?
     let query: [(name: String, value: String)]
 
+    static let marksRule = "The request target has \(CombiningMarks.excess)."
+
     /// Why a target is refused.
     struct Malformed: Error, Equatable {
         let reason: String
@@ -49,6 +51,8 @@ extension RequestTarget {
             path = String(decoding: pathBytes, as: UTF8.self)
         }
         query = try Self.parseQuery(origin[questionMark...].dropFirst())
+        let hasMarkedParameter = query.contains { $0.name.hasTooManyMarks || $0.value.hasTooManyMarks }
+        if raw.hasTooManyMarks || path.hasTooManyMarks || hasMarkedParameter { throw Malformed(reason: Self.marksRule) }
     }
 
     /// Splits the target into `http://authority`, if it is in absolute form, and `/path?query` or `*`.

@@ -75,7 +75,7 @@ extension MessageHandler {
         guard fields["state"] == nil, fields["group"] == nil else {
             throw .invalidField("ids", "can't be combined with state or group; select jobs in one way")
         }
-        return .ids(ids, reason: try fields.string("reason"))
+        return .ids(ids, reason: try fields.freeText("reason"))
     }
 
     package func operation(_ change: LeaseChange, in call: RoutedRequest) throws(Problem) -> ConsumerOperation {
@@ -85,7 +85,7 @@ extension MessageHandler {
             let names = ["leases", "delay", "reason", "dead", "detail"]
             let fields = try fields(of: call, names, example: Self.leasesExample)
             let delay = try fields.duration("delay", in: delays)
-            let (reason, detail) = try (fields.string("reason"), fields.string("detail"))
+            let (reason, detail) = try (fields.freeText("reason"), fields.freeText("detail"))
             return try .nack(fields.leases(), delay: delay, reason: reason, dead: fields.flag("dead"), detail: detail)
         case .release:
             let fields = try fields(of: call, ["leases", "delay"], example: Self.leasesExample)

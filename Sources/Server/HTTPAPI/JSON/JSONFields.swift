@@ -7,6 +7,9 @@ package import TandemCoding
 package struct JSONFields {
     private let members: [JSONDocument.Member]
 
+    /// The total size of the names in a map, which are hashed before their own limits are checked.
+    private static let namesBytesMax = 32 << 10
+
     /// - Parameters:
     ///   - ignored: names that are accepted, but not suggested in errors.
     ///   - example: a valid body, for the error message.
@@ -21,14 +24,13 @@ package struct JSONFields {
 
     /// - Parameter names: nil allows any name.
     private init(_ members: [JSONDocument.Member], names: [String]?, ignoring ignored: [String] = []) throws(Problem) {
-        for (index, member) in members.enumerated() {
+        var seen: Set<String> = []
+        for member in members {
             if let names, !names.contains(member.name), !ignored.contains(member.name) {
                 let advice = names.isEmpty ? "send no fields" : "valid fields are \(names.joined(separator: ", "))"
                 throw .invalidField(member.name, "is unknown; \(advice)")
             }
-            if members[..<index].contains(where: { $0.name == member.name }) {
-                throw .invalidField(member.name, "is given twice")
-            }
+            guard seen.insert(member.name).inserted else { throw .invalidField(member.name, "is given twice") }
         }
         self.members = members
     }
@@ -37,11 +39,15 @@ package struct JSONFields {
     package var names: [String] { members.map(\.name) }
 
     /// Whether the object has the field, even if it is null. In a merge patch, null restores a default.
-    package func mentions(_ name: String) -> Bool { members.contains { $0.name == name } }
+    package func mentions(_ name: String) -> Bool { member(name) != nil }
 
     package subscript(name: String) -> JSONDocument.Value? {
-        guard let value = members.first(where: { $0.name == name })?.value, value != .null else { return nil }
+        guard let value = member(name)?.value, value != .null else { return nil }
         return value
+    }
+
+    private func member(_ name: String) -> JSONDocument.Member? {
+        members.first { ExactText($0.name) == ExactText(name) }
     }
 
     /// - Parameter expected: describes what `convert` accepts, such as "a string".
@@ -57,6 +63,11 @@ package struct JSONFields {
 
     package func string(_ name: String) throws(Problem) -> String? {
         try value(name, "a string, not \(self[name]?.kind ?? "")") { $0.text }
+    }
+
+    /// A content or an error text. See `JSONDocument.Value.freeText`.
+    package func freeText(_ name: String) throws(Problem) -> String? {
+        try value(name, "a string, not \(self[name]?.kind ?? "")") { $0.freeText }
     }
 
     package func requiredString(_ name: String) throws(Problem) -> String {
@@ -106,7 +117,9 @@ package struct JSONFields {
         _ convert: (JSONDocument.Value) -> Element?
     ) throws(Problem) -> [Element]? {
         try value(name, "an array of \(count.lowerBound) to \(count.upperBound) \(expected)") { value in
-            guard case .array(let elements, let total) = value.nested(elementsMax: count.upperBound) else { return nil }
+            guard case .array(let elements, let total)? = try? value.nested(elementsMax: count.upperBound) else {
+                return nil
+            }
             // `compactMap` would look up generic metadata for each element.
             var converted: [Element] = []
             converted.reserveCapacity(elements.count)
@@ -121,7 +134,7 @@ package struct JSONFields {
     /// The first `limit` elements of an array of objects.
     package func objects(_ name: String, names: [String], limit: Int) throws(Problem) -> [JSONFields]? {
         guard let value = self[name] else { return nil }
-        guard case .array(let elements, _) = value.nested(membersMax: names.count + 1, elementsMax: limit) else {
+        guard case .array(let elements, _) = try nested(name, membersMax: names.count + 1, elementsMax: limit) else {
             throw .invalidField(name, "must be an array, not \(value.kind)")
         }
         return try elements.map { element throws(Problem) in
@@ -135,11 +148,22 @@ package struct JSONFields {
         throws(Problem) -> JSONFields?
     {
         guard let value = self[name] else { return nil }
-        guard case .object(let members) = value.nested(membersMax: limit + 1) else {
+        guard case .object(let members) = try nested(name, membersMax: limit + 1) else {
             throw .invalidField(name, "must be an object, not \(value.kind)")
         }
         guard members.count <= limit else { throw .invalidField(name, "must have at most \(limit) entries") }
+        guard members.reduce(0, { $0 + $1.name.utf8.count }) <= Self.namesBytesMax else {
+            throw .invalidField(name, "has more than \(Self.namesBytesMax) bytes of names; use shorter ones")
+        }
         return try JSONFields(members, names: names, ignoring: ignored)
+    }
+
+    private func nested(_ name: String, membersMax: Int, elementsMax: Int = 0) throws(Problem) -> JSONDocument? {
+        do {
+            return try self[name]?.nested(membersMax: membersMax, elementsMax: elementsMax)
+        } catch {
+            throw .invalidField(name, "is invalid: \(error.reason)")
+        }
     }
 
     package func dictionary(_ name: String) throws(Problem) -> [String: String]? { try object(name)?.strings() }
@@ -164,14 +188,5 @@ extension JSONDocument.Value {
 
     package func duration(in range: ClosedRange<Duration>) -> Duration? {
         text.flatMap { Duration(shortForm: $0) }.flatMap { range.contains($0) ? $0 : nil }
-    }
-
-    /// Parses an array or an object, whose syntax is already checked.
-    fileprivate func nested(membersMax: Int = 0, elementsMax: Int = 0) -> JSONDocument? {
-        switch self {
-        case .array(let source), .object(let source):
-            try? JSONScanner.document(Array(source), membersMax: membersMax, elementsMax: elementsMax)
-        case .string, .number, .boolean, .null: nil
-        }
     }
 }

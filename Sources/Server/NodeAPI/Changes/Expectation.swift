@@ -32,10 +32,10 @@ struct Expectation {
         let current = try definition(of: kind, change.name).map(Self.document)
         if expected == nil, current == nil { return }
         if let expected, case .object(let members)? = current {
-            let isSame = try kind.definitionNames.allSatisfy { name in
+            let isSame = kind.definitionNames.allSatisfy { name in
                 let value = members.first { $0.name == name }?.value ?? .null
                 let ignored = name == "push" ? PushPatch.readOnlyNames : []
-                return try Self.isEqual(.other(value), .other(expected[name] ?? .null), ignoring: ignored)
+                return Self.isEqual(.other(value), .other(expected[name] ?? .null), ignoring: ignored)
             }
             if isSame { return }
         }
@@ -49,8 +49,7 @@ struct Expectation {
     }
 
     /// Ignores spaces, escapes and the order of members.
-    private static func isEqual(_ current: JSONDocument, _ given: JSONDocument, ignoring ignored: [String] = []) throws
-        -> Bool
+    private static func isEqual(_ current: JSONDocument, _ given: JSONDocument, ignoring ignored: [String] = []) -> Bool
     {
         guard current != given else { return true }
         switch (current, given) {
@@ -58,12 +57,14 @@ struct Expectation {
             (.other(.array(let own)), .other(.array(let other))):
             // The bound keeps a large body from being parsed into many times its size.
             guard other.count <= 8 * own.count + (16 << 10) else { return false }
-            return try isEqual(document(Array(own)), document(Array(other)), ignoring: ignored)
-        case (.array(let own, _), .array(let other, _)): return try own.elementsEqual(other) { try isEqual($0, $1) }
+            // A content with too many combining marks in a name has no document. It equals only its own bytes.
+            guard let own = try? document(Array(own)), let other = try? document(Array(other)) else { return false }
+            return isEqual(own, other, ignoring: ignored)
+        case (.array(let own, _), .array(let other, _)): return own.elementsEqual(other) { isEqual($0, $1) }
         case (.object(let own), .object(let other)):
             let lists = [own, other].map { $0.filter { !ignored.contains($0.name) }.sorted { $0.name < $1.name } }
-            return try lists[0].elementsEqual(lists[1]) {
-                try $0.name == $1.name && isEqual(.other($0.value), .other($1.value))
+            return lists[0].elementsEqual(lists[1]) {
+                $0.name == $1.name && isEqual(.other($0.value), .other($1.value))
             }
         default: return false
         }

@@ -50,7 +50,10 @@ struct FailureSelection: Sendable {
     }
 
     private func matches(reason text: String?) -> Bool {
-        reason.map { text?.lowercased().contains($0) ?? false } ?? true
+        guard let reason else { return true }
+        // The search would read all of a long pattern for each message. Normalizing shrinks a text at most threefold.
+        guard reason.utf8.count <= 3 * ConsumerLimits.reasonBytesMax else { return false }
+        return text?.lowercased().contains(reason) ?? false
     }
 }
 

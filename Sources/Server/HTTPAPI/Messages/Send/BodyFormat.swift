@@ -57,7 +57,7 @@ package enum BodyFormat {
         switch name {
         case MediaType.json: self = .json
         case MediaType.lines: self = .jsonLines
-        case _ where !hasName && MediaType.isClientDefault(name) && Self.startsLikeJSON(request.body):
+        case _ where !hasName && MediaType.isClientDefault(name) && Self.isMeantAsJSON(request.body):
             self = .undeclaredJSON
         case MediaType.form: self = .form
         case MediaType.multipart: self = .multipart(boundary: type?.parameters["boundary"])
@@ -81,10 +81,13 @@ package enum BodyFormat {
         }
     }
 
-    /// Whether an object comes first, possibly in an array, or in the quotes that the Windows command prompt leaves.
-    static func startsLikeJSON(_ body: [UInt8]) -> Bool {
-        let first = body[...].withoutByteOrderMark.first { !$0.isJSONWhitespace && !"['".utf8.contains($0) }
-        return first == UInt8(ascii: "{")
+    /// Whether the body is blank, or an object comes first: possibly in an array, in a Markdown code fence, or in the
+    /// quotes that the Windows command prompt leaves.
+    static func isMeantAsJSON(_ body: [UInt8]) -> Bool {
+        var text = body[...].withoutByteOrderMark.drop(while: \.isJSONWhitespace)
+        if text.isEmpty { return true }
+        if text.starts(with: "```".utf8) { text = text.drop { "`jsonJSON".utf8.contains($0) } }
+        return text.first { !$0.isJSONWhitespace && !"['".utf8.contains($0) } == UInt8(ascii: "{")
     }
 
     static func unsupported(_ type: String?) -> Problem {

@@ -8,7 +8,7 @@ enum FormFields {
     static func urlEncoded(_ body: [UInt8], limit: Int) throws(Problem) -> JSONDocument {
         let text = try BodyText.bytes(of: body, otherwise: .invalidBody)
         // JSON arrives here only if it is compressed, and then needs its own type.
-        let isForm = text.contains(UInt8(ascii: "=")) && !BodyFormat.startsLikeJSON(text)
+        let isForm = text.contains(UInt8(ascii: "=")) && !BodyFormat.isMeantAsJSON(text)
         guard isForm else { throw BodyFormat.unsupported(MediaType.form) }
         var members: [JSONDocument.Member] = []
         for pair in text.split(separator: UInt8(ascii: "&"), maxSplits: limit).prefix(limit) {
@@ -19,7 +19,7 @@ enum FormFields {
                         + "--data-urlencode; in HTML, set accept-charset=\"utf-8\". \(BodyText.cutAdvice)"
                 )
             }
-            members.append(member(name, value))
+            members.append(try member(name, value))
         }
         return .object(members)
     }
@@ -33,21 +33,23 @@ enum FormFields {
         var members: [JSONDocument.Member] = []
         while !rest.starts(with: "--".utf8), members.count < limit {
             guard var part = cut(&rest, at: delimiter) else { throw malformed("the closing boundary is missing") }
-            guard let head = cut(&part, at: Array("\r\n\r\n".utf8)), let name = name(inHead: head) else {
+            guard let head = cut(&part, at: Array("\r\n\r\n".utf8)), let name = try name(inHead: head) else {
                 throw malformed("a part has no Content-Disposition with a name")
             }
-            members.append(member(name, try BodyText.string(part)))
+            members.append(try member(name, BodyText.string(part)))
         }
         return .object(members)
     }
 
     /// Builds a member from a form field. Browsers also submit inputs that were left empty.
-    private static func member(_ name: String, _ value: String) -> JSONDocument.Member {
+    private static func member(_ name: String, _ value: String) throws(Problem) -> JSONDocument.Member {
+        guard !name.hasTooManyMarks else { throw .invalidField(name, "has a name with \(CombiningMarks.excess)") }
         let isUnset = value.isEmpty && MessageFields.optionalTextNames.contains(name)
-        return JSONDocument.Member(name: name, value: isUnset ? .null : .string(value))
+        return JSONDocument.Member(name: name, value: isUnset ? .null : .init(text: value))
     }
 
-    private static func name(inHead head: ArraySlice<UInt8>) -> String? {
+    private static func name(inHead head: ArraySlice<UInt8>) throws(Problem) -> String? {
+        guard !head.hasTooManyMarks else { throw malformed("the header of a part has \(CombiningMarks.excess)") }
         let lines = LineSequence(Array(head.prefix(4096))).map { String(decoding: $0, as: UTF8.self) }
         let disposition = lines.first { $0.lowercased().hasPrefix("content-disposition:") }
         return disposition?.split(separator: ";").compactMap { MediaType.parameter($0) }.first { $0.name == "name" }?
