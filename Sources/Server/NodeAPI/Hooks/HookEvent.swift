@@ -79,6 +79,8 @@ struct HookEvent: Sendable {
     private static func members(_ names: [String], in body: [UInt8]) -> [String: JSONDocument.Value] {
         var found: [String: JSONDocument.Value] = [:]
         var scanner = JSONScanner(body)
+        // A provider that shortens a user's text can cut an emoji in half.
+        scanner.repairsSurrogates = true
         guard scanner.isAt("{") else { return [:] }
         do throws(JSONSyntaxError) {
             try scanner.object { scanner, name throws(JSONSyntaxError) in

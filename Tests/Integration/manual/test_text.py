@@ -1,0 +1,104 @@
+"""Unusual text is stored as it is, or refused with its cause."""
+
+import hmac
+import time
+
+import pytest
+import requests
+from harness import TANDEM, Node, Sandbox
+from marks import CAUSE, MARKS, MESSAGE, SHORT_MARKS, check_contents_and_errors, check_refusals, encoded
+
+LOCAL_TIME = "2027-02-04T09:00:00"
+
+
+def test_runs_of_accents_are_refused_except_in_contents_and_errors(node: Node) -> None:
+    check_refusals(node)
+    check_contents_and_errors(node)
+
+
+def test_runs_of_accents_in_sqs(node: Node) -> None:
+    def call(action: str, **body: object) -> requests.Response:
+        headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}"}
+        return node.request("POST", "/", headers=headers, data=encoded(body))
+
+    url = call("CreateQueue", QueueName="marks").json()["QueueUrl"]
+    for response in [
+        call("CreateQueue", QueueName=MARKS),
+        call("TagQueue", QueueUrl=url, Tags={MARKS: "x"}),
+        call("SendMessage", QueueUrl=url, MessageBody="x", MessageAttributes={"a": {"DataType": MARKS}}),
+    ]:
+        assert response.status_code == 400 and CAUSE in response.text, response.text
+    # A colon makes the text before it look like the type of a stored attribute.
+    attributes = {"a": {"DataType": "String", "StringValue": f"{MARKS}:x"}}
+    assert call("SendMessage", QueueUrl=url, MessageBody=SHORT_MARKS, MessageAttributes=attributes).ok
+    [message] = call("ReceiveMessage", QueueUrl=url, MessageAttributeNames=["All"]).json()["Messages"]
+    assert (message["Body"], message["MessageAttributes"]) == (SHORT_MARKS, attributes)
+
+
+@pytest.mark.parametrize("half", [r"\ud83d", r"\ud83d\u2026", r"\ude00", r"\ud83d\ud83d\ude00"])
+def test_webhook_with_half_an_emoji_keeps_its_type_and_id(node: Node, half: str) -> None:
+    secret = "a signing secret of some length"
+    node.call("PUT", "/hooks/chat", {"recipient": "events", "provider": "slack", "secrets": [secret]})
+    body = f'{{"event":{{"text":"hi {half}","type":"message"}},"type":"event_callback","event_id":"Ev1"}}'
+    now = int(time.time())
+    for seconds in (now - 1, now):
+        signature = hmac.new(secret.encode(), f"v0:{seconds}:{body}".encode(), "sha256").hexdigest()
+        headers = {"X-Slack-Request-Timestamp": str(seconds), "X-Slack-Signature": f"v0={signature}"}
+        assert node.request("POST", "/hooks/chat", data=body, headers=headers).ok
+    [event] = node.messages("events")
+    assert (event["content"], event["attributes"]) == (body, {"type": "event_callback", "event": "message"})
+
+
+def test_time_of_day_needs_a_zone(sandbox: Sandbox, node: Node) -> None:
+    for name in ("deliver", "expires"):
+        for response in [
+            node.request("POST", "/messages", json=MESSAGE | {name: LOCAL_TIME}),
+            node.request("POST", "/messages", data=MESSAGE | {name: LOCAL_TIME[:-3]}),
+            node.request("POST", f"/messages?sender=a&recipient=b&{name}={LOCAL_TIME}", data="x"),
+        ]:
+            assert response.status_code == 422 and "without a time zone" in response.text, response.text
+        status, errors = sandbox.attempt(TANDEM, "send", f"--url={node.url}", "--to=b", f"--{name}={LOCAL_TIME}", "x")
+        assert status == 2 and "+01:00" in errors, errors
+    for name in ("since", "until"):
+        response = node.request("GET", f"/messages?{name}={LOCAL_TIME}")
+        assert response.status_code == 400 and "without a time zone" in response.text, response.text
+        status, errors = sandbox.attempt(TANDEM, "receive", f"--url={node.url}", f"--{name}={LOCAL_TIME}")
+        assert status == 2 and "+01:00" in errors, errors
+    for given, stored in [("2099-02-04", "2099-02-04T00"), ("2099-02-04T09:00+01:00", "2099-02-04T08")]:
+        assert node.call("POST", "/messages", MESSAGE | {"expires": given}).json()["expires"].startswith(stored)
+
+
+@pytest.mark.parametrize(
+    ("since", "until", "status", "cause"),
+    [
+        ("1h", "2h", 2, "counts back from now"),
+        ("2026-12-18", "2026-12-18", 2, "the next date"),
+        ("2026-12-19", "2026-12-18", 2, "the earlier time"),
+        ("1h", "2020-01-01", 0, "ends at 2020-01-01"),
+    ],
+)
+def test_empty_period_is_explained(
+    sandbox: Sandbox, node: Node, since: str, until: str, status: int, cause: str
+) -> None:
+    result = sandbox.attempt(TANDEM, "receive", f"--url={node.url}", f"--since={since}", f"--until={until}")
+    assert result[0] == status and "The period is empty" in result[1] and cause in result[1], result
+    assert node.get(f"/messages?since={since}&until={until}").json()["messages"] == []
+    assert sandbox.attempt(TANDEM, "receive", f"--url={node.url}", "--since=2h", "--until=1h") == (0, "")
+
+
+def test_time_in_place_of_an_id_names_the_right_parameter(sandbox: Sandbox, node: Node) -> None:
+    node.send("hello")
+    assert "use since" in node.request("GET", "/messages?after=1767225600").json()["detail"]
+    for value in ("1767225600", "2026-01-01"):
+        assert "--since" in sandbox.attempt(TANDEM, "receive", f"--url={node.url}", f"--after={value}")[1]
+
+
+@pytest.mark.parametrize(
+    ("body", "cause"),
+    [("", "The body is empty"), ('```json\n{"content":"a=b"}\n```', "code fence"), ("```\n[{}]\n```", "code fence")],
+)
+def test_default_types_get_the_errors_of_json(node: Node, body: str, cause: str) -> None:
+    for media_type in ("application/x-www-form-urlencoded", "text/plain"):
+        response = node.request("POST", "/messages", data=body, headers={"Content-Type": media_type})
+        assert response.status_code == 400 and cause in response.json()["detail"], response.text
+    assert node.request("POST", "/messages?sender=a&recipient=b", data=body.encode() or b"x").status_code == 201
