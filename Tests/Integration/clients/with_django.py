@@ -202,7 +202,7 @@ def charge(): pass
     with pytest.raises(JobFailed, match="positional argument") as failure:
         job.result()
     assert failure.value.attempt == 10
-    finished = re.findall(rf"default:{job.id} finished (\w+)", (sandbox.directory / "signals").read_text())
+    finished = re.findall(rf"default:{job.id}:\S+ finished (\w+)", (sandbox.directory / "signals").read_text())
     assert finished == ["READY"] * 9 + ["FAILED"]
 
 
@@ -228,6 +228,13 @@ def test_a_job_is_stored_once_all_transactions_have_committed(project):
     project.shell("import shop.commits")
 
 
+def test_an_id_reveals_no_other_result(project):
+    project.configure("TASKS['default']['QUEUES'] += ['long' * 20 + end for end in 'ab']")
+    project.shell("import shop.ids")
+    project.configure("TASKS['default']['QUEUES'] = []; TASKS['default']['OPTIONS']['QUEUE_PREFIX'] = 'shop & co/'")
+    project.shell("import shop.ids")
+
+
 def test_the_test_runner_leaves_the_real_cluster_alone(project):
     project.configure(f"TASKS['default']['OPTIONS']['URL'] = {project.nodes[0].url!r}")
     for processes in ("1", "2"):
@@ -235,7 +242,9 @@ def test_the_test_runner_leaves_the_real_cluster_alone(project):
         assert "Ran 4 tests" in output and "TEST_RUNNER" not in output
     assert not list(project.client.messages())
     project.configure("del TEST_RUNNER")
-    assert "TEST_RUNNER" in project.run("manage.py", "test", "shop.cases.First.test_leaves_a_job")
+    status, errors = project.sandbox.attempt(PYTHON, "manage.py", "test", "shop.cases.First", env=project.environment)
+    assert status == 1 and "TandemRunner" in errors and "errors=2" in errors
+    assert not list(project.client.messages())
 
 
 @pytest.mark.parametrize("slots", ["--processes=3", "--threads=3"])
@@ -245,7 +254,7 @@ def test_each_timeout_and_crash_sends_one_task_finished(sandbox, project, slots)
     calls = [("sleep", [False]), ("sleep", [True]), ("hang", [])] + [("crash", [])] * ("processes" in slots)
     jobs = queue.enqueue_many([{"task": f"shop.tasks.{name}", "args": args} for name, args in calls])
     output = project.run("manage.py", "tandem_worker", "--queue=default", slots, "--timeout=1", "--until-empty")
-    finished = re.findall(r"default:(\d+) finished (\w+)", (sandbox.directory / "signals").read_text())
+    finished = re.findall(r"default:(\d+):\S+ finished (\w+)", (sandbox.directory / "signals").read_text())
     assert sorted(finished) == sorted((str(job.id), "FAILED") for job in jobs)
     assert output.count("(shop.tasks.sleep): attempt 1 failed: timed out") == 2
     assert len(re.findall(r'shop/tasks.py", line \d+,? in sleep', output)) >= 2

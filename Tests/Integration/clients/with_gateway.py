@@ -11,7 +11,7 @@ from django.conf import settings
 from django.tasks import task
 
 backend = {"BACKEND": "tandem_client.django.TandemBackend", "OPTIONS": {"URL": sys.argv[1]}}
-settings.configure(TASKS={"default": backend})
+settings.configure(SECRET_KEY="test", TASKS={"default": backend})
 django.setup()
 
 @task

@@ -5,6 +5,7 @@ import unittest
 from django.db import transaction
 from django.tasks import default_task_backend as backend
 from django.tasks.exceptions import TaskResultDoesNotExist
+from tandem_client import Rejected
 
 from .tasks import create_group
 
@@ -21,6 +22,23 @@ with transaction.atomic("other"):
             create_group.enqueue("rolled back")
             transaction.set_rollback(True)
     raises(TaskResultDoesNotExist, "after the commit", result.refresh)
+    raises(TaskResultDoesNotExist, "after the commit", lambda: result.id)
+    assert "create_group" in repr(result)
     assert backend.queue("default").status()["unread"] == 1
 assert backend.get_result(result.id).args == [["committed"]]
 assert backend.queue("default").status()["unread"] == 2
+
+too_large = "x" * 2**21
+for names in ([too_large, "a", too_large, "b"], ["c", "d", too_large]):
+    with raises(Rejected, "bytes"), transaction.atomic():
+        results = [create_group.enqueue(name) for name in names]
+        # The error must not be left to a job that is rolled back.
+        with transaction.atomic():
+            create_group.enqueue("rolled back")
+            transaction.set_rollback(True)
+    for name, result in zip(names, results, strict=True):
+        if name == too_large:
+            raises(TaskResultDoesNotExist, "not stored", result.refresh)
+        else:
+            assert backend.get_result(result.id).args == [name]
+assert backend.queue("default").status()["unread"] == 6

@@ -8,15 +8,12 @@ import functools
 import importlib
 import inspect
 import sys
-import uuid
-import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from django.apps import apps
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connections
 from django.tasks import Task, TaskResult, TaskResultStatus
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.exceptions import TaskResultDoesNotExist
@@ -33,9 +30,12 @@ from .._errors import Fail, Retry, TandemError
 from .._options import TaskOptions, job_options, timetable
 from .._settings import Settings
 from .._threads import run_inline
+from .._transport import target
 from .._values import JSON, message
+from ._commits import after_commit
+from ._ids import LABEL_LENGTH_MAX, parse_id, result_id, signed_queue
 from ._options import options_of
-from ._results import ENQUEUED_ATTRIBUTE, has_readable_results, read_job, task_result
+from ._results import ENQUEUED_ATTRIBUTE, assign_id, has_readable_results, read_job, task_result
 
 _OPTIONS: JSON = {
     "URL": None,
@@ -48,7 +48,6 @@ _OPTIONS: JSON = {
     "MODULES": [],
     "ENQUEUE_ON_COMMIT": False,
 }
-_UNCOMMITTED = "uncommitted-"
 # Django's lowest priority for each of Tandem's priorities 1 to 9. Applications mostly use values near 0.
 _PRIORITY_STEPS = [-49, -9, -1, 0, 1, 2, 10, 50, 100]
 
@@ -86,12 +85,11 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         self.validate_task(task)
-        _warn_if_test_lacks_node()
         record: JSON = {"call": _content(task, args, kwargs), "enqueued": timezone.now().isoformat()}
-        result = task_result(task, f"{_UNCOMMITTED}{uuid.uuid4().hex}", TaskResultStatus.READY, record)
+        result = task_result(task, None, TaskResultStatus.READY, record)
         store = functools.partial(self._store, result, record, trace_attributes())
         if self.options["ENQUEUE_ON_COMMIT"]:
-            _after_commit(store)
+            after_commit(store)
         else:
             store()
         return result
@@ -114,24 +112,34 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
             result=self.options["KEEP_RESULTS"] if _readable_results[self._tandem] else False,
             **job_options(options_of(task)),
         )
-        object.__setattr__(result, "id", f"{task.queue_name}:{job.id}")
+        assign_id(result, self.result_id(task.queue_name, job.id))
         task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> TaskResult:
-        name, _, number = str(result_id).rpartition(":")
-        if number.startswith(_UNCOMMITTED):
-            raise TaskResultDoesNotExist("With ENQUEUE_ON_COMMIT, read a result's ID only after the commit.")
-        is_known_queue = name in self.queues if self.queues else bool(name)
-        if not (is_known_queue and number.isdecimal() and len(number) < 19 and int(number) > 0):
-            raise TaskResultDoesNotExist(f"{result_id!r} is not the ID of a result, such as 'default:17'.")
+        result_id = str(result_id)
+        label, job = parse_id(result_id)
+        name = signed_queue(result_id, self.options["QUEUE_PREFIX"], self.queues or self._queues_with(label), job)
         try:
-            status, record = run_inline(read_job(self.queue(name).job(int(number))._job))
+            status, record = run_inline(read_job(self.queue(name).job(job)._job))
             self.import_tasks()
-            return task_result(self.find_task(record["call"], name), int(number), status, record)
+            return task_result(self.find_task(record["call"], name), result_id, status, record)
         except (Fail, Retry, TandemError) as error:
             if isinstance(error, TandemError) and error.type not in ("no-such-consumer", "no-such-message"):
                 raise
             raise TaskResultDoesNotExist(f"{result_id}: {error}") from error
+
+    def result_id(self, queue_name: str, job: int) -> str:
+        return result_id(self.options["QUEUE_PREFIX"], queue_name, job)
+
+    def _queues_with(self, label: str) -> Iterator[str]:
+        """Without QUEUES, only the cluster knows the rest of a long name."""
+        yield label
+        prefix = self.options["QUEUE_PREFIX"]
+        first = target("/consumers", {"prefix": prefix + label})
+        page: JSON = {"next": first, "more": len(label) == LABEL_LENGTH_MAX}
+        while page["more"]:
+            page = self._tandem.request("GET", page["next"])
+            yield from (queue["name"].removeprefix(prefix) for queue in page["consumers"])
 
     def queue(self, name: str) -> Queue:
         """The queue in Tandem for one of Django's queue names."""
@@ -168,6 +176,7 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
 
     @property
     def _tandem(self) -> Tandem:
+        _check_settings()
         url, *others = (self.options[name] for name in ("URL", "TOKEN", "CA", "TIMEOUT"))
         return _client(tuple(url) if isinstance(url, list) else url, *others, Settings.of_test)
 
@@ -196,30 +205,15 @@ def _priority(task: Task) -> int | None:
     return bisect.bisect(_PRIORITY_STEPS, task.priority) if task.priority else None
 
 
-def _after_commit(action: Callable[[], None]) -> None:
-    """Runs the action once every open transaction has committed, and never if one rolls back."""
-    pending = {each.alias for each in connections.all(initialized_only=True) if each.in_atomic_block}
-
-    def committed(alias: str) -> None:
-        pending.discard(alias)
-        if not pending:
-            action()
-
-    if not pending:
-        action()
-    for alias in pending:
-        connections[alias].on_commit(functools.partial(committed, alias))
-
-
-def _warn_if_test_lacks_node() -> None:
+def _check_settings() -> None:
+    # A result's ID needs the key. Django raises if it is empty, which must happen before a job is stored or leased.
+    _ = settings.SECRET_KEY
     # Django has no public sign of a test run. Its setup_test_environment sets this attribute.
     state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
     if hasattr(state, "saved_data") and not Settings.of_test:
-        warnings.warn(
-            "A test sends tasks to the real Tandem cluster, whose workers use the real database. Set "
-            'TEST_RUNNER = "tandem_client.django.runner.TandemRunner", or use the pytest fixture tandem.',
-            RuntimeWarning,
-            stacklevel=1,
+        raise ImproperlyConfigured(
+            "This test would use the real Tandem cluster, whose workers use the real database. Set "
+            'TEST_RUNNER = "tandem_client.django.runner.TandemRunner", or use the pytest fixture tandem.'
         )
 
 

@@ -13,7 +13,7 @@ import django
 from asgiref.sync import SyncToAsync, async_to_sync
 from django.core.cache import caches, close_caches
 from django.db import close_old_connections, connections, reset_queries
-from django.tasks import Task, TaskContext, TaskResultStatus, task_backends
+from django.tasks import Task, TaskContext, TaskResult, TaskResultStatus, task_backends
 from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
@@ -84,9 +84,12 @@ class DjangoHandler(Handler):
         finally:
             connections.close_all()
 
+    def _result(self, task: Task, job: Job, status: TaskResultStatus, record: JSON) -> TaskResult:
+        return task_result(task, self._backend.result_id(self._queue_name, job.id), status, record)
+
     def _finish(self, task: Task, job: Job, record: JSON, status: TaskResultStatus) -> None:
         # An error in a receiver must not repeat a task that has succeeded. Django logs it.
-        task_finished.send_robust(type(self._backend), task_result=task_result(task, job.id, status, record))
+        task_finished.send_robust(type(self._backend), task_result=self._result(task, job, status, record))
 
     def _finish_failed(self, task: Task, job: Job, record: JSON, is_final: bool) -> None:
         record["finished"] = timezone.now().isoformat() if is_final else None
@@ -96,7 +99,7 @@ class DjangoHandler(Handler):
         isolate_forks()
         task = self._backend.find_task(job.content, self._queue_name)
         record = _attempt_record(job) | {"started": timezone.now().isoformat()}
-        running = task_result(task, job.id, TaskResultStatus.RUNNING, record)
+        running = self._result(task, job, TaskResultStatus.RUNNING, record)
         context = [TaskContext(task_result=running)] if task.takes_context else []
         try:
             task_started.send(type(self._backend), task_result=running)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import time
 from datetime import datetime
+from typing import Any
 
 from django.conf import settings
 from django.tasks import Task, TaskResult, TaskResultStatus
@@ -27,7 +28,30 @@ ENQUEUED_ATTRIBUTE = "tandem-enqueued"
 _OPEN_STATES = {"unread": TaskResultStatus.READY, "waiting": TaskResultStatus.READY, "leased": TaskResultStatus.RUNNING}
 
 
-def task_result(task: Task, job: int | str, status: TaskResultStatus, record: JSON) -> TaskResult:
+class _UnstoredResult(TaskResult):  # type: ignore[misc, unused-ignore]
+    """A result whose `id` is unset. An application would save a placeholder, and never find the result with it."""
+
+    __slots__ = ()
+
+    def __getattr__(self, name: str) -> Any:
+        if name != "id":
+            raise AttributeError(name)
+        raise TaskResultDoesNotExist(
+            "The task is not stored, so its result has no ID. With ENQUEUE_ON_COMMIT, read the ID only after the "
+            "commit, for example in transaction.on_commit."
+        )
+
+    def __repr__(self) -> str:
+        return f"<TaskResult of {self.task.module_path}, not stored>"
+
+
+def assign_id(result: TaskResult, id: str) -> None:
+    object.__setattr__(result, "id", id)
+    object.__setattr__(result, "__class__", TaskResult)
+
+
+def task_result(task: Task, id: str | None, status: TaskResultStatus, record: JSON) -> TaskResult:
+    """Without an ID, the result needs `assign_id` once its job is stored."""
     _, args, kwargs = parse_call(record["call"])
     # Django counts attempts by this list, but Tandem remembers only the latest worker.
     workers = [""] * record.get("attempt", 0)
@@ -35,7 +59,7 @@ def task_result(task: Task, job: int | str, status: TaskResultStatus, record: JS
         workers[-1] = record.get("worker", "")
     result = TaskResult(
         task=task,
-        id=f"{task.queue_name}:{job}",
+        id=id or "",
         status=status,
         enqueued_at=_time(record.get("enqueued")),
         started_at=_time(record.get("started")),
@@ -49,6 +73,9 @@ def task_result(task: Task, job: int | str, status: TaskResultStatus, record: JS
     )
     # Django's own backends also set the value in this way.
     object.__setattr__(result, "_return_value", record.get("value"))
+    if id is None:
+        object.__delattr__(result, "id")
+        object.__setattr__(result, "__class__", _UnstoredResult)
     return result
 
 
