@@ -6,18 +6,27 @@ extension Receive {
     func printMailbox(_ mailbox: TandemConsumer) async throws {
         var left = limit ?? .max
         var unacknowledged: UInt64?
+        // The position before the latest read. A seek can move it at any time, and no ack may undo that.
+        var position: UInt64?
         while true {
             do {
-                if let id = unacknowledged { try await mailbox.ack(through: id) }
+                if let id = unacknowledged { position = try await Self.move(mailbox, from: position, to: id) }
                 unacknowledged = nil
                 guard left > 0 else { return }
+                if position == nil { position = try await mailbox.status().after }
                 let messages = try await mailbox.unread(
                     limit: min(left, Self.pageSize),
                     wait: .seconds(follow ? 10 : 0)
                 )
+                if follow, messages.isEmpty { continue }
+                let status = try await mailbox.status()
                 // Check for a gap before each ack, because the ack clears the `gap` flag.
-                if !follow || !messages.isEmpty { try Self.check(try await mailbox.status()) }
-                guard follow || !messages.isEmpty else { return }
+                try Self.check(status)
+                guard !messages.isEmpty else { return }
+                guard status.after == position else {
+                    position = status.after
+                    continue
+                }
                 try printLines(messages)
                 left = left - messages.count
                 unacknowledged = messages.last?.id
@@ -27,6 +36,17 @@ extension Receive {
                 let advice = "Run the command again to continue. It may repeat the last messages."
                 throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")
             }
+        }
+    }
+
+    /// Returns the new position, or nil if another request has moved it first.
+    private static func move(_ mailbox: TandemConsumer, from position: UInt64?, to id: UInt64) async throws -> UInt64? {
+        do {
+            try await mailbox.ack(through: id, from: position)
+            return id
+        } catch {
+            guard error.problem?.name == "position-differs" else { throw error }
+            return nil
         }
     }
 
