@@ -1,5 +1,6 @@
 import { firstPause, lastPause, proxyBuffering } from "./cluster.js";
 import { Unavailable } from "./errors.js";
+import { EventReader } from "./events.js";
 import { isOutage } from "./failures.js";
 import { decode } from "./json.js";
 import { listPath } from "./messages.js";
@@ -153,14 +154,10 @@ class Connection {
    */
   async *events(stream) {
     const cleanups = [onAbort(this.signal, () => close(stream)), onPageHide(() => close(stream))];
-    const decoder = new TextDecoder();
-    let rest = "";
+    const reader = new EventReader();
     try {
       for (let chunk; (chunk = await this.read(stream)); ) {
-        const blocks = (rest + decoder.decode(chunk, { stream: true })).split("\n\n");
-        // Keep-alives have no blank line after them, so they would pile up.
-        rest = (blocks.pop() ?? "").replace(/^(:\n)+/, "");
-        for (const fields of blocks.map(parseEvent)) {
+        for (const fields of reader.read(chunk)) {
           // Only an ID fixes the position. A witness sends its headers before it knows one.
           if (fields.id !== undefined) this.confirm();
           yield fields;
@@ -214,15 +211,6 @@ const ignore = () => undefined;
 
 /** @param {Stream} stream */
 const close = ({ reader }) => reader.cancel().catch(ignore);
-
-/**
- * Tandem writes each field on one line.
- * @param {string} block
- * @returns {Record<string, string>}
- */
-function parseEvent(block) {
-  return Object.fromEntries(block.split("\n").map((line) => /^(\w+): ?(.*)$/s.exec(line)?.slice(1) ?? []));
-}
 
 /** @param {Error} error */
 function warnOfOutage(error) {

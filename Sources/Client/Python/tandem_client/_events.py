@@ -19,7 +19,9 @@ def applied_keep_alive(response: Response) -> int | None:
 class EventStream:
     def __init__(self, stream: Stream, keep_alive: int) -> None:
         self._stream = stream
-        self._rest = b""
+        # The incomplete last line. It is never searched again, because a large message arrives in many chunks.
+        self._line: list[bytes] = []
+        self._fields: dict[bytes, bytes] = {}
         self.node = stream.node
         self.silence_max = keep_alive + max(_SLACK_SECONDS, keep_alive / 3)
         # Whether it has delivered an ID. Behind a proxy that buffers responses, it never does.
@@ -30,19 +32,20 @@ class EventStream:
         chunk = await self._stream.read(self.silence_max)
         if not chunk:
             return None
-        *blocks, self._rest = (self._rest + chunk).split(b"\n\n")
-        if self._rest.endswith(b"\n") and not self._rest.strip(b":\n"):
-            # Keep-alives have no blank line after them, so they would pile up.
-            self._rest = b""
-        events = [_fields(block) for block in blocks]
+        *ends, rest = chunk.split(b"\n")
+        events = []
+        for end in ends:
+            # Tandem writes each field on one line.
+            line, self._line = b"".join([*self._line, end]), []
+            name, _, value = line.partition(b": ")
+            if line:
+                self._fields[name] = value
+            else:
+                events.append(self._fields)
+                self._fields = {}
+        self._line.append(rest)
         self.has_position = self.has_position or any(b"id" in event for event in events)
         return events
 
     async def close(self) -> None:
         await self._stream.close()
-
-
-def _fields(block: bytes) -> dict[bytes, bytes]:
-    """Tandem writes each field on one line."""
-    lines = (line.partition(b": ") for line in block.split(b"\n"))
-    return {name: value for name, _, value in lines}

@@ -15,6 +15,13 @@ test("what is sent after onOpen arrives, in both directions of a conversation", 
   }
 });
 
+test("a large message survives any split of its bytes", bounded, async () => {
+  const recipient = uniqueName();
+  const contents = ["€\n\n😀".repeat(80_000), "small"];
+  const onOpen = () => tandem.sendBatch(contents.map((content) => ({ sender: "alice", recipient, content })));
+  assert.deepEqual(await collect(tandem.subscribe({ recipient, after: "latest", onOpen }), 2), contents);
+});
+
 test("onOpen works on a gateway", bounded, async () => {
   const gateway = new Tandem(env.GATEWAY_URL);
   const recipient = uniqueName();
