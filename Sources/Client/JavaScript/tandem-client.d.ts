@@ -1,7 +1,7 @@
 /** A number of seconds, or a text such as `"10m"`. */
 export type Duration = number | string;
 
-/** A text or any other JSON value except `null`. An integer that a number would round is a `bigint`. */
+/** A text or any other JSON value except `null`. An integer of 2^53 or more arrives as a `bigint`. */
 export type Content = string | number | bigint | boolean | object;
 
 export interface TandemOptions {

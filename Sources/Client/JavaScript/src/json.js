@@ -3,7 +3,7 @@
 
 /** It never leaves this module, so no content has it. */
 const mark = `integer${Math.random()}${Math.random()}:`.replace(/\./g, "");
-const markedInteger = new RegExp(`"${mark}(-?\\d+)"`, "g");
+const markedInteger = new RegExp(`"${mark}([-+.e\\d]+)"`, "g");
 /** A Number holds every integer of up to 15 digits. */
 const mayHaveLargeInteger = /(^|[:,[\s])-?\d{16}/;
 const escapeQuoteOrNumber = /\\.|"|-?\d[\d.eE+-]*/g;
@@ -18,6 +18,8 @@ export function encode(body) {
   const text = JSON.stringify(body, (name, value) => {
     if (typeof value === "bigint") return mark + value;
     if (typeof value === "number" && !Number.isFinite(value)) throw new TypeError(`${name} is ${value}, not JSON`);
+    // Without an exponent, it would come back as a BigInt.
+    if (Number.isInteger(value) && !Number.isSafeInteger(value)) return mark + value.toExponential();
     const isOpaque = ["function", "symbol"].includes(typeof value) || value?.[Symbol.toStringTag] !== undefined;
     if (isOpaque) throw new TypeError(`${name} is a ${value[Symbol.toStringTag] ?? typeof value}, not JSON`);
     return value;
@@ -26,7 +28,7 @@ export function encode(body) {
 }
 
 /**
- * Like `JSON.parse`, but an integer becomes a BigInt if a Number would be written back with other digits.
+ * Like `JSON.parse`, but an integer beyond the safe range of a Number becomes a BigInt.
  * @param {string} text
  * @returns {any}
  */
@@ -35,8 +37,8 @@ export function decode(text) {
   let isInString = false;
   const marked = text.replace(escapeQuoteOrNumber, (token) => {
     if (token === '"') isInString = !isInString;
-    const wouldChange = !isInString && /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
-    return wouldChange ? `"${mark}${token}"` : token;
+    const isLarge = !isInString && /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token));
+    return isLarge ? `"${mark}${token}"` : token;
   });
   return JSON.parse(marked, (_, value) => {
     const isMarked = typeof value === "string" && value.startsWith(mark);

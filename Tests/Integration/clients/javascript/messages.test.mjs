@@ -62,11 +62,13 @@ test("a search continues after empty pages, and its errors omit the text", bound
   assert.doesNotMatch(inspect(error), /secret/);
 });
 
-test("no integer is rounded, and one that a number can hold stays a number", bounded, async () => {
+test("no integer is rounded, and each keeps its type", bounded, async () => {
   const recipient = uniqueName();
   const id = 3889108265204450030n;
-  const numbers = [2 ** 53, 3889108265204450000, 0.12345678901234568, 1e300];
-  const contents = [id, { id: -id, numbers, texts: ["\\", `": ${id}`], [` ${id}`]: [2n ** 53n + 1n, 10n ** 4400n] }];
+  const numbers = [2 ** 53 - 1, -(2 ** 53), 1e20, 3889108265204450000, 0.12345678901234568, 1e300];
+  // A Number would print the first with the same digits, but hold another value.
+  const others = [1290505808844865500n, 2n ** 53n];
+  const contents = [id, { id: -id, numbers, others, texts: ["\\", `": ${id}`], [` ${id}`]: [10n ** 4400n] }];
   const sent = await tandem.sendBatch(contents.map((content) => ({ sender: "alice", recipient, content })));
   assert.deepEqual(sent.map(({ content }) => content), contents);
   assert.deepEqual(await collect(tandem.messages({ recipient })), contents);
