@@ -18,7 +18,7 @@ extension TandemClient {
         public var keepAlive: Duration = .seconds(2)
         /// The polling interval of `follow` if the server version does not support streams.
         public var pollInterval: Duration = .milliseconds(200)
-        /// The token sent with every call as `Authorization: Bearer …`. Use it with `https://` URLs.
+        /// The token sent with every call as `Authorization: Bearer …`. It needs TLS, except on this machine.
         public var token: String?
         /// A source of short-lived tokens. It takes precedence over `token`.
         public var tokenProvider: TokenProvider?
@@ -35,6 +35,8 @@ extension TandemClient {
 
         /// A configuration with the defaults.
         public init() {}
+
+        var hasToken: Bool { tokenProvider != nil || token?.isEmpty == false }
 
         /// This configuration with durations that a timer accepts. The others have narrower limits of their own.
         var clamped: Configuration {

@@ -73,7 +73,7 @@ public final class TandemClient: Sendable {
         self.configuration = configuration.clamped
         self.onProgress = onProgress
         self.writeCheck = writeCheck
-        nodes = Nodes(urls)
+        nodes = Nodes(urls, configuration: configuration)
         http = transport ?? Self.defaultTransport(name: "tandem", tls: configuration.tls)
         hangs = HangMonitor(nodes: nodes, http: http, interval: configuration.healthCheckInterval)
     }
@@ -147,7 +147,7 @@ public final class TandemClient: Sendable {
 
     /// Makes one attempt at one node, and follows one redirect.
     func performOnce(_ call: Call, at node: String) async throws(TandemError) -> HTTPClientResponse {
-        var url = Nodes.tidied(node) + call.target
+        var url = Nodes.url(for: node, with: configuration) + call.target
         let deadline = ContinuousClock.now + configuration.timeout
         // Skip the cluster id check, because the node may belong to a different cluster.
         var result = try await attempt(call, at: url, before: deadline, isOfCluster: false)
@@ -162,7 +162,7 @@ public final class TandemClient: Sendable {
         }
     }
 
-    /// The token for a request. Nil if a node supplied an HTTP URL although the client was given only HTTPS URLs.
+    /// The token for a request. Nil if a node supplied an HTTP URL that would expose it.
     package func token(for url: String, before deadline: ContinuousClock.Instant) async throws(TandemError) -> String? {
         if nodes.isDowngrade(url) { return nil }
         guard let provider = configuration.tokenProvider else { return configuration.token }
@@ -179,6 +179,9 @@ public final class TandemClient: Sendable {
     ) async throws(TandemError) -> Result<HTTPClientResponse, HTTPClientError> {
         guard !Nodes.base(of: url).utf8.contains(UInt8(ascii: "@")) else {
             throw TandemError(.rejected, "a node's URL must not contain a user or password; configure a token instead")
+        }
+        if let node = nodes.unencrypted {
+            throw TandemError(.rejected, "\(node) would send the token unencrypted; use https://")
         }
         let first = try await token(for: url, before: deadline)
         var result = await exchange(call, at: url, token: first, before: deadline, isOfCluster: isOfCluster)

@@ -1,6 +1,8 @@
 """The Python caller for callers.py, which describes what it does."""
 
+import os
 import sys
+from typing import Any
 
 from tandem_client import Tandem, TandemError
 
@@ -11,6 +13,9 @@ try:
         tandem.send("alice", name, "hello")
     elif operation == "read":
         list(tandem.messages(recipient=name))
+    elif operation == "enqueue":
+        options: dict[str, Any] = {"sender": os.environ["SENDER"]} if "SENDER" in os.environ else {}
+        tandem.queue(name).enqueue("hello", **options)
     else:
         tandem.queue(name).status()
 except (TandemError, ValueError) as error:

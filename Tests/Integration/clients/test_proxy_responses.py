@@ -49,7 +49,9 @@ REDIRECTS = {
     "move with a decoded path": Row("queue", 307, {"Location": "{moved}{decoded_path}"}, OK),
     "step 301": Row("read", 301, MOVED, OK),
     "step 302": Row("read", 302, MOVED, OK),
-    "301 to another host": Row("read", 301, OTHER_HOST, ONLY_JAVASCRIPT),
+    "301 to another host": Row("read", 301, OTHER_HOST, INTERCEPTED),
+    "302 for a write to another host": Row("send", 302, OTHER_HOST, INTERCEPTED),
+    "303 to another host": Row("read", 303, OTHER_HOST, INTERCEPTED),
     "301 for a write": Row("send", 301, MOVED, ONLY_JAVASCRIPT),
 }
 
@@ -158,6 +160,27 @@ def test_retry_after_beyond_the_timeout_ends_the_call(sandbox, new_proxy, client
     # In this zone, a date that is mistaken for local time has passed.
     result = call(sandbox, client, "send", front.url, TZ="Asia/Tokyo")
     assert (result.kind, len(front.requests)) == (UNAVAILABLE[client], 1), result.text
+
+
+@every_client
+@pytest.mark.parametrize("operation", ["read", "send"])
+def test_retry_after_of_one_proxy_delays_no_other_node(sandbox, new_proxy, client, operation):
+    dead, recovering = new_proxy(), new_proxy()
+    dead.intercept = lambda _: (502, {"Retry-After": "60"}, b"")
+    recovering.pages = [503, 503]
+    result = call(sandbox, client, operation, f"{dead.url},{recovering.url}")
+    assert result.kind == "ok", result.text
+
+
+@every_client
+def test_a_token_is_never_sent_unencrypted_to_another_machine(sandbox, new_proxy, client):
+    front = new_proxy()
+    # This address reaches the proxy, but a client can't know that it is on the same machine.
+    result = call(sandbox, client, "send", f"http://0.0.0.0:{front.server_port}", TANDEM_TOKEN=TOKEN)
+    assert front.requests == [] and "would send the token unencrypted" in result.text
+    address = f"127.0.0.1:{front.server_port}"
+    assert call(sandbox, client, "send", address, timeout=BRIEF, TANDEM_TOKEN=TOKEN).kind != "ok"
+    assert front.requests == []
 
 
 @every_client

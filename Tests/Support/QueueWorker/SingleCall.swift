@@ -3,16 +3,23 @@ import TandemClient
 
 /// The Swift caller for Tests/Integration/callers.py, which describes what it does.
 enum SingleCall {
+    private struct Ping: TandemJob {}
+
     static func run(_ operation: String, name: String, timeout: Double) async {
         let environment = ProcessInfo.processInfo.environment
         var configuration = TandemClient.Configuration()
         configuration.timeout = .seconds(timeout)
         configuration.token = environment["TANDEM_TOKEN"]
-        let client = TandemClient(urls: [environment["TANDEM_URL"] ?? ""], configuration: configuration)
+        configuration.authoritiesFile = environment["TANDEM_CA"]
+        let list = environment["TANDEM_URL"] ?? ""
+        // A password may contain a comma.
+        let urls = list.contains("@") ? [list] : list.components(separatedBy: ",")
+        let client = TandemClient(urls: urls, configuration: configuration)
         do throws(TandemError) {
             switch operation {
             case "send": _ = try await client.send(from: "alice", to: name, content: "hello")
             case "read": _ = try await client.messages(recipient: name)
+            case "enqueue": _ = try await client.consumer(name).enqueue(Ping(), sender: environment["SENDER"])
             default: _ = try await client.consumer(name).status()
             }
         } catch {

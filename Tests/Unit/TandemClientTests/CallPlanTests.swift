@@ -41,10 +41,14 @@ final class CallPlanTests: XCTestCase {
         XCTAssertEqual(error.code, .outcomeUnknown)
     }
 
-    func testCallWaitsForTheLongestRetryAfterOnceEveryNodeHasFailed() {
+    func testCallWaitsForTheLongestRetryAfterOfANodeOnceEveryNodeHasFailed() {
         var plan = CallPlan(Call(.get, "/status", isWrite: false), nodes: ["http://a", "http://b", "http://c"])
         func unavailable(_ seconds: String) -> Result<HTTPClientResponse, HTTPClientError> {
-            .success(HTTPClientResponse(status: .serviceUnavailable, headers: [.retryAfter: seconds]))
+            let headers: HTTPFields = [.retryAfter: seconds, .contentType: "application/problem+json"]
+            let problem = #"{"type":"/problems/no-primary","title":"No primary","status":503}"#
+            return .success(
+                HTTPClientResponse(status: .serviceUnavailable, headers: headers, body: Array(problem.utf8))
+            )
         }
         XCTAssertEqual(attempt(plan.step(after: unavailable("1"), from: "http://a/status"))?.after, .zero)
         XCTAssertEqual(attempt(plan.step(after: unavailable("3"), from: "http://b/status"))?.after, .zero)
@@ -53,6 +57,20 @@ final class CallPlanTests: XCTestCase {
         for base in ["http://a", "http://b"] { _ = plan.step(after: .failure(Self.refused), from: base + "/status") }
         let next = attempt(plan.step(after: .failure(Self.refused), from: "http://c/status"))
         XCTAssertEqual(next?.after, .milliseconds(100))
+    }
+
+    func testTheRetryAfterOfAProxyDelaysNoOtherNode() {
+        var plan = CallPlan(Call(.get, "/status", isWrite: false), nodes: ["http://a", "http://b"])
+        func badGateway(_ seconds: String) -> Result<HTTPClientResponse, HTTPClientError> {
+            .success(HTTPClientResponse(status: .badGateway, headers: [.retryAfter: seconds]))
+        }
+        _ = plan.step(after: badGateway("60"), from: "http://a/status")
+        XCTAssertEqual(
+            attempt(plan.step(after: .failure(Self.refused), from: "http://b/status"))?.after,
+            .milliseconds(50)
+        )
+        _ = plan.step(after: badGateway("5"), from: "http://a/status")
+        XCTAssertEqual(attempt(plan.step(after: badGateway("60"), from: "http://b/status"))?.after, .seconds(5))
     }
 
     /// The error to report if the call timed out after these attempts.

@@ -105,6 +105,22 @@ class CredentialTests: TandemClientTestCase {
         XCTAssertNil(try XCTUnwrap(plain.lastRequest).field("Authorization"))
     }
 
+    func testATokenNeverLeavesTheMachineUnencrypted() {
+        var configuration = TandemClient.Configuration()
+        configuration.tokenProvider = countingProvider()
+        let local = Nodes(["a:1", "http://localhost:1", "http://[::1]:1"], configuration: configuration)
+        XCTAssertEqual(local.listed, ["https://a:1", "http://localhost:1", "http://[::1]:1"])
+        XCTAssertNil(local.unencrypted)
+        XCTAssertTrue(local.isDowngrade("http://a:1/messages"))
+        XCTAssertFalse(local.isDowngrade("http://127.0.0.1:2/messages"))
+        for url in ["http://a:1", "HTTP://a", "http://localhost.example:1"] {
+            XCTAssertEqual(Nodes(["https://b", url], configuration: configuration).unencrypted, url)
+            XCTAssertNil(Nodes([url]).unencrypted)
+        }
+        configuration.authoritiesFile = "ca.pem"
+        XCTAssertEqual(Nodes(["http://a:1"], configuration: configuration).listed, ["https://a:1"])
+    }
+
     func testATLSFailureEndsTheCallOnlyIfNoOtherNodeResponds() {
         var untrusted = HTTPClientError(.couldNotConnect, "untrusted", mayHaveBeenReceived: false)
         untrusted.tlsFailure = .untrusted

@@ -11,10 +11,10 @@ final class DateTests: XCTestCase {
         try JSONDecoder.tandem.decode(Date.self, from: Data(json.utf8))
     }
 
-    func testOnlyTheNewInitializerWritesRFC3339() throws {
+    func testBothInitializersWriteRFC3339AndOlderContentStillDecodes() throws {
         let date = Date(timeIntervalSinceReferenceDate: 820_265_502.5)
         XCTAssertEqual(try encode(date), #""2026-12-29T19:31:42.500Z""#)
-        XCTAssertEqual(try OutgoingMessage(sender: "a", recipient: "b", json: date).content, "820265502.5")
+        XCTAssertEqual(try OutgoingMessage(sender: "a", recipient: "b", json: date).content, try encode(date))
         XCTAssertEqual(try decode("820265502.5"), date)
     }
 

@@ -5,7 +5,7 @@ import { decode, encode } from "./json.js";
 import { whileOnPage } from "./page.js";
 import { pollSparingly } from "./polling.js";
 import { nextOrigin, readRedirect } from "./redirects.js";
-import { retryAfter } from "./retry-after.js";
+import { askedPause, retryAfter } from "./retry-after.js";
 import { abortable, after, now, onAbort, sleep } from "./timers.js";
 import { check, duration, seconds } from "./values.js";
 import { Watchdog } from "./watchdog.js";
@@ -191,7 +191,7 @@ export class Cluster {
       const response = failures.find(({ kind }) => kind === "response");
       const certificate = failures.find(({ kind }) => kind === "certificate");
       if (certificate && !response) throw final(certificate.error);
-      const delay = Math.max(pause, ...failures.map(({ retryAfter }) => retryAfter ?? 0));
+      const delay = Math.max(pause, askedPause(failures));
       if (call.isSingleRound || now() + delay >= deadline) {
         const causes = failures.map(({ error }) => error.message).join("; ");
         // A proxy that rejects every attempt is more likely misconfigured than restarting.
@@ -314,7 +314,7 @@ async function read(response, call, node, label, isWrite) {
 
   const document = type.startsWith("application/problem+json") ? JSON.parse(text) : undefined;
   const problem = /^\/problems\//.test(document?.type) ? document : undefined;
-  const redirect = readRedirect(response, call.path);
+  const redirect = readRedirect(response, node, call.path);
   const isRedirect = (redirect?.isMove && [307, 308].includes(status)) || response.type === "opaqueredirect";
   const isTemporary = isRedirect || [408, 429].includes(status) || problem?.type.endsWith("/not-primary");
   // A wrong URL often returns a page with 200. These statuses more likely come from a node, through a proxy.

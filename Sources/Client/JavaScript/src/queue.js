@@ -78,7 +78,7 @@ export class Queue {
   async enqueueMany(contents, options = {}) {
     check(Array.isArray(contents), "enqueueMany needs an array of contents");
     checkOptions(options, [...messageOptions, "sender", "result"]);
-    const { key, signal, delay, result, sender = this.name, ...fields } = options;
+    const { key, signal, delay, result, sender: givenSender, ...fields } = options;
     if (result) {
       const lifetime = result === true ? "1d" : duration("result", result);
       // The cluster would notice an invalid duration only after the job has run.
@@ -88,7 +88,9 @@ export class Queue {
     }
     if (contents.length === 0) return [];
     const deadline = now() + this.cluster.timeout;
-    const recipient = await Route.of(this.cluster, this.name).recipient(signal);
+    const route = Route.of(this.cluster, this.name);
+    const recipient = await route.recipient(signal);
+    const sender = givenSender ?? route.defaultSender();
     const drafts = contents.map((content) => ({ sender, recipient, content, deliver: delay, ...fields }));
     const headers = { Prefer: "return=minimal" };
     const receipts = await store(this.cluster, drafts, { key, signal, headers, timeout: deadline - now() });

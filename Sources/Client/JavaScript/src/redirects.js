@@ -10,16 +10,19 @@
 /**
  * The `Location` of a 3xx response. A browser can't see it.
  * @param {Response} response
+ * @param {string} node
  * @param {string} path The request's path, with its query.
  * @returns {Redirect | undefined}
  */
-export function readRedirect(response, path) {
+export function readRedirect(response, node, path) {
   const location = response.headers.get("Location");
   if (response.status < 300 || response.status >= 400 || !location) return undefined;
   const target = location.replace(/[?#].*/, "").replace(/\/\/[^/]*@/, "//");
   const origin = originOf(target);
   const keepsPath = decoded(target.slice(origin?.length)).endsWith(decoded(path.split("?")[0]));
-  return { target, isMove: origin !== undefined && keepsPath };
+  // Proxies send the other statuses for the step from HTTP to HTTPS.
+  const allowsHost = [307, 308].includes(response.status) || hostOf(origin ?? "") === hostOf(node);
+  return { target, isMove: origin !== undefined && keepsPath && allowsHost };
 }
 
 /**
@@ -34,6 +37,9 @@ export function nextOrigin(url, node) {
 
 /** @param {string} url */
 const originOf = (url) => /^https?:\/\/[^/]+/.exec(url)?.[0];
+
+/** @param {string} origin */
+const hostOf = (origin) => origin.replace(/^https?:\/\/|:\d+$/g, "").toLowerCase();
 
 /**
  * Decodes to one character for each byte, as in a header. A proxy may have decoded a name in its `Location`.

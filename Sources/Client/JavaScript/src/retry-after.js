@@ -11,6 +11,17 @@ export function retryAfter(headers) {
 }
 
 /**
+ * The seconds to wait after a round. A node speaks for the whole cluster, but a proxy only for its own URL.
+ * @param {import("./cluster.js").Failure[]} failures
+ */
+export function askedPause(failures) {
+  const pauses = (/** @type {typeof failures} */ some) => some.map((failure) => failure.retryAfter ?? 0);
+  const ofNodes = pauses(failures.filter(({ error }) => error.problem));
+  const ofAll = pauses(failures.filter(({ primary }) => !primary));
+  return Math.max(0, ...ofNodes, ofAll.length > 0 ? Math.min(...ofAll) : 0);
+}
+
+/**
  * One of HTTP's date formats has no zone, for which `Date` would assume the local one.
  * @param {string} text
  */

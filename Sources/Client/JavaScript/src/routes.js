@@ -5,7 +5,7 @@ import { abortable, now } from "./timers.js";
 
 /**
  * @typedef {import("./cluster.js").Cluster} Cluster
- * @typedef {{recipient?: string, recipients?: string[], recipientPrefix?: string}} Filter
+ * @typedef {{recipient?: string, recipients?: string[], recipientPrefix?: string, sender?: string}} Filter
  * @typedef {(path: string) => Promise<any>} Reader
  */
 
@@ -74,6 +74,13 @@ export class Route {
     throw new Rejected(`${cause}; use queue(RECIPIENT), or send`);
   }
 
+  /** The sender of a job whose caller has named none. Call `recipient` first, which reads the queue. */
+  defaultSender() {
+    const sender = this.filter?.sender ?? this.name;
+    if (sender === this.name) return sender;
+    throw new Rejected(`the queue ${this.name} gets only the messages from ${sender}; pass that as the option sender`);
+  }
+
   /** @param {AbortSignal} [signal] */
   async currentFilter(signal) {
     if (signal?.aborted) throw signal.reason;
@@ -120,16 +127,20 @@ export class Route {
 
   /**
    * @param {{timeout: number, isSingleRound?: boolean}} options
-   * @returns {Promise<Filter | undefined>} nothing if the queue does not exist yet, or the token may only send
+   * @returns {Promise<Filter | undefined>} nothing if the queue does not exist yet, or the token lacks the scope
    */
   async request(options) {
-    try {
-      return await this.cluster.call({ method: "GET", path: queuePath(this.name), ...options });
-    } catch (error) {
-      const isHidden = error instanceof Rejected && isFromNode(error) && error.status !== 401;
-      if (isHidden) return undefined;
-      throw error;
+    // A token that can only send for the queue may read only the second.
+    for (const path of [queuePath(this.name), `${queuePath(this.name)}/recipients`]) {
+      try {
+        return await this.cluster.call({ method: "GET", path, ...options });
+      } catch (error) {
+        const isHidden = error instanceof Rejected && isFromNode(error) && error.status !== 401;
+        if (!isHidden) throw error;
+        if (error.type !== "no-such-consumer") break;
+      }
     }
+    return undefined;
   }
 
   /**

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from urllib.parse import quote
 
 from ._errors import Rejected, TandemError
-from ._routes import recipient_of
+from ._routes import check_sender, recipient_of
 from ._transport import Transport, is_temporary, log, target
 from ._values import JSON, without_none
 
@@ -21,6 +21,7 @@ async def store_periodic_tasks(transport: Transport, queue: str, status: JSON, t
     """Outlasts outages and a full disk. Raises only for an invalid timetable, which is a mistake in the code."""
     try:
         recipient = recipient_of(queue, status)
+        check_sender(queue, status, recipient)
     except Rejected as error:
         for task in tasks:
             _report_unscheduled(queue, task, error)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ._errors import TandemError
 from ._handlers import Job
 from ._job_handle import AsyncJobHandle
-from ._routes import find_route, recipient_of, time_left
+from ._routes import check_sender, find_route, recipient_of, time_left
 from ._runners import WorkOptions
 from ._signals import Stop, stop_on_signals
 from ._tasks import TaskHandler, TaskQueue
@@ -92,7 +92,10 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         if not batch:
             return []
         deadline = time.monotonic() + self._transport.timeout
-        recipient = recipient_of(self.name, (await find_route(self._transport, self.name)).settings)
+        settings = (await find_route(self._transport, self.name)).settings
+        recipient = recipient_of(self.name, settings)
+        if "sender" not in options:
+            check_sender(self.name, settings, sender)
         for job in batch:
             job["recipient"] = recipient
         # A gateway accepts no array.

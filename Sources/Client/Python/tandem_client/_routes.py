@@ -55,6 +55,15 @@ def recipient_of(queue: str, settings: JSON) -> str:
     )
 
 
+def check_sender(queue: str, settings: JSON, sender: str) -> None:
+    """For a job whose caller has named no sender."""
+    if settings.get("sender") not in (None, sender):
+        raise Rejected(
+            f"The queue {queue} gets only the messages from {settings['sender']}, so a job from {sender} would never "
+            "run. Enqueue it with that sender, or remove the queue's filter."
+        )
+
+
 def _recipients(settings: JSON) -> list[str]:
     return [settings["recipient"]] if settings.get("recipient") else list(settings.get("recipients") or [])
 
@@ -122,14 +131,18 @@ def time_left(deadline: float) -> float:
 
 
 async def _read(transport: Transport, queue: str, timeout: float, retries: bool) -> JSON:
-    """Empty if the queue is missing, or if the token allows only sends."""
-    try:
-        status = await transport.call("GET", consumer_path(queue), timeout=timeout, retries=retries)
-    except Rejected as error:
-        if not isinstance(error, Intercepted) and error.status not in (None, 401):
-            return {}
-        raise
-    return {name: status.get(name) for name in ("recipient", "recipients", "recipientPrefix")}
+    """Empty if the queue is missing, or if the token lacks the scope."""
+    # A token that can only send for the queue may read only the second.
+    for path in (consumer_path(queue), f"{consumer_path(queue)}/recipients"):
+        try:
+            status = await transport.call("GET", path, timeout=timeout, retries=retries)
+            return {name: status.get(name) for name in ("recipient", "recipients", "recipientPrefix", "sender")}
+        except Rejected as error:
+            if isinstance(error, Intercepted) or error.status in (None, 401):
+                raise
+            if error.type != "no-such-consumer":
+                break
+    return {}
 
 
 async def queues_of(transport: Transport, recipient: str, deadline: float) -> list[str]:

@@ -233,7 +233,7 @@ class Transport:
                 if time.monotonic() >= call.deadline:
                     break
             error = _most_informative([failure.error for failure in failures])
-            delay = max(pause, *(failure.retry_after for failure in failures))
+            delay = max(pause, _asked_pause(failures))
             may_pass = call.retries and isinstance(error, Unavailable)
             if not may_pass or time.monotonic() + delay >= call.deadline:
                 raise call.final(error)
@@ -364,6 +364,12 @@ def _connection_error(node: str, cause: BaseException) -> TandemError:
         advice = "Check that the node uses TLS, and that TANDEM_CA is the cluster's CA file"
         return Rejected(f"TLS with {node} failed. {advice}: {cause}")
     return Unavailable(f"Can't connect to {node}: {_redacted(str(cause)) or 'timed out'}")
+
+
+def _asked_pause(failures: list[_Failure]) -> float:
+    """A node speaks for the whole cluster, but a proxy only for its own URL."""
+    of_nodes = [failure.retry_after for failure in failures if failure.error.type]
+    return max([*of_nodes, min(failure.retry_after for failure in failures)])
 
 
 def _most_informative(errors: list[TandemError]) -> TandemError:

@@ -23,8 +23,10 @@ struct CallPlan {
     private let nodes: [String]
     private var place = 0
     private var pause = Self.firstPause
-    /// The longest `Retry-After` in this round.
+    /// The longest `Retry-After` of a node in this round. It applies to the whole cluster.
     private var askedPause: Duration = .zero
+    /// The `Retry-After` of each proxy in this round. It applies only to that URL, so all URLs must ask for a pause.
+    private var proxyPauses: [Duration] = []
     /// Whether the last response was a redirect. Two in a row mean that the nodes disagree about the primary.
     private var isRedirected = false
     /// The nodes that refused the connection in this round.
@@ -61,7 +63,7 @@ struct CallPlan {
             return call.isWrite && isPage ? .fail(TandemError(unexpectedResponseTo: call)) : .deliver(response)
         }
         record(response)
-        let error = TandemError(response, to: call, from: url)
+        var error = TandemError(response, to: call, from: url)
         if error.code == .outcomeUnknown, call.isRepeatable { return doubt(because: error) }
         if call.isKeyOptional, call.idempotencyKey != nil, !isInDoubt, error.problem?.name == "not-supported-yet" {
             call.idempotencyKey = nil
@@ -74,6 +76,11 @@ struct CallPlan {
         if call.failsAtProxy, error.mayBeFromProxy { return .fail(certain(error)) }
         // Don't retry on a full disk or recipient. Other nodes would answer the same, probably until the timeout.
         guard error.code == .unavailable, response.status.code != 507 else { return .fail(certain(error)) }
+        if error.lacksProblem {
+            proxyPauses.append(error.hints.pause)
+            // A subscription also waits for the pause of the error that ends its call.
+            error.hints.pause = proxyPauses.count == nodes.count ? proxyPauses.min() ?? .zero : .zero
+        }
         askedPause = max(askedPause, error.hints.pause)
         answer = error
         return next(because: error)
@@ -123,6 +130,7 @@ struct CallPlan {
         place = 0
         pause = min(pause * 2, Self.lastPause)
         askedPause = .zero
+        proxyPauses = []
         silent = []
         answer = nil
         tlsFailure = nil

@@ -1,5 +1,6 @@
 import HTTPTypes
 import Synchronization
+import TandemAPI
 
 /// The nodes that a client knows, and the one it prefers.
 final class Nodes: Sendable {
@@ -10,14 +11,17 @@ final class Nodes: Sendable {
 
     /// If it is empty, the client refuses each call before it chooses a node.
     let listed: [String]
+    /// A listed URL that would expose the token. The client then refuses each call.
+    let unencrypted: String?
     private let preferred: Mutex<String>
     /// The cluster id from the first response that had one.
     private let clusterID = Mutex<String?>(nil)
     /// The time until which the cluster is assumed to lack idempotency keys. It may be upgraded afterwards.
     private let keylessUntil = Mutex<ContinuousClock.Instant?>(nil)
 
-    init(_ urls: [String]) {
-        listed = urls.filter { !$0.allSatisfy(\.isWhitespace) }.map(Self.tidied)
+    init(_ urls: [String], configuration: TandemClient.Configuration = .init()) {
+        listed = urls.filter { !$0.allSatisfy(\.isWhitespace) }.map { Self.url(for: $0, with: configuration) }
+        unencrypted = configuration.hasToken ? listed.first(where: Self.isRemoteHTTP) : nil
         preferred = Mutex(listed.first ?? "")
     }
 
@@ -75,8 +79,24 @@ final class Nodes: Sendable {
         return withoutTrailingSlash(text.contains("://") ? String(text) : "http://\(text)")
     }
 
-    /// Whether `url` is plain HTTP although the client was given only HTTPS URLs.
-    func isDowngrade(_ url: String) -> Bool { !Self.isHTTPS(url) && listed.allSatisfy(Self.isHTTPS) }
+    /// The URL to connect to. A token implies TLS, unless the node has `http://` and the client has no CA file.
+    static func url(for node: String, with configuration: TandemClient.Configuration) -> String {
+        let url = tidied(node)
+        let impliesTLS = configuration.hasToken && (!node.contains("://") || configuration.authoritiesFile != nil)
+        guard impliesTLS, isHTTP(url) else { return url }
+        return "https" + url.dropFirst("http".count)
+    }
+
+    /// Whether `url` is plain HTTP although it leaves this machine, or the client was given only HTTPS URLs.
+    func isDowngrade(_ url: String) -> Bool {
+        !Self.isHTTPS(url) && (listed.allSatisfy(Self.isHTTPS) || Self.isRemoteHTTP(url))
+    }
+
+    private static func isRemoteHTTP(_ url: String) -> Bool {
+        isHTTP(url) && BaseURL(originOf: base(of: url))?.isLoopback != true
+    }
+
+    private static func isHTTP(_ url: String) -> Bool { url.prefix(7).lowercased() == "http://" }
 
     static func isHTTPS(_ url: String) -> Bool { url.prefix(8).lowercased() == "https://" }
 

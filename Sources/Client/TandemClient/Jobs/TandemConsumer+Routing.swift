@@ -8,6 +8,22 @@ extension TandemConsumer {
     /// A load balancer may pass some requests to a node that is down, so one failure does not show a blocked path.
     private static let blockedReads = 4
 
+    /// What a token may read about a queue for which it can only send.
+    private struct Recipients: Decodable {
+        let recipient: String?
+        let recipients: [String]?
+        let recipientPrefix: String?
+        let sender: String?
+
+        var filter: ReadFilter {
+            ReadFilter(
+                recipients: recipients ?? recipient.map { [$0] },
+                recipientPrefix: recipientPrefix,
+                sender: sender
+            )
+        }
+    }
+
     /// Performs a call that returns the consumer, and remembers its recipients.
     func status(from call: Call) async throws(TandemError) -> Status {
         let status: Status = try await client.result(of: call)
@@ -30,28 +46,49 @@ extension TandemConsumer {
         )
     }
 
+    /// The sender of a job whose caller has named none. Call `recipientOfJobs` first, which reads the queue.
+    func defaultSender() throws(TandemError) -> String {
+        guard let sender = client.queues[name]?.filter?.sender, !sender.utf8.elementsEqual(name.utf8) else {
+            return name
+        }
+        throw TandemError(.rejected, "the queue \(name) gets only the messages from \(sender); pass that as the sender")
+    }
+
     private func readRecipients() async throws(TandemError) {
         let isKnown = client.queues[name] != nil
-        var call = Call(.get, path, isWrite: false)
-        call.failsAtProxy = true
-        if isKnown { call.timeout = min(Self.refreshTimeout, client.configuration.timeout) }
+        let timeout = isKnown ? min(Self.refreshTimeout, client.configuration.timeout) : nil
         do throws(TandemError) {
-            if isKnown { _ = try await status(from: call) } else { try await readUnlessBlocked(call) }
+            if isKnown { try await readFilter(timeout: timeout) } else { try await readUnlessBlocked() }
         } catch {
-            // The token may only be allowed to send, or the queue may not exist yet. The send reports any other cause.
+            // The token may lack the scope, or the queue may not exist yet. The send reports any other cause.
             let isHidden = error.code == .rejected && !error.mayBeFromProxy
             guard isKnown || isHidden else { throw error }
         }
         client.queues.update(name) { _ in }
     }
 
+    private func readFilter(timeout: Duration? = nil) async throws(TandemError) {
+        func read(_ target: String) -> Call {
+            var call = Call(.get, target, isWrite: false)
+            call.failsAtProxy = true
+            call.timeout = timeout
+            return call
+        }
+        do throws(TandemError) {
+            _ = try await status(from: read(path))
+        } catch {
+            guard error.problem?.name == "no-such-consumer" else { throw error }
+            let found: Recipients = try await client.result(of: read(path + "/recipients"))
+            client.queues.update(name) { $0.filter = found.filter }
+        }
+    }
+
     /// A proxy may pass only sends. An outage must not look like that, or a renamed queue would miss jobs.
-    private func readUnlessBlocked(_ call: Call) async throws(TandemError) {
+    private func readUnlessBlocked() async throws(TandemError) {
         for failures in 0...Self.blockedReads {
             if failures == 1 { try await waitUntilSendsArrive() }
             do throws(TandemError) {
-                _ = try await status(from: call)
-                return
+                return try await readFilter()
             } catch {
                 guard error.mayBeFromProxy else { throw error }
             }

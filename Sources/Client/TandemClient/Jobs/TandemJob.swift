@@ -42,8 +42,8 @@ extension TandemJob {
 extension TandemConsumer {
     /// Stores a job once, also through a failover.
     ///
-    /// The job goes to the queue's recipient, which the client reads at most every 10 seconds. If the token can't read
-    /// the queue, or the queue does not exist yet, the recipient is the queue's name.
+    /// The job goes to the queue's recipient, which the client reads at most every 10 seconds. If the token can neither
+    /// read the queue nor send as its name, or the queue does not exist yet, the recipient is the queue's name.
     ///
     /// - Parameters:
     ///   - job: The job, with its arguments.
@@ -57,7 +57,8 @@ extension TandemConsumer {
     ///     trace, because the repetition must be identical.
     /// - Returns: A handle with which to await the result.
     /// - Throws: `.outcomeUnknown` if the job may have been stored. Any other code means that it was not.
-    ///   A queue with several recipients, none of which is its name, causes `.rejected`.
+    ///   A queue with several recipients, none of which is its name, causes `.rejected`. So does one that
+    ///   gets only another sender's messages, if `sender` is nil.
     @discardableResult
     public func enqueue<Kind: TandemJob>(
         _ job: Kind,
@@ -71,6 +72,7 @@ extension TandemConsumer {
     ) async throws(TandemError) -> TandemJobHandle<Kind> {
         var message = try OutgoingMessage(sender: sender ?? name, recipient: name, job: job)
         message.recipient = try await recipientOfJobs()
+        if sender == nil { message.sender = try defaultSender() }
         message.deliver = deliver
         // A computed delay may already be over.
         if case .after(let delay) = deliver, delay < .milliseconds(1) { message.deliver = nil }

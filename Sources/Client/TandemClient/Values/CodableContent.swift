@@ -42,20 +42,15 @@ extension OutgoingMessage {
     /// Creates a message whose content is a value encoded as JSON, with dates in RFC 3339.
     public init(sender: String, recipient: String, value: some Encodable) throws(TandemError) {
         do {
-            self = try OutgoingMessage(sender: sender, recipient: recipient, json: value, encoder: .tandem)
+            self = try OutgoingMessage(sender: sender, recipient: recipient, json: value)
         } catch {
             throw TandemError(.rejected, "can't encode the content as JSON: \(ContentError(error))")
         }
     }
 
-    /// Creates a message whose content is a value encoded as JSON.
-    ///
-    /// The default encoder sorts keys, and writes dates as seconds since 2001, which other languages misread. Prefer
-    /// ``init(sender:recipient:value:)``, unless a reader uses version 0.5.0 or older of this library.
+    /// Like ``init(sender:recipient:value:)``, optionally with your own encoder.
     public init(sender: String, recipient: String, json value: some Encodable, encoder: JSONEncoder? = nil) throws {
-        let sorting = JSONEncoder.tandem
-        sorting.dateEncodingStrategy = .deferredToDate
-        let text = String(decoding: try (encoder ?? sorting).encode(value), as: UTF8.self)
+        let text = String(decoding: try (encoder ?? .tandem).encode(value), as: UTF8.self)
         self.init(sender: sender, recipient: recipient, content: text)
         contentType = Message.jsonType
     }

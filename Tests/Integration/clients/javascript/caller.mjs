@@ -7,6 +7,7 @@ try {
   const tandem = new Tandem({ timeout: Number(timeout) });
   if (operation === "send") await tandem.send("alice", name, "hello");
   else if (operation === "read") await tandem.messages({ recipient: name }).next();
+  else if (operation === "enqueue") await tandem.queue(name).enqueue("hello", { sender: process.env.SENDER });
   else await tandem.queue(name).status();
 } catch (error) {
   console.error(`${error}`);
