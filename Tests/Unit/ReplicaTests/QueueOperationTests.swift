@@ -159,11 +159,19 @@ final class QueueOperationTests: XCTestCase {
         let queue = try ConsumerFixture {
             ($0.attempts, $0.deadTo, $0.labels) = (1, "dead", [ConsumerSettings.retentionPeriodLabel: "600"])
         }
+        let deadLetterQueue = ConsumerRequest.consumer("dead", .put(ConsumerSettings(recipient: "dead")))
+        try queue.request(deadLetterQueue)
         let ids: [UInt64] = try queue.send(2)
         let leases: [Lease] = try queue.lease()
         try queue.settle(after: .seconds(35))
         XCTAssertEqual(try queue.run(.ack([leases[0]])), .success(.done))
         XCTAssertEqual(try queue.messages(to: "dead"), [])
+
+        // It also waits while the dead-letter queue is missing.
+        try queue.request(.consumer("dead", .retire))
+        XCTAssertEqual(try queue.lease(), [])
+        XCTAssertEqual(try queue.messages(to: "dead"), [])
+        try queue.request(deadLetterQueue)
         XCTAssertEqual(try queue.lease(), [])
         XCTAssertEqual(try queue.messages(to: "dead").map(\.dead?.id), [ids[1]])
     }

@@ -114,8 +114,14 @@ final class DeadLetters: DispatcherPart {
     func serve(_ queue: DeliveryQueue, of consumer: Consumer) {
         let isLeasing = queue.isMovingDead || !queue.waiters.isEmpty
         guard let recipient = consumer.settings.deadTo, isLeasing || !consumer.settings.movesDeadOnLease else { return }
+        // An SQS queue starts empty, so a dead-letter queue that is created later would never get the copies.
+        guard !consumer.settings.movesDeadOnLease || hasQueue(recipient) else { return }
         moveDead(of: queue, to: recipient)
         queue.isMovingDead = exist(in: queue)
+    }
+
+    private func hasQueue(_ recipient: ExactText) -> Bool {
+        context[recipient] != nil || KeepingConsumers(context.state).include(recipient, byName: true)
     }
 
     func exist(in queue: DeliveryQueue) -> Bool { tracker.hasDeadLetters(queue.name) }
