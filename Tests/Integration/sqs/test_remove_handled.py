@@ -1,4 +1,4 @@
-"""Queues of a cluster with --sqs-remove-handled, after their messages are really gone."""
+"""Queues with the default settings, after their messages are really gone."""
 
 import pytest
 from aws import client, fail_over
@@ -10,7 +10,7 @@ FIFO = {"FifoQueue": "true"}
 
 @pytest.fixture
 def nodes(sandbox):
-    return sandbox.cluster(3, "--sqs-remove-handled=0s")
+    return sandbox.cluster(3)
 
 
 def fill(queue):

@@ -82,9 +82,9 @@ struct BehaviourOptions: ParsableArguments {
         Give new SQS queues the setting removeHandled: deleted messages are removed once they are this old, and \
         DeleteQueue frees a queue's messages.
         """,
-        default: "off"
+        default: "0s"
     )
-    var sqsRemoveHandled: Duration?
+    var sqsRemoveHandled: Duration = .zero
 
     @Option(
         """
