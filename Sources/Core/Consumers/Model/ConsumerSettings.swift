@@ -100,6 +100,8 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// The label in which the SQS API keeps a queue's retention period, in seconds. It is the only label that the core
     /// reads. It can't become a setting: 0.2.0 stores it, shows it to clients, and reads it when it is the primary.
     package static let retentionPeriodLabel = "sqs:MessageRetentionPeriod"
+    /// The lifetime that an SQS message is stored with, so that a longer period still applies to it.
+    package static let retentionPeriodMax: Duration = .seconds(14 * 86400)
 
     /// The minimum time to keep dead letters that are moved to this consumer's queue.
     var retentionPeriod: Duration? { labels[Self.retentionPeriodLabel].flatMap { UInt32($0) }.map { .seconds($0) } }

@@ -119,7 +119,7 @@ final class MoveTaskRunner: DispatcherPart {
         }
         var copy = Draft(copying: message)
         copy.recipient = recipient.text
-        if let period = destination.settings.retentionPeriod { copy.expires = .after(period) }
+        if destination.settings.retentionPeriod != nil { copy.expires = .after(ConsumerSettings.retentionPeriodMax) }
         return Command.unstampedPayload(of: copy)
     }
 }
