@@ -307,6 +307,51 @@ paths:
         '503': { $ref: '#/components/responses/ReadUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         default: { $ref: '#/components/responses/Rejected' }
+    delete:
+      operationId: deleteMatchingMessages
+      tags: [messages]
+      security: [{ bearer: [] }, {}]
+      summary: Delete the messages of a person or a room.
+      description: |
+        Give either `participant` or `recipient`. One request deletes up to 1,000 stored messages, including hidden ones,
+        open jobs and their copies in `deadTo`. While `more` is true, send `DELETE` to `next`. Cancel the scheduled messages
+        first, with `DELETE /scheduled`. With `eraseWithin`, each request causes an erasure.
+
+        Scope: `send`. Messages outside the token's prefix or `to` claim stay.
+
+        ```
+        curl -s -X DELETE 'http://127.0.0.1:12345/messages?participant=user:zelda'
+        ```
+      parameters:
+        - name: participant
+          in: query
+          description: The messages from and to this name.
+          schema: { $ref: '#/components/schemas/Party' }
+        - $ref: '#/components/parameters/scheduledRecipient'
+        - $ref: '#/components/parameters/afterNumber'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '200':
+          description: The messages are deleted.
+          headers:
+            Cache-Control: { $ref: '#/components/headers/Cache-Control' }
+            Durability: { $ref: '#/components/headers/Durability' }
+            Primary: { $ref: '#/components/headers/Primary' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Deletion' }
+              example: { count: 243, index: 1050, next: '/messages?participant=user%3Azelda&after=1042', more: false }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+        default: { $ref: '#/components/responses/Rejected' }
   /messages/batch:
     post:
       operationId: sendBatch
@@ -435,7 +480,8 @@ paths:
         Scope: `send:SENDER`. Other messages get 404.
 
         Lists, streams and leases skip a deleted message, and `GET` returns 410. Its bytes stay on disk until retention
-        removes them. The request is idempotent.
+        removes them. Its copies in `deadTo` are deleted too. The request is idempotent. With the number of a scheduled
+        message, it cancels that message, or deletes it once it is delivered.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/messages/1042
@@ -2975,7 +3021,7 @@ paths:
                 consumers: { count: 1, scheduled: 0, stateBytes: 325, holdingRetention: null }
                 clock: { hlc: 019ab1f3c2580000, synchronized: true, offsetMs: 0.012, maxErrorMs: 3.5 }
                 storage: { bytes: 134217728, freeBytes: 53687091200, liveBytes: 98566144, cleaning: false,
-                  oldestIndex: 1, fsyncMsP99: 0.41, scrubs: 3, damagedEntries: 0, repairedEntries: 0 }
+                  oldestIndex: 1, erasedThrough: 0, fsyncMsP99: 0.41, scrubs: 3, damagedEntries: 0, repairedEntries: 0 }
                 problems: []
                 notices: []
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -4834,6 +4880,18 @@ components:
         count: { type: integer, format: int64, minimum: 0, description: How many messages this request has cancelled. }
         next: { type: string, format: uri-reference, description: The request that continues the cancellation. }
         more: { type: boolean }
+    Deletion:
+      type: object
+      required: [count, index, next, more]
+      properties:
+        count: { type: integer, format: int64, minimum: 0, description: How many messages this request has deleted. }
+        index:
+          type: integer
+          format: int64
+          minimum: 0
+          description: A node has erased the messages once `storage.erasedThrough` in its `/status` reaches this.
+        next: { type: string, format: uri-reference, description: The request that continues the deletion. }
+        more: { type: boolean }
     Occurrence:
       type: object
       description: The recurring message that stored this one. Omitted for other messages.
@@ -5319,6 +5377,10 @@ components:
           type: [boolean, 'null']
           description: Whether compaction is freeing space. Null except on the primary.
         oldestIndex: { type: integer, format: int64, minimum: 1, description: The first entry in this node's log. }
+        erasedThrough:
+          type: [integer, 'null']
+          format: int64
+          description: No file of this node has content that was removed up to this entry. Null on a witness.
         fsyncMsP99: { type: [number, 'null'], format: double }
         scrubs:
           type: integer

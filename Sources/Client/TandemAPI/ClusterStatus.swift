@@ -166,6 +166,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var cleaning: Bool?
         /// The first entry in the node's log, or nil from older nodes.
         public package(set) var oldestIndex: UInt64?
+        /// The node has erased the content that was removed up to this entry. Nil from a witness or an older node.
+        public package(set) var erasedThrough: UInt64?
         /// The p99 fsync latency, in milliseconds.
         public package(set) var fsyncMsP99: Double?
         /// The number of complete scans for log corruption since startup.

@@ -30,6 +30,7 @@ package enum ClientCommands {
         case is Status.Type: ["check"]
         // Only a person may declare a node lost, and only for one run.
         case is Doctor.Type: Doctor.commandLineOnly
+        case is Delete.Type: Delete.commandLineOnly
         case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
         case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
         case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)

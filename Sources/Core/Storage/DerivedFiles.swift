@@ -1,4 +1,5 @@
 import Dispatch
+import Synchronization
 
 /// Writes derived (rebuildable) files on a background queue, so that callers do not block. Write errors are ignored,
 /// because startup does not depend on these files.
@@ -6,6 +7,7 @@ final class DerivedFiles: Sendable {
     private let disk: any Disk
     private let isInBackground: Bool
     private let queue = DispatchQueue(label: "tandem.storage.derived")
+    private let unfinished = Atomic(0)
 
     init(disk: any Disk, settings: StorageSettings) {
         self.disk = disk
@@ -31,13 +33,20 @@ final class DerivedFiles: Sendable {
         run { [disk] () throws(StorageError) in try disk.remove(path) }
     }
 
+    /// Whether all scheduled work has finished.
+    var isIdle: Bool { unfinished.load(ordering: .acquiring) == 0 }
+
     /// Blocks until all scheduled work has finished.
     func wait() {
         queue.sync {}
     }
 
     private func run(_ body: @escaping @Sendable () throws(StorageError) -> Void) {
-        let work: @Sendable () -> Void = { try? body() }
+        unfinished.add(1, ordering: .releasing)
+        let work: @Sendable () -> Void = { [self] in
+            try? body()
+            unfinished.subtract(1, ordering: .releasing)
+        }
         if isInBackground { queue.async(execute: work) } else { queue.sync(execute: work) }
     }
 }

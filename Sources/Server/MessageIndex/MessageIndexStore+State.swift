@@ -1,7 +1,12 @@
-import TandemRaft
+package import TandemRaft
 import TandemStorage
 
 extension MessageIndexStore {
+    /// Whether the files from before an erasure are removed. The erasure has started a new file after this entry.
+    package func hasErased(through index: LogIndex) -> Bool {
+        position.index > index && shards.dropLast().allSatisfy { $0.position.index > index }
+    }
+
     /// What the indexer thread shares with the readers.
     struct State: Sendable {
         /// The shards, oldest first and contiguous. Empty if no file can be used.

@@ -42,6 +42,7 @@ extension Routes {
 
         ] + PeerPath.all.map { Route(.post, $0, needs: .peer, peers.handle) }
             + common(health: health, version: node.configuration.version) + consumers(node) + schedules(node)
+            + deletions(DeletionHandler(node: node))
             + overview(OverviewHandler(node: node, survey: metrics.backlogs))
             + retention(RetentionHandler(node: node, administration: admin))
             + hooks(HookHandler(node: node), events: hookEvents)
@@ -54,6 +55,14 @@ extension Routes {
 
     /// The parameters of every list of named resources.
     private static let listing = ["prefix", "after", "limit", "consistency"]
+
+    private static func deletions(_ handler: DeletionHandler) -> [Route] {
+        let parameters = ["participant", "recipient", "after", "copies"]
+        return [
+            Route(.delete, "/messages", needs: .send, query: parameters, handler.deleteMatching),
+            Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], handler.delete),
+        ]
+    }
 
     private static func hooks(_ hooks: HookHandler, events: HookEventHandler) -> [Route] {
         [
@@ -112,8 +121,6 @@ extension Routes {
         let jobParameters = ["wait", "preview"]
         let polling = ["wait"] + copies
         return [
-            Route(.delete, "/messages/{id}", needs: .send, query: copies, ClientHandler(node: node).delete),
-
             Route(.get, "/consumers", needs: .receive, query: listing, consumers.list),
             Route(.put, path, needs: .receive, query: copies, consumers.set),
             Route(.patch, path, needs: .receive, query: copies, consumers.set),

@@ -79,7 +79,7 @@ class Probes:
         """Tries each query parameter alone, and then in random combinations."""
         known = [name for name in operation.parameters if self.choices(operation, name)]
         for name in known:
-            yield self.request(operation, self.required(operation) | {name: self.choices(operation, name)[0]})
+            yield self.request(operation, self.required(operation, [name]) | {name: self.choices(operation, name)[0]})
         for _ in range(ROUNDS.get((operation.method, operation.route), USUAL_ROUNDS)):
             names = self.random.sample(known, min(len(known), self.random.randint(0, 3)))
             query = {name: self.random.choice(self.choices(operation, name)) for name in names}
@@ -93,17 +93,19 @@ class Probes:
     def some(self, names):
         return {name: self.random.choice(self.values[name]) for name in names if self.random.random() < 0.5}
 
-    def required(self, operation):
+    def required(self, operation, given):
         if operation.route == "/conversations":
             return {"participant": self.name}
         if (operation.method, operation.route) == ("POST", "/messages"):
             return {"sender": self.name, "recipient": OTHER_USER}
+        if (operation.method, operation.route) == ("DELETE", "/messages"):
+            return {} if "recipient" in given else {"participant": OTHER_USER}
         return {"sender": self.name} if operation.route == "/scheduled" else {}
 
     def usual_query(self, operation, query):
         """Without a filter that its scopes cover, a list would only get 403."""
         if (operation.method, operation.route) != ("GET", "/messages") or "consumer" in query:
-            return self.required(operation)
+            return self.required(operation, query)
         start = {} if "since" in query else self.some(["after"])
         own = [{parameter: name} for parameter in ("recipient", "participant", "sender") for name in OWN_NAMES]
         return self.random.choice(self.random.choice([own, list(self.filters())])) | start
@@ -112,6 +114,9 @@ class Probes:
         """The values of a query parameter. The first one is valid without other parameters."""
         if (operation.method, operation.route) == ("POST", "/messages") and name in ("sender", "recipient"):
             return self.writable_names()
+        if (operation.method, operation.route) == ("DELETE", "/messages") and name in ("participant", "recipient"):
+            # Later requests need the observer's own messages and jobs.
+            return [FAILED_JOBS, OTHER_USER, SUPPORT, *self.outsiders]
         if name == "after" and operation.route in ("/consumers", "/hooks", "/recurring", "/retention/rules"):
             return self.names + self.prefixes
         if name == "follow":

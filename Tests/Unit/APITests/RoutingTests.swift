@@ -19,9 +19,10 @@ class RoutingTests: APITestCase {
 
     func testUnsupportedMethodReturns405WithAllow() async throws {
         let cases: [(HTTPRequest.Method, String, String)] = [
-            (.put, "/messages", "POST, GET, HEAD, OPTIONS"), (.put, "/messages/1", "GET, HEAD, DELETE, OPTIONS"),
+            (.put, "/messages", "POST, GET, HEAD, DELETE, OPTIONS"),
+            (.put, "/messages/1", "GET, HEAD, DELETE, OPTIONS"),
             (.post, "/status", "GET, HEAD, OPTIONS"), (.get, "/replicate", "POST, OPTIONS"),
-            (.patch, "/messages", "POST, GET, HEAD, OPTIONS"),
+            (.patch, "/messages", "POST, GET, HEAD, DELETE, OPTIONS"),
         ]
         for (method, path, allow) in cases {
             let reply = try await ask(method, path, Self.json, method == .get ? "" : "{}")
@@ -42,7 +43,7 @@ class RoutingTests: APITestCase {
     func testOptionsListsAllowedMethods() async throws {
         let reply = try await ask(.options, "/messages")
         XCTAssertEqual(reply.status, 204)
-        XCTAssertEqual(reply.header("Allow"), "POST, GET, HEAD, OPTIONS")
+        XCTAssertEqual(reply.header("Allow"), "POST, GET, HEAD, DELETE, OPTIONS")
         XCTAssertEqual(reply.body, [])
         // HAProxy's default health check.
         let root = try await ask(.options, "/")

@@ -305,6 +305,7 @@ package final class ConsumerDispatcher {
         case .recurring(let request): return try recurring.decide(request)
         case .hook(let name, _, let update): return try hooks.decide(name, update)
         case .deleteMessage(let id, let envelope, let readAt): try removals.deleteMessage(id, envelope, readAt: readAt)
+        case .deleteMessages(let messages, let readAt): return try removals.deleteMessages(messages, readAt: readAt)
         }
         return .done
     }

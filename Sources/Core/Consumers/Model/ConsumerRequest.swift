@@ -20,6 +20,9 @@ package indirect enum ConsumerRequest: Sendable {
     /// The caller checks that the id belongs to a message. With its envelope, the consumers that have not read the
     /// message count it too. `readAt` is an index that was applied before the message was read.
     case deleteMessage(UInt64, Envelope? = nil, readAt: UInt64 = .max)
+    /// Like `deleteMessage` for as many of the first messages as fit in one batch, and returns `.deleted`. Once it has
+    /// deleted all, it requests an erasure, even for an empty list, so that a caller can always wait for one.
+    case deleteMessages([MessageDeletion], readAt: UInt64)
     /// It must be alone in its batch.
     case setup(SetupTransaction)
 
@@ -33,7 +36,7 @@ package indirect enum ConsumerRequest: Sendable {
         case .recurring(let request): try request.validate()
         case .hook(let name, _, _): try ConsumerLimits.requireName(name, "name")
         case .setup(let transaction): for case .request(let request) in transaction.steps { try request.validate() }
-        case .cancelScheduled, .cancelSchedules, .deleteMessage: break
+        case .cancelScheduled, .cancelSchedules, .deleteMessage, .deleteMessages: break
         }
     }
 }
@@ -149,6 +152,8 @@ package enum ConsumerResult: Hashable, Sendable {
     case leased([LeasedMessage])
     case extended(until: Timestamp)
     case count(Int)
+    /// How many of the first messages are now deleted. An erasure through `index` covers them.
+    case deleted(Int, index: UInt64)
     case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
     /// The id of each message. A duplicate has the id of its original.
     case stored([UInt64])

@@ -81,14 +81,38 @@ final class Removals: DispatcherPart {
         delete(id, envelope)
     }
 
-    func delete(_ id: UInt64, _ envelope: Envelope?) {
+    func deleteMessages(_ messages: [MessageDeletion], readAt: UInt64) throws(ConsumerError) -> ConsumerResult {
+        guard messages.allSatisfy({ $0.id <= context.lastIndex }) else { throw .noSuchMessage }
+        guard !messages.contains(where: { isStored($0.id) && wasCarried($0.id, after: readAt) }) else {
+            throw .outdatedRead
+        }
+        guard context.state.hasSpaceForDeletion else { throw .stateFull }
+        var count = 0
+        for message in messages {
+            guard count == 0 || !context.batch.isFull else { break }
+            guard message.expires == nil || context.hasExpired(message.expires) else { break }
+            if isStored(message.id) { delete(message.id, message.envelope, hasExpired: message.expires != nil) }
+            count += 1
+        }
+        if count == messages.count { context.requestErasure() }
+        return .deleted(count, index: context.lastIndex + (context.batch.byteCount > 0 ? 1 : 0))
+    }
+
+    func delete(_ id: UInt64, _ envelope: Envelope?, hasExpired: Bool = false) {
         let withOpen = context.state.consumers(withOpen: id)
         let awaiting = envelope.map { KeepingConsumers(context.state).watchedAwaiting(id, $0) }
         for name in awaiting ?? withOpen {
-            context.count(Departures(deleted: 1), for: name)
+            let isDead = context.state.open[name]?[id]?.state == .dead
+            let expired = Departures(expired: 1, expiredDead: isDead ? 1 : 0)
+            context.count(hasExpired ? expired : Departures(deleted: 1), for: name)
             _ = queues[name]?.lanes.takeLosses(through: id) { $0 == id }
         }
-        for name in Set(withOpen + (awaiting ?? [])).sorted() { context.recordExit(of: [id], from: name, as: .deleted) }
+        for name in Set(withOpen + (awaiting ?? [])).sorted() {
+            context.recordExit(of: [id], from: name, as: hasExpired ? .expired : .deleted)
+        }
+        if hasExpired, let source = context.state.history.copies.byID[id]?.source, context[source] != nil {
+            context.countMoves(Departures(movedLost: 1), for: source)
+        }
         context.write(.deleteMessage(id))
         for name in withOpen { tracker.close([id], of: name) }
     }

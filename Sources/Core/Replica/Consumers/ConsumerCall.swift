@@ -200,7 +200,7 @@ extension ConsumerRequest {
             copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
         case .consumer(_, .sendOnce(let messages), _): messages.map(\.payload.count)
         case .recurring(let request): request.messageBytes.map { [$0] } ?? []
-        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage, .setup: []
+        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage, .deleteMessages, .setup: []
         }
     }
 }

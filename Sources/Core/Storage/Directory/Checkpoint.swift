@@ -31,6 +31,7 @@ extension DataDirectory {
         let incarnation = identity.incarnation
         let base = log.summary.base
         published.withLock { $0.applied = entry.index }
+        defer { published.withLock { $0.hasOutdatedCheckpoint = false } }
         log.derived.replace(CheckpointFile.path) {
             let checkpoint = Checkpoint(entry: entry, chain: chain, state: state())
             return CheckpointFile(cluster: cluster, incarnation: incarnation, base: base, checkpoint: checkpoint)

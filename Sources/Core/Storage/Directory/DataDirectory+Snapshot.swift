@@ -27,7 +27,10 @@ extension DataDirectory {
             try log.recordReset()
             try write(base, voidsThrough: nil, applied: applied, &state)
             try log.trim(to: base.entry, base.chain)
-            published.withLock { $0.memberships.trim(through: base.entry.index) }
+            published.withLock { published in
+                published.memberships.trim(through: base.entry.index)
+                published.hasOutdatedCheckpoint = true
+            }
             try reserve.grow(to: reserve.usualBytes(with: state.base))
         }
     }

@@ -34,6 +34,8 @@ package final class DataDirectory: Sendable {
         /// A backup download still needs the entries after this one.
         var pinnedAfter: LogIndex?
         var hasSkippedSegmentBreak = false
+        /// Whether the log was trimmed after the latest checkpoint.
+        var hasOutdatedCheckpoint = false
     }
 
     struct State: Sendable {

@@ -40,8 +40,9 @@ enum UnsupportedFeatures {
         let segments = request.path.split(separator: "/")
         // Some SQS clients post to the queue's URL.
         if request.method == .post, segments.isEmpty || request.header(.amzTarget) != nil { return sqsProblem }
-        if segments.count == 2, segments[0] == "messages", request.method == .delete {
-            return .notOnThisEngine("Deleting a message", advice: natsTools)
+        if segments.count <= 2, segments.first == "messages", request.method == .delete {
+            let feature = segments.count == 2 ? "Deleting a message" : "Deleting the messages of a name"
+            return .notOnThisEngine(feature, advice: natsTools)
         }
         let isConsumerAction = segments.count >= 3 && segments[0] == "consumers"
         if isConsumerAction, segments.dropLast().last == "messages" {

@@ -1,6 +1,7 @@
 import Logging
 import Synchronization
 import TandemAPI
+import TandemBroker
 import TandemMessageIndex
 import TandemRaft
 import TandemReplica
@@ -23,6 +24,7 @@ final class PublishedStatus: Sendable {
     private let turnStart = Atomic<UInt64>(0)
     private let state: Mutex<State>
     private let estimator = Mutex(CatchUpEstimator())
+    private let erasures = Mutex(ErasureProgress())
     private let indexer: BackgroundIndexer?
     private let credentials: Credentials
     private let copiesMin: Int
@@ -82,6 +84,7 @@ final class PublishedStatus: Sendable {
             state.status = status
             state.leaderContact = leaderContact
         }
+        erasures.withLock { $0.record(eraseThrough: status.compaction.eraseThrough) }
         if let goal = status.catchUpGoal { indexer?.catchUp(through: LogIndex(goal)) }
         // Measure the rate here too, so that the first request for the status already gets an estimate.
         if case .building = indexer?.condition { status.isIndexing = true }
@@ -144,12 +147,22 @@ final class PublishedStatus: Sendable {
     func measuredStatus(directory: DataDirectory) -> ReplicaStatus {
         var status = status()
         status.catchUp = measureCatchUp(of: status)
+        if status.kind != .witness { status.erasedThrough = measureErasure(in: directory) }
         status.indexCorruptions = indexer?.store.corruptionCount ?? 0
         status.kernelClock = KernelClock.read()
         if directory.lacksReserve { status.problems.append(.noReserve) }
         status.syncs = directory.syncLatencies.counts
         status.fsyncMillisecondsP99 = directory.syncLatencies.quantile(0.99).map { Double($0.wholeNanoseconds) / 1e6 }
         return status
+    }
+
+    private func measureErasure(in directory: DataDirectory) -> UInt64 {
+        erasures.withLock { progress in
+            progress.advance { last in
+                let index = LogIndex(last)
+                return directory.hasErased(through: index) && indexer?.store.hasErased(through: index) != false
+            }
+        }
     }
 }
 

@@ -117,6 +117,8 @@ package struct ReplicaStatus: Sendable {
     package var oldestIndex: UInt64 = 1
     /// Whether this node still has entries that an erasure should have deleted by now.
     package var isErasureOverdue: Bool = false
+    /// No file has content that was removed up to this entry. Set only by `measuredStatus`, and nil on a witness.
+    package var erasedThrough: UInt64?
     /// Whether this node is ready to serve. A primary must have committed an entry in its term. A backup must follow a
     /// primary and have applied the entries that it knows to be committed.
     package var isReady = false

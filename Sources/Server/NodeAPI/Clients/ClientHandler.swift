@@ -7,8 +7,8 @@ import TandemNode
 import TandemRaft
 import TandemSecurity
 
-/// The routes of messages. `MessageHandler` serves them; this adds what needs a cluster: schedules, deletions, reads
-/// of a consumer and a witness's streams.
+/// The routes of messages. `MessageHandler` serves them; this adds what needs a cluster: schedules, reads of a
+/// consumer and a witness's streams.
 struct ClientHandler: RouteHandler {
     let node: NodeContext
 
@@ -41,38 +41,5 @@ struct ClientHandler: RouteHandler {
 
     func listConversations(_ call: RoutedRequest) throws(Problem) {
         try messages.listConversations(call, from: replica)
-    }
-
-    func delete(_ call: RoutedRequest) throws(Problem) {
-        let id = try call.messageID()
-        let missing = Problem(.noSuchMessage, "Message \(id) does not exist.")
-        try node.serve(call) { step in
-            guard id <= (try await step.snapshot().log.applied) else { throw missing }
-            let readAt = step.replica.status.appliedIndex
-            guard let message = try await step.reader.storedMessage(id)?.message,
-                call.caller.maySend(from: message.sender, to: ExactText(message.recipient))
-            else { throw missing }
-            try await awaiting { done in step.access.charge(1, of: .deletions) { done(()) } }
-            let copies = try await delete(id, message.envelope, readAt: readAt, step)
-            return .noContent.stored(copies: copies)
-        }
-    }
-
-    /// Returns the number of copies of the deletion.
-    private func delete(_ id: UInt64, _ envelope: Envelope?, readAt: UInt64, _ step: ConsumerAttempt) async throws
-        -> Int
-    {
-        let copies: Int? = try await awaiting { done in
-            step.perform(.deleteMessage(id, envelope, readAt: readAt)) { _, copies in
-                done(copies)
-            } otherwise: { error in
-                guard error == .outdatedRead, step.pending.hold > .zero else { throw Problem(error) }
-                done(nil)
-            }
-        }
-        if let copies { return copies }
-        // Compaction has overtaken the read. If it has removed the message, no queue may count that a second time.
-        let applied = try await step.snapshot().log.applied
-        return try await delete(id, step.reader.storedMessage(id)?.message.envelope, readAt: applied, step)
     }
 }

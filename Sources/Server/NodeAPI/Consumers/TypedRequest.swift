@@ -33,6 +33,15 @@ package struct TypedRequest<Value: Sendable>: Sendable {
         Self(untyped: .cancelSchedules(envelopes)) { $0.asCount }
     }
 
+    /// See `ConsumerResult.deleted`.
+    static func deleteMessages(_ messages: [MessageDeletion], readAt: UInt64) -> Self
+    where Value == (count: Int, index: UInt64) {
+        Self(untyped: .deleteMessages(messages, readAt: readAt)) { result in
+            guard case .deleted(let count, let index) = result else { return nil }
+            return (count, index)
+        }
+    }
+
     static func setRecurring(
         _ name: ExactText,
         to definition: Recurring.Definition,

@@ -84,6 +84,7 @@ extension ClusterStatus {
         storage.liveBytes = status.cleaningAsPrimary?.liveBytes.map { UInt64(clamping: $0) }
         storage.cleaning = status.cleaningAsPrimary?.isCleaning
         storage.oldestIndex = status.oldestIndex
+        storage.erasedThrough = status.erasedThrough
         storage.fsyncMsP99 = status.fsyncMillisecondsP99.flatMap { $0.isFinite ? $0 : nil }
         storage.scrubs = status.health.scrubs
         storage.damagedEntries = status.health.lost.reduce(0) { $0 + UInt64($1.count) }

@@ -1,0 +1,220 @@
+"""What is deleted is gone: one job with its copies, and all messages of a person or a room."""
+
+import contextlib
+import os
+import pty
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, wait_until
+from secured import Secret
+
+Json = dict[str, Any]
+ZELDA = "user:zelda"
+
+
+def draft(sender: str, recipient: str, content: str = "text", **fields: str) -> Json:
+    return {"sender": sender, "recipient": recipient, "content": content} | fields
+
+
+def send(node: Node, *drafts: Json) -> list[int]:
+    return [each.get("id") or each["scheduled"] for each in node.call("POST", "/messages", drafts).json()]
+
+
+def stored(node: Node) -> list[tuple[str, str]]:
+    return [(each["sender"], each["recipient"]) for each in node.pages("/messages?limit=1000", "messages")]
+
+
+def scheduled(node: Node) -> list[int]:
+    return [each["scheduled"] for each in node.pages("/scheduled", "scheduled")]
+
+
+def add_queue(node: Node, name: str, **settings: Any) -> None:
+    node.call("PUT", f"/consumers/{name}", {"recipient": name} | settings)
+
+
+def lease(node: Node, queue: str) -> list[Json]:
+    deliveries: list[Json] = node.call("POST", f"/consumers/{queue}/lease?wait=20s", {"max": 10}).json()["deliveries"]
+    return deliveries
+
+
+def fail_jobs(node: Node, queue: str, dead_to: str) -> None:
+    """Fails the available jobs for good, and waits for their copies."""
+    before = len(node.contents(dead_to))
+    leases = [each["lease"] for each in lease(node, queue)]
+    node.call("POST", f"/consumers/{queue}/nack", {"leases": leases, "dead": True})
+    node.wait_for(before + len(leases), dead_to)
+
+
+def delete(sandbox: Sandbox, node: Node, *arguments: str) -> str:
+    return str(sandbox.run(TANDEM, "delete", "--url", node.url, *arguments))
+
+
+def files_with(text: bytes, directory: Path) -> list[str]:
+    found = []
+    for file in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            if text in file.read_bytes():
+                found.append(str(file))
+    return found
+
+
+def test_deleting_a_moved_job_deletes_every_copy_of_it(sandbox: Sandbox) -> None:
+    nodes = sandbox.cluster(2)
+    node = next(each for each in nodes if each is not find_primary(nodes))
+    add_queue(node, "jobs", deadTo="failed")
+    add_queue(node, "failed", deadTo="lost")
+    first, second, _ = send(node, *(draft("shop", "jobs", content) for content in "abc"))
+    fail_jobs(node, "jobs", "failed")
+    node.call("DELETE", f"/messages/{first}")
+    assert node.contents("failed") == ["b", "c"]
+    fail_jobs(node, "failed", "lost")
+    node.call("DELETE", f"/messages/{second}")
+    assert [node.contents(name) for name in ("jobs", "failed", "lost")] == [["c"]] * 3
+
+
+def test_deleting_a_job_reaches_its_redriven_message(node: Node) -> None:
+    add_queue(node, "jobs", deadTo="failed")
+    job, _ = send(node, draft("shop", "jobs", "a"), draft("shop", "jobs", "b"))
+    fail_jobs(node, "jobs", "failed")
+    node.call("POST", "/consumers/jobs/redrive", {"moved": True})
+    node.call("DELETE", f"/messages/{job}")
+    assert [each["message"]["content"] for each in lease(node, "jobs")] == ["b"]
+
+
+def test_a_copy_is_deleted_after_the_cleanup_has_removed_its_job(node: Node) -> None:
+    add_queue(node, "jobs", deadTo="failed", keep=True, removeHandled="0s")
+    job, _ = send(node, draft("shop", "jobs", "a"), draft("shop", "jobs", "b"))
+    fail_jobs(node, "jobs", "failed")
+    node.call("PUT", "/retention", {"eraseWithin": "1m"})
+    wait_until("the cleanup", lambda: not node.contents("jobs"))
+    node.call("DELETE", f"/messages/{job}")
+    assert node.contents("failed") == ["b"]
+
+
+def test_the_id_of_a_scheduled_message_deletes_it_before_and_after_its_time(sandbox: Sandbox, node: Node) -> None:
+    pending, kept, due = send(node, *(draft("shop", "bob", deliver=delay) for delay in ("1h", "1h", "1ms")))
+    node.wait_for(1, "bob")
+    for number in pending, due:
+        delete(sandbox, node, str(number))
+    assert (scheduled(node), stored(node)) == ([kept], [])
+
+
+def test_a_participant_loses_hidden_messages_open_jobs_and_copies(node: Node) -> None:
+    add_queue(node, "mail", recipient=None, recipientPrefix="user:", deadTo="failed")
+    add_queue(node, "failed", deadTo="lost")
+    send(node, draft("shop", ZELDA), draft("shop", "user:link"))
+    fail_jobs(node, "mail", "failed")
+    fail_jobs(node, "failed", "lost")
+    send(node, draft("shop", ZELDA))
+    [running] = lease(node, "mail")
+    node.call("PUT", "/retention/rules/feed", {"recipient": "feed", "maxMessages": 2})
+    hidden, *_ = send(node, draft(ZELDA, "feed"), draft("user:link", "feed"), draft("user:link", "feed"))
+    send(node, draft(ZELDA, "room", expires="1ms"))
+    wait_until("the limit", lambda: node.request("GET", f"/messages/{hidden}").status_code != 200)
+
+    page = node.call("DELETE", f"/messages?participant={ZELDA}").json()
+    assert (page["count"], page["more"]) == (6, False)
+    node.call("DELETE", "/retention/rules/feed")
+    assert stored(node) == [("shop", "user:link"), ("shop", "failed"), ("shop", "lost"), *[("user:link", "feed")] * 2]
+    assert node.request("POST", "/consumers/mail/extend", json={"leases": [running["lease"]]}).status_code == 409
+    assert node.call("DELETE", f"/messages?participant={ZELDA}").json()["count"] == 0
+
+
+@pytest.mark.parametrize(
+    "query",
+    ["", "participant=", "recipient=", "sender=a", "recipient=a&recipient=b", "participant=a&recipient=b"]
+    + ["participant=a&participant=b", "recipient=b&sender=a", "recipientPrefix=b", "recipient=b&after=x"],
+)
+def test_anything_but_one_name_is_refused(node: Node, query: str) -> None:
+    send(node, draft("a", "b"))
+    assert node.request("DELETE", f"/messages?{query}").status_code == 400
+    assert stored(node) == [("a", "b")]
+
+
+def test_a_token_deletes_only_what_it_could_send(sandbox: Sandbox) -> None:
+    secret = Secret(sandbox)
+    [node] = sandbox.cluster(1, "--secret", secret.path)
+    node.use_tls(secret.ca, secret.admin)
+    pairs = [("shop-ann", "shop-room"), ("shop-ann", "shop-bob"), ("shop-ann", "bank"), ("bank", "shop-ann")]
+    send(node, *(draft(*pair) for pair in pairs))
+
+    def attempt(name: str, *options: str) -> int:
+        token = secret.token("new", "app", *options)
+        return int(node.request("DELETE", f"/messages?participant={name}", auth=("", token)).status_code)
+
+    assert attempt("shop-ann", "--scope", "send:shop-ann") == 403
+    assert attempt("bank", "--scope", "send", "--prefix", "shop-") == 403
+    assert attempt("shop-ann", "--scope", "send", "--to", "shop-room") == 200
+    assert stored(node) == pairs[1:]
+    assert attempt("shop-ann", "--scope", "send", "--prefix", "shop-") == 200
+    assert stored(node) == pairs[2:]
+
+    token = secret.token("new", "app", "--scope", "send", "receive")
+    options = ["--url", node.url, "--ca", secret.ca, "--token", token]
+    status, errors = sandbox.attempt(TANDEM, "delete", *options, "--participant", "shop-ann")
+    assert status == 1 and "admin" in errors
+    assert stored(node) == pairs[2:]
+
+
+def test_the_command_deletes_all_pages_and_names_what_is_left(sandbox: Sandbox, node: Node) -> None:
+    for _ in range(3):
+        send(node, *[draft(ZELDA, "room")] * 700, draft("room", "other"))
+    *_, kept = send(node, draft(ZELDA, "room", deliver="1h"), draft("room", "other", deliver="1h"))
+    add_queue(node, "room")
+    node.call("PUT", "/recurring/digest", {"every": "30d", "message": draft("bot", "room")})
+    leftovers = ["The queue room still has this name.", "The recurring message digest still has this name."]
+
+    lines = delete(sandbox, node, "--recipient", "room", "--dry-run").splitlines()
+    assert lines[0].startswith("Would delete 2100 readable and 1 scheduled") and lines[1:] == leftovers
+    status, errors = sandbox.attempt(TANDEM, "delete", "--url", node.url, "--recipient", "room", "--wait")
+    assert status == 1 and "--erase-within" in errors
+    names = {"TANDEM_RECIPIENT": "room", "TANDEM_PARTICIPANT": "room"}
+    assert sandbox.attempt(TANDEM, "delete", "--url", node.url, env=names)[0] == 2
+    assert sandbox.attempt(TANDEM, "delete", "--url", node.url, "--recipient", "")[0] == 2
+    assert (len(stored(node)), len(scheduled(node))) == (2103, 2)
+
+    lines = delete(sandbox, node, "--recipient", "room").splitlines()
+    assert lines == ["Deleted 2100 stored and 1 scheduled messages to room.", *leftovers]
+    assert (stored(node), scheduled(node)) == ([("room", "other")] * 3, [kept])
+
+
+@pytest.mark.parametrize(("answer", "status", "left"), [(b"n\n", 1, 1), (b"y\n", 0, 0)])
+def test_the_command_asks_on_a_terminal(sandbox: Sandbox, node: Node, answer: bytes, status: int, left: int) -> None:
+    send(node, draft(ZELDA, "room"))
+    controller, terminal = pty.openpty()
+    for descriptor in controller, terminal:
+        sandbox.callback(os.close, descriptor)
+    os.write(controller, answer)
+    command = ["setsid", "--ctty", "--wait", TANDEM, "delete", "--url", node.url, "--participant", ZELDA]
+    process = sandbox.start(*command, stdin=terminal, stderr=terminal, stdout=subprocess.DEVNULL)
+    assert (process.wait(TIMEOUT), len(stored(node))) == (status, left)
+
+
+def test_the_command_waits_until_no_data_node_has_the_bytes(sandbox: Sandbox) -> None:
+    nodes = sandbox.cluster(3)
+    node = find_primary(nodes)
+    late = next(each for each in nodes if each is not node)
+    node.call("PUT", "/retention", {"eraseWithin": "1m"})
+    add_queue(node, "jobs")
+    send(node, draft(ZELDA, "jobs", "zelda's job"))
+    leases = [each["lease"] for each in lease(node, "jobs")]
+    node.call("POST", "/consumers/jobs/nack", {"leases": leases, "dead": True, "reason": "zelda's address"})
+    send(node, draft("shop", ZELDA, "to zelda"), draft("shop", "user:link"))
+    wait_until("the text on a backup", lambda: files_with(b"to zelda", sandbox.directory / f"tandem-{name_of(late)}"))
+    kill(late.process)
+
+    command = [TANDEM, "delete", "--url", node.url, "--participant", ZELDA, "--wait"]
+    process = sandbox.start(*command, stdout=subprocess.PIPE)
+    wait_until("the erasure on the primary", lambda: node.status()["storage"]["erasedThrough"] > 0)
+    assert process.poll() is None
+    late.restart()
+    assert process.communicate(timeout=TIMEOUT)[0].endswith("Every data node has erased the bytes.\n")
+    assert files_with(b"zelda", sandbox.directory) == []
+    assert stored(late) == [("shop", "user:link")]
+
+
+def name_of(node: Node) -> str:
+    return str(node.status()["node"]["id"])
