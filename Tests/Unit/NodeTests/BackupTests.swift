@@ -1,4 +1,5 @@
 import TandemBroker
+import TandemCoding
 import TandemConsumers
 import TandemFormat
 import TandemRaft
@@ -126,6 +127,21 @@ final class BackupTests: XCTestCase {
         }
         for missing in frames { XCTAssertThrowsError(try restore(frames.filter { $0 != missing })) }
         XCTAssertThrowsError(try restore([bytes, [0]]))
+    }
+
+    func testOversizedFrameIsRefusedBeforeItsPayloadArrives() throws {
+        func read(frameOf length: UInt32) throws -> [BackupFrame] {
+            var head = [BackupFrame.Kind.entries.rawValue]
+            head.append(littleEndian: length)
+            head.append(littleEndian: UInt32(0))
+            head.append(littleEndian: head[...].checksum)
+            var parser = BackupParser()
+            return try parser.read(BackupFrame.magic + head)
+        }
+        XCTAssertTrue(try read(frameOf: 385 << 20).isEmpty, "the largest batch must fit")
+        XCTAssertThrowsError(try read(frameOf: 4_000_000_000)) {
+            XCTAssertTrue("\($0)".contains("claims 4000000000 bytes"), "\($0)")
+        }
     }
 
     func testBackupFailsWithReasonIfLogIsTrimmedMeanwhile() throws {

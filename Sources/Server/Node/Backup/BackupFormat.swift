@@ -25,6 +25,8 @@ package struct BackupFrame {
 
     package static let magic = Array("TandemK1".utf8)
     static let headBytes = 13
+    /// A frame holds at least one whole batch, which can have 96 MiB, or 384 MiB in the oldest data.
+    static let payloadBytesMax = 512 << 20
 
     let kind: Kind
     let payload: [UInt8]

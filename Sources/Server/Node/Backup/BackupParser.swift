@@ -49,7 +49,11 @@ package struct BackupParser {
         guard buffer.count >= BackupFrame.headBytes else { return nil }
         guard buffer.littleEndian(at: 9) == buffer[..<9].checksum else { throw mismatch }
         guard let kind = BackupFrame.Kind(rawValue: buffer[0]) else { throw .newer }
-        let end = BackupFrame.headBytes + Int(buffer.littleEndian(at: 1, as: UInt32.self))
+        let length = Int(buffer.littleEndian(at: 1, as: UInt32.self))
+        guard length <= BackupFrame.payloadBytesMax else {
+            throw .corrupt("the part after byte \(byteCount - buffer.count) claims \(length) bytes, which is too large")
+        }
+        let end = BackupFrame.headBytes + length
         guard buffer.count >= end else { return nil }
         let payload = Array(buffer[BackupFrame.headBytes..<end])
         checksum.update(payload)
