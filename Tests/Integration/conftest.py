@@ -3,7 +3,7 @@ from harness import Sandbox, wait_for_http
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "ci: a test of the gateway that the phase gateway runs; the phase nats runs all")
+    config.addinivalue_line("markers", "ci: a test that CI runs, in a suite of which it runs only a part")
 
 
 @pytest.fixture

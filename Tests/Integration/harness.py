@@ -224,6 +224,10 @@ class Node:
     def metric(self, name):
         return float(re.findall(rf"(?m)^{name} (.+)", self.get("/metrics").text)[0])
 
+    def peak_bytes(self) -> int:
+        """The most resident memory that the process has had."""
+        return int(Path(f"/proc/{self.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+
     def recipe(self, heading, index=0):
         return recipe(heading, {"127.0.0.1:12345": self.address}, index)
 

@@ -25,6 +25,8 @@ phase_security() {
     RELEASED_TANDEM=$released run_suite security
 }
 
+overload_optimized() { need_program release && binary=$program run_suite overload; }
+
 phase_nats() { need_program mixed && check Tests/Tools/phases/nats "$program" "${selection[@]}"; }
 
 phase_fuzz() {

@@ -108,7 +108,7 @@ package final class HTTPServer: Sendable {
             memoryUsed: MemoryBudget.Use.allCases.reduce(into: [:]) {
                 $0[$1] = configuration.memory.usedBytes(for: $1)
             },
-            memoryWaiters: configuration.memory.waiterCount,
+            memoryWaiters: configuration.memory.waiterCount + (configuration.smallBodyMemory?.waiterCount ?? 0),
             stalledClientsTotal: counters.stalledClients.value,
             descriptorShortagesTotal: counters.descriptorShortages.value,
             refusalsTotal: counters.refusalCounts,
@@ -159,7 +159,9 @@ package final class HTTPServer: Sendable {
         // Peers have a separate budget, so that clients can never block replication.
         let peerMemory = MemoryBudget(limit: configuration.memory.limit)
         peerMemory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: true) }
-        configuration.memory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: false) }
+        for budget in [configuration.memory, configuration.smallBodyMemory] {
+            budget?.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: false) }
+        }
         configuration.credentials.onChange { [weak self] in
             for loop in self?.loops.withLock({ $0 }) ?? [] { loop.inbox.post(.secretChanged) }
         }
@@ -188,6 +190,7 @@ package final class HTTPServer: Sendable {
         for loop in loops.withLock({ $0 }) where (loop.kind == .peers) == toPeerLoop {
             loop.inbox.post(.memoryPressure)
         }
+        configuration.onMemoryPressure()
     }
 
     private func startAcceptor(

@@ -28,6 +28,10 @@ package struct HTTPServerConfiguration: Sendable {
     package var peerBodyBytesMax = 144 * 1024 * 1024
     /// The budget for clients' requests, responses and streams, which the server shares with its handlers.
     package var memory = MemoryBudget(limit: 512 << 20)
+    /// The budget for clients' request bodies that are too small for `memory`. If nil, they are not counted.
+    package var smallBodyMemory: MemoryBudget?
+    /// Called periodically while a budget is exhausted, on none of the loops' threads.
+    package var onMemoryPressure: @Sendable () -> Void = {}
     /// How many copies of a request body exist while it is handled. Memory is reserved for all of them.
     package var bodyCopies = 1
     /// How long a request waits for memory before it gets ``Refusal/overloaded``.

@@ -1,9 +1,8 @@
-"""Overloads three nodes with stalled readers and large writes. Requires an optimized build."""
+"""Overloads three nodes with stalled readers and large writes."""
 
 import collections
 import concurrent.futures
 import contextlib
-import pathlib
 import socket
 
 import pytest
@@ -27,15 +26,10 @@ def stalled_reader(node, path):
     return reader
 
 
-def peak_megabytes(node):
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(status.split("VmHWM:")[1].split()[0]) * 1024 // 1_000_000
-
-
 @pytest.mark.parametrize(
     ("budget", "megabytes_max", "target", "path"),
     [
-        ("128MiB", 300, "primary", "/messages?follow=true"),
+        pytest.param("128MiB", 300, "primary", "/messages?follow=true", marks=pytest.mark.ci),
         ("128MiB", 300, "all", "/messages"),
         ("512MiB", 700, "primary", "/messages?follow=true"),
     ],
@@ -57,7 +51,7 @@ def test_guarantees_hold_under_overload(sandbox, report, budget, megabytes_max, 
     backup = next(node for node in nodes if node is not primary)
     wait_until("the end of the stalled reads", lambda: backup.request("GET", "/messages").ok)
     stored = collections.Counter(each["sender"] for each in backup.messages("all") if each["content"] == CONTENT)
-    counts, peaks = collections.Counter(statuses.values()), [peak_megabytes(node) for node in nodes]
+    counts, peaks = collections.Counter(statuses.values()), [node.peak_bytes() // 1_000_000 for node in nodes]
     report(f"responses: {dict(counts)}; peak resident MB: {peaks}")
     allowed = {201: [BATCH_SIZE], 503: [0], 504: [0, BATCH_SIZE]}
     assert [sender for sender, status in statuses.items() if stored[sender] not in allowed.get(status, [])] == []

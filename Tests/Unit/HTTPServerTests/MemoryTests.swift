@@ -5,6 +5,10 @@ import XCTest
 class MemoryTests: XCTestCase {
     /// One upload of `body` fits, and two don't.
     private let memory = MemoryBudget(limit: 200_000)
+    /// The same for `smallUpload`.
+    private let smallBodyMemory = MemoryBudget(limit: 5000)
+    private let smallUpload =
+        "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2000\r\n\r\n" + String(repeating: "a", count: 2000)
     private let body = String(repeating: "a", count: 90_000)
     private let head = "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 90000\r\n\r\n"
     private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
@@ -17,7 +21,10 @@ class MemoryTests: XCTestCase {
     ) throws -> ServerUnderTest {
         try ServerUnderTest(
             self,
-            configure: { ($0.memory, $0.memoryWait, $0.stallTimeout) = (memory, wait, stall) },
+            configure: {
+                ($0.memory, $0.smallBodyMemory) = (memory, smallBodyMemory)
+                ($0.memoryWait, $0.stallTimeout) = (wait, stall)
+            },
             handler: handler
         )
     }
@@ -47,6 +54,32 @@ class MemoryTests: XCTestCase {
         try first.send(body)
         for client in [first, second] { XCTAssertEqual(try client.reply().body, "POST / " + body) }
         server.wait(for: 0, of: "reserved bytes", \.memoryInUse)
+    }
+
+    func testSmallBodyWaitsForOtherSmallBodiesUntilTheyAreAnswered() throws {
+        let parked = Parked()
+        let server = try server { parked.append($0) }
+        let first = try send(smallUpload, to: server)
+        parked.wait(for: 1)
+        let second = try send(smallUpload, to: server)
+        server.wait(for: 1, of: "waiters", \.memoryWaiters)
+        for (number, client) in [first, second].enumerated() {
+            parked.wait(for: number + 1)
+            XCTAssertEqual(parked.all[number].request.body.count, 2000)
+            parked.all[number].respond(Response(status: .created))
+            XCTAssertEqual(try client.reply().status, 201)
+        }
+        XCTAssertEqual(smallBodyMemory.usedBytes(for: .smallBodies), 0)
+    }
+
+    func testSmallBodyIsRefusedOnlyIfItsOwnBudgetIsExhausted() throws {
+        let server = try server(wait: .zero)
+        let large = memory.charge(memory.limit, to: .requests)
+        XCTAssertEqual(try send(smallUpload, to: server).reply().status, 200)
+        let small = smallBodyMemory.charge(smallBodyMemory.limit, to: .smallBodies)
+        XCTAssertEqual(try send(smallUpload, to: server).reply().body, "overloaded")
+        XCTAssertEqual(try send(smallUpload.replacing("/ ", with: "/replicate "), to: server).reply().status, 200)
+        withExtendedLifetime((large, small)) {}
     }
 
     func testUploadIsRefusedBeforeTheHandlerIfNoMemoryIsAvailable() throws {

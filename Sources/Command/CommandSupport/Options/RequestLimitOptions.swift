@@ -9,6 +9,9 @@ package struct RequestLimitOptions: ParsableArguments {
     /// The maximum message size. Three nodes on two loaded cores store such a message in a second, without an election.
     package static let messageBytesMax = 16 << 20
 
+    /// An idle stream uses 47 kB with TLS. The rest covers its sockets in the kernel, and the node's other needs.
+    private static let connectionBytes = 64 << 10
+
     @Option("Maximum content size in UTF-8 bytes, up to 16MiB. Larger messages get 413.", default: "1MiB")
     package var maxMessage = ByteCount.mebibytes(1)
 
@@ -22,7 +25,10 @@ package struct RequestLimitOptions: ParsableArguments {
     )
     package var maxMemory: ByteCount?
 
-    @Option("Maximum concurrent connections. Additional ones get 503.", valueName: "count")
+    @Option(
+        "Maximum concurrent connections. Additional ones get 503. A cgroup's memory limit can lower it.",
+        valueName: "count"
+    )
     package var connectionsMax = 12_000
 
     @Option(
@@ -71,10 +77,23 @@ package struct RequestLimitOptions: ParsableArguments {
         maxMemory?.bytes ?? max(min(512 << 20, (cgroupLimit ?? .max) / 4), memoryMin.bytes)
     }
 
+    /// The connections that fit beside the budget. A large --max-message needs a budget that is rarely full, so the
+    /// budget counts as at most half of the limit.
+    func connectionLimit(cgroupLimit: Int?) -> Int {
+        guard let cgroupLimit else { return connectionsMax }
+        let bytes = cgroupLimit - min(memoryBudget(cgroupLimit: cgroupLimit), cgroupLimit / 2)
+        return min(connectionsMax, max(1, bytes / Self.connectionBytes))
+    }
+
     package func apply(to api: inout APIConfiguration) {
+        let cgroupLimit = ControlGroup.memoryLimit()
+        let budget = memoryBudget(cgroupLimit: cgroupLimit)
         api.contentBytesMax = contentBytesMax
-        api.server.connectionsMax = connectionsMax
-        api.server.memory = MemoryBudget(limit: memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
+        api.server.connectionsMax = connectionLimit(cgroupLimit: cgroupLimit)
+        api.server.memory = MemoryBudget(limit: budget)
+        // One use can fill half of a budget, so small bodies get a quarter as much as the main budget has.
+        api.server.smallBodyMemory = MemoryBudget(limit: budget / 2)
+        api.server.onMemoryPressure = { ProcessSettings.releaseFreeMemory() }
         (api.subjectLimits.rate, api.subjectLimits.streams) = (rate, streamsPerSubject)
         api.subjectLimits.ratePerIssuer = ratePerIssuer
         api.subjectLimits.quotasPerSubject = quotaPerSubject.amounts

@@ -19,4 +19,8 @@ package enum ProcessSettings {
         mallopt(M_MMAP_THRESHOLD, 2 << 20)
         mallopt(M_TRIM_THRESHOLD, 4 << 20)
     }
+
+    /// Returns the heap's free pages to the kernel. Each thread's arena otherwise keeps the gaps between its live
+    /// buffers, which can exceed the memory budget. Reusing the pages then costs faults, so this is only for overload.
+    static func releaseFreeMemory() { malloc_trim(0) }
 }

@@ -167,7 +167,8 @@ extension ConnectionLoop {
     }
 
     private func handle(_ connection: Connection, _ head: RequestHead, _ body: [UInt8]) -> Bool {
-        let reservation = connection.reservation.take()
+        // A handler may grow the request's reservation, so the connection keeps that of a small body until the reply.
+        let reservation = connection.reservation?.use == .smallBodies ? nil : connection.reservation.take()
         reservation?.correct(to: body.count * environment.configuration.bodyCopies)
         // Drop the body of a GET or HEAD. It has no meaning, and a stream would hold its memory indefinitely.
         let dropsBody = reservation != nil && [.get, .head].contains(head.method)
@@ -224,7 +225,8 @@ extension ConnectionLoop {
 
     /// Sends the handler's response unchanged, even if memory is short, because it may acknowledge a write.
     func reply(_ connection: Connection, _ answer: Exchange.Reply) -> Bool {
-        switch answer {
+        connection.reservation = nil
+        return switch answer {
         case .response(let response): send(response, on: connection)
         case .rendered(let render): send(render(), on: connection)
         case .streamed(let head, let stream): begin(stream, with: head, on: connection)

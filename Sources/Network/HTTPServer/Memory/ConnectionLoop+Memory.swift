@@ -2,12 +2,22 @@ import TandemThreads
 
 // Applies the memory budget to connections: requests wait for memory, and stalled clients lose theirs.
 extension ConnectionLoop {
+    /// The memory that is allowed for a connection covers a body of this size, with its copies.
+    private static let uncountedBytesMax = 1024
+
+    /// What a request body of this size counts against, if anything.
+    private func account(forBody bytes: Int) -> (budget: MemoryBudget, use: MemoryBudget.Use)? {
+        if bytes > MemoryBudget.exemptBytesMax { return (environment.memory, .requests) }
+        guard bytes > Self.uncountedBytesMax, environment.kind != .peers else { return nil }
+        return environment.configuration.smallBodyMemory.map { ($0, .smallBodies) }
+    }
+
     /// Returns false if the memory for a request body of this size is not available now.
     func reserveBody(_ bytes: Int, for connection: Connection) -> Bool {
-        guard bytes > MemoryBudget.exemptBytesMax else { return true }
+        guard let (budget, use) = account(forBody: bytes) else { return true }
         let cost = bytes * environment.configuration.bodyCopies
         if let reservation = connection.reservation { return reservation.grow(to: cost) }
-        connection.reservation = environment.memory.reserve(cost, for: .requests, share: connection.memoryShare)
+        connection.reservation = budget.reserve(cost, for: use, share: connection.memoryShare)
         connection.progress = TransferProgress(at: .now)
         return connection.reservation != nil
     }
@@ -15,17 +25,13 @@ extension ConnectionLoop {
     /// Suspends a request before its body is read, so that TCP slows the client down. After the resumption, the library
     /// presents the request's head again.
     func awaitMemory(forBody bytes: Int, on connection: Connection) {
+        guard let (budget, use) = account(forBody: bytes) else { preconditionFailure("the body needs no memory") }
         let configuration = environment.configuration
         connection.phase = .awaitingMemory
         connection.hasAwaitedMemory = true
         suspend(connection)
         let cost = bytes * configuration.bodyCopies
-        environment.memory.reserve(
-            cost,
-            for: .requests,
-            share: connection.memoryShare,
-            within: configuration.memoryWait
-        ) {
+        budget.reserve(cost, for: use, share: connection.memoryShare, within: configuration.memoryWait) {
             [inbox = environment.inbox, id = connection.id] in inbox.post(.memoryWaitEnded(id, $0))
         }
     }

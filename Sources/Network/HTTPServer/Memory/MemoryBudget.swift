@@ -12,9 +12,11 @@ package final class MemoryBudget: Sendable {
     /// What memory is reserved for, in order of priority.
     package enum Use: Int, CaseIterable, Sendable {
         case requests, responses, streams
+        /// Only for ``HTTPServerConfiguration/smallBodyMemory``.
+        case smallBodies
     }
 
-    /// Bodies up to this size need no reservation: the connection limit bounds their total.
+    /// Bodies up to this size need no part of the main budget, so that they never wait behind large ones.
     package static let exemptBytesMax = 16 << 10
 
     private static let waitersMax = 1 << 16
@@ -204,8 +206,8 @@ package final class MemoryBudget: Sendable {
 
 /// A part of a ``MemoryBudget``, released with the last reference. Clients that share bytes share their reservation.
 package final class MemoryReservation: Sendable {
+    let use: MemoryBudget.Use
     private let budget: MemoryBudget
-    private let use: MemoryBudget.Use
     private let share: MemoryShare?
     private let bytes: Atomic<Int>
 

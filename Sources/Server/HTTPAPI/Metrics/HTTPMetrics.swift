@@ -60,7 +60,7 @@ package struct HTTPMetrics: Sendable {
     private func addMemory(_ server: HTTPServerMetrics, to metrics: inout MetricsText) {
         metrics.add("memory_budget_bytes", .gauge, "The memory budget (--max-memory).", Double(server.memoryLimit))
         metrics.begin("memory_used_bytes", .gauge, "The reserved part of the memory budget.")
-        for use in MemoryBudget.Use.allCases {
+        for use in MemoryBudget.Use.allCases where use != .smallBodies {
             metrics.add("memory_used_bytes", ["use": "\(use)"], Double(server.memoryUsed[use] ?? 0))
         }
         metrics.add(
