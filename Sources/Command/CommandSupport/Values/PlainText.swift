@@ -3,28 +3,34 @@ package enum PlainText {
     /// Returns a single line, with escapes for control characters that would move the cursor, change colours or break
     /// the line.
     package static func line(_ text: String) -> String {
-        var line = ""
-        for scalar in text.unicodeScalars {
+        escaping(text) { scalar in
             switch scalar {
-            case "\n": line += "\\n"
-            case "\r": line += "\\r"
-            case "\t": line += "\\t"
-            case _ where needsEscaping(scalar):
-                line += "\\u{\(String(scalar.value, radix: 16))}"
-            default: line.unicodeScalars.append(scalar)
+            case "\n": "\\n"
+            case "\r": "\\r"
+            case "\t": "\\t"
+            default: "\\u{\(String(scalar.value, radix: 16))}"
             }
         }
-        return line
     }
 
     /// Escapes the remaining unsafe characters in compact JSON, where they can only occur inside strings.
     package static func json(_ json: String) -> String {
-        guard json.unicodeScalars.contains(where: needsEscaping) else { return json }
-        return json.unicodeScalars.reduce(into: "") { line, scalar in
-            guard needsEscaping(scalar) else { return line.unicodeScalars.append(scalar) }
+        escaping(json) { scalar in
             let digits = String(scalar.value, radix: 16)
-            line += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+            return "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
         }
+    }
+
+    /// Copies the text between escapes in one piece, which is several times as fast as appending each scalar.
+    private static func escaping(_ text: String, with escape: (Unicode.Scalar) -> String) -> String {
+        var result = ""
+        var rest = text.unicodeScalars[...]
+        while let index = rest.firstIndex(where: needsEscaping) {
+            result += Substring(rest[..<index])
+            result += escape(rest[index])
+            rest = rest[index...].dropFirst()
+        }
+        return result.isEmpty ? text : result + Substring(rest)
     }
 
     /// Control characters, Unicode line separators, and bidirectional controls, which can disguise a text.
