@@ -1,18 +1,41 @@
-# Starts a voter. Usage: sh start-voter.sh SERVICE_URL VOTER_LIST
-# With an empty VOTER_LIST, the pod never forms a new cluster.
+# Starts a voter. Usage: sh start-voter.sh SERVICE_URL CONFIG_MAP_URL VOTER_LIST
+# With an empty VOTER_LIST, the pod never forms a new cluster, and ignores CONFIG_MAP_URL.
 # shellcheck shell=sh
 
-# The Service routes only to ready pods, so a response means that the cluster exists. A pod with an empty volume then
-# replaces its former self, and a pod with data ignores these options. Deciding this here keeps the pod template
-# unchanged after a volume is lost: a rollout would restart a healthy voter first, and lose the majority.
+service=$1 config_map=$2 voters=$3
+account=/var/run/secrets/kubernetes.io/serviceaccount
+marker=/etc/tandem-cluster/formed
+
+# The Service routes only to ready pods, so a response means that the cluster exists.
+has_ready_voter() { tandem member list --url "$service" --timeout 3s >/dev/null; }
+
+# The ConfigMap outlasts the volumes. The chart renders it empty, so no upgrade or rollback resets it.
+record_cluster() {
+    until has_ready_voter 2>/dev/null; do sleep 1; done
+    until printf 'Authorization: Bearer %s' "$(cat "$account/token")" |
+        curl --silent --show-error --fail --output /dev/null --max-time 10 --noproxy '*' --cacert "$account/ca.crt" \
+            --header @- --header 'Content-Type: application/merge-patch+json' --request PATCH \
+            --data '{"data":{"formed":"true"}}' "$config_map"; do
+        echo "Can't record in $config_map that the cluster has formed." \
+            "Until then, the loss of all volumes would start an empty cluster. Retrying." >&2
+        sleep 10
+    done
+}
+
 trap 'exit 0' TERM
-until tandem member list --url "$1" --timeout 3s >/dev/null; do
-    if [ -n "$2" ]; then
-        echo "No voter is ready at $1; starting with the initial member list." >&2
-        TANDEM_VOTER=$2 exec tandem serve
+if [ -n "$voters" ] && [ ! -e "$marker" ]; then record_cluster & fi
+
+# If the cluster exists, a pod with an empty volume replaces its former self, and a pod with data ignores these options.
+# Deciding this here keeps the pod template unchanged after a volume is lost: a rollout would restart a healthy voter
+# first, and lose the majority.
+until has_ready_voter; do
+    if [ -n "$voters" ] && [ ! -e "$marker" ]; then
+        echo "No voter is ready at $service; starting with the initial member list." >&2
+        TANDEM_VOTER=$voters exec tandem serve
     fi
     if [ -d "$TANDEM_DATA" ]; then break; fi
-    echo "The chart's bootstrap value is false; waiting for a ready voter, or for restored data in $TANDEM_DATA." >&2
+    echo "The volume is empty, and this pod may not form a new cluster. Waiting for a ready voter, or for a backup" \
+        "to be restored into $TANDEM_DATA: see \"Back up and restore\" in docs/operate/kubernetes.md." >&2
     sleep 1
 done
-exec tandem serve --join "$1" --rejoin
+exec tandem serve --join "$service" --rejoin

@@ -6,16 +6,13 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The file from `tandem secret new`. Set exactly one of these values.
 secret:
-  # Use --set-file secret.contents=tandem.secret.
-  contents: ""
-  # The name of your own Secret, with the key tandem.secret.
+  # Required: the name of a Secret whose key tandem.secret has the file from `tandem secret new`. Fixed at installation.
   existing: ""
 
 # 1, 3, 5 or 7. Fixed at installation.
 voters: 3
-# Whether the voters form a new cluster when all of their volumes are empty. With false, they wait for a restored backup.
+# Whether the voters form a new cluster, once. With false, they wait for a restored backup, and need no Kubernetes API.
 bootstrap: true
 # Nodes that store all messages but do not vote.
 readReplicas: 0

@@ -6,10 +6,13 @@ import secrets
 import requests
 from harness import TIMEOUT, wait_until
 
-URL = "https://127.0.0.1:6443"
+URL = "https://127.0.0.1"
 NAMESPACE = "messaging"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
-CONTROLLERS = "statefulset,serviceaccount,disruption,endpointslice,persistentvolume-binder,pvc-protection"
+CONTROLLERS = [
+    *["statefulset", "deployment", "replicaset", "garbagecollector", "disruption", "endpointslice"],
+    *["serviceaccount", "root-ca-cert-publisher", "persistentvolume-binder", "pvc-protection"],
+]
 
 
 class ControlPlane:
@@ -32,7 +35,10 @@ class ControlPlane:
         self.start(
             "kube-apiserver",
             "--etcd-servers=http://127.0.0.1:2379",
-            "--bind-address=127.0.0.1",
+            # Pods connect too. The namespace has no other network.
+            "--bind-address=0.0.0.0",
+            "--secure-port=443",
+            "--authorization-mode=RBAC",
             "--advertise-address=127.0.0.1",
             "--endpoint-reconciler-type=none",
             "--cert-dir=certs",
@@ -46,9 +52,8 @@ class ControlPlane:
         )
         wait_until("the API server", self.is_ready)
         common = [self.option, "--secure-port=0", "--leader-elect=false"]
-        self.start(
-            "kube-controller-manager", *common, f"--controllers={CONTROLLERS},deployment,replicaset,garbagecollector"
-        )
+        controllers = f"--controllers={','.join(CONTROLLERS)}"
+        self.start("kube-controller-manager", *common, controllers, f"--root-ca-file={self.ca}")
         self.start("kube-scheduler", *common)
         labels = {"pod-security.kubernetes.io/enforce": "restricted"}
         self.call("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE, "labels": labels}})

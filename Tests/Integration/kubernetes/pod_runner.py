@@ -42,13 +42,16 @@ class Pod:
         for path in ["/usr", "/bin", "/lib", "/lib64", "/etc/hosts", "/etc/host.conf", *swift_libraries(sandbox)]:
             root += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
         for mount in self.container["volumeMounts"]:
+            root += ["--dir", os.path.dirname(mount["mountPath"])]
             root += ["--ro-bind" if mount.get("readOnly") else "--bind", self.volume(mount["name"]), mount["mountPath"]]
         self.launcher = [
             *["nsenter", f"--net=/run/netns/{network}", "bwrap", *root, "--remount-ro", "/", "setpriv"],
             *[f"--reuid={user['runAsUser']}", f"--regid={user['runAsGroup']}", f"--groups={user['fsGroup']}"],
             *["env", "--ignore-environment", *self.environment()],
         ]
-        self.process = sandbox.start(*self.launcher, *self.container["command"])
+        self.log = sandbox.directory / f"{self.name}-{self.ip}.log"
+        with self.log.open("w") as log:
+            self.process = sandbox.start(*self.launcher, *self.container["command"], stderr=log)
 
     def execute(self, *command, **streams):
         """Replaces kubectl exec."""
@@ -66,10 +69,17 @@ class Pod:
 
     def volume(self, name):
         [volume] = [volume for volume in self.spec["volumes"] if volume["name"] == name]
-        files = {}
+        files: dict[str, bytes] = {}
+        directory = self.api.sandbox.directory / f"{name}-{self.ip}"
         if secret := volume.get("secret"):
-            directory = self.api.sandbox.directory / f"{name}-{self.ip}"
-            files = self.api.call("GET", f"{CORE}/secrets/{secret['secretName']}")["data"]
+            encoded = self.api.call("GET", f"{CORE}/secrets/{secret['secretName']}")["data"]
+            files = {key: base64.b64decode(contents) for key, contents in encoded.items()}
+        elif "configMap" in volume:
+            files = self.config_map(volume["configMap"]["name"])
+        elif "projected" in volume:
+            path = f"{CORE}/serviceaccounts/{self.spec['serviceAccountName']}/token"
+            token = self.api.call("POST", path, {"spec": {}})["status"]["token"]
+            files = self.config_map("kube-root-ca.crt") | {"token": token.encode()}
         else:
             claim = self.api.items(f"{CORE}/persistentvolumeclaims")[volume["persistentVolumeClaim"]["claimName"]]
             directory = self.api.sandbox.directory / claim["spec"]["volumeName"]
@@ -77,9 +87,13 @@ class Pod:
         os.chown(directory, 0, self.spec["securityContext"]["fsGroup"])
         directory.chmod(0o2770)
         for key, contents in files.items():
-            (directory / key).write_bytes(base64.b64decode(contents))
-            (directory / key).chmod(secret["defaultMode"])
+            (directory / key).write_bytes(contents)
+            (directory / key).chmod(secret["defaultMode"] if secret else 0o644)
         return directory
+
+    def config_map(self, name: str) -> dict[str, bytes]:
+        data = self.api.call("GET", f"{CORE}/configmaps/{name}").get("data", {})
+        return {key: text.encode() for key, text in data.items()}
 
     def passes(self, probe):
         target = self.container[probe]["httpGet"]
@@ -157,7 +171,7 @@ class PodRunner:
                 self.pods[name].report_status()
 
     def update_names(self):
-        lines = ["127.0.0.1 localhost"]
+        lines = ["127.0.0.1 localhost", "192.0.2.1 kubernetes.default.svc"]
         for group in self.api.items(f"/apis/discovery.k8s.io/v1/namespaces/{NAMESPACE}/endpointslices").values():
             service = f"{group['metadata']['labels']['kubernetes.io/service-name']}.{NAMESPACE}.svc"
             for endpoint in group["endpoints"] or []:

@@ -34,7 +34,7 @@ def error_of(sandbox, *command):
     [
         ("image.repository=", "Set image.repository"),
         ("secret.existing=", "tandem secret new"),
-        ("secret.contents=both", "either"),
+        ("secret.contents=text", "kubectl create secret"),
         ("voters=2", "1, 3, 5, 7"),
         ("readReplicas=-1", "minimum"),
         ("replicas=5", "'replicas' not allowed"),
@@ -58,7 +58,7 @@ def test_values_reach_the_pods(sandbox):
     assert {"name": "TANDEM_RETAIN_MESSAGES", "value": "10000000"} in container["env"]
     assert len(container["command"][-1].split(",")) == 5
     assert list(pod["affinity"]["podAntiAffinity"]) == ["preferredDuringSchedulingIgnoredDuringExecution"]
-    assert pod["volumes"][0]["secret"]["secretName"] == "own" and ("Secret", "tandem") not in objects
+    assert pod["volumes"][0]["secret"]["secretName"] == "own" and "Secret" not in {kind for kind, _ in objects}
 
 
 def test_providers_become_options(sandbox):
@@ -83,8 +83,14 @@ class Release:
         self.api = ControlPlane(sandbox)
         self.runner = PodRunner(self.api)
         self.upgrade = ["helm", self.api.option, "upgrade", "tandem", CHART, "--reset-then-reuse-values"]
-        self.values = [IMAGE, f"--set-file=secret.contents={self.secret.path}", "--set=env.TANDEM_ELECTION_TIMEOUT=1s"]
+        self.values = [IMAGE, "--set=secret.existing=tandem", "--set=env.TANDEM_ELECTION_TIMEOUT=1s"]
         self.sent = []
+
+    def create_secret(self) -> None:
+        self.api.kubectl("create", "secret", "generic", "tandem", f"--from-file={self.secret.path}")
+
+    def is_recorded(self) -> bool:
+        return "data" in self.api.call("GET", f"{CORE}/configmaps/tandem-cluster")
 
     def client(self, *arguments, host="tandem"):
         url = f"--url=https://{host}.{NAMESPACE}.svc:12345"
@@ -129,6 +135,7 @@ def install(release):
     api = release.api
     for index in range(3):
         api.add_volume(f"volume-{index}")
+    release.create_secret()
     api.add_machine("first")
     api.add_machine("second")
     release.sandbox.run("helm", "lint", "--strict", CHART, *release.values)
@@ -210,7 +217,7 @@ def move_a_directory_aside(release):
 
 
 def salvage_and_promote_a_voter(release):
-    runner, api = release.runner, release.api
+    runner = release.runner
     # The salvage discards this message, which is not in `sent`.
     release.client("send", "--from=alice", "--to=bob", "unreadable")
     release.write_until("a later message", lambda: True)
@@ -238,25 +245,56 @@ def salvage_and_promote_a_voter(release):
     for command in wait_until("the doctor's step", promotion):
         runner.pods["tandem-0"].execute(*command)
     runner.run_until("a ready primary", lambda: f" tandem.{NAMESPACE}.svc" in runner.hosts.read_text())
-    api.kubectl("delete", "--wait=false", "pod", "tandem-1", "tandem-2")
     runner.run_until("the rebuilt cluster", lambda: release.has_members(VOTERS))
 
 
-def restore_into_a_new_installation(release):
-    api, runner, backup = release.api, release.runner, release.sandbox.directory / "tandem.backup"
-    with backup.open("wb") as file:
-        runner.pods["tandem-0"].execute("tandem", "backup", "-", stdout=file)
-    release.sandbox.run("helm", api.option, "uninstall", "tandem")
-    api.kubectl("delete", "--wait=false", "pods,pvc", "--all")
-    runner.run_until("the removal", lambda: not runner.pods and not api.items(f"{CORE}/persistentvolumeclaims"))
+def replace_all_volumes(release: Release, prefix: str) -> None:
+    api, runner = release.api, release.runner
+    claims = f"{CORE}/persistentvolumeclaims"
+    old_pods, old_claims = (
+        list(runner.pods.values()),
+        {claim["metadata"]["uid"] for claim in api.items(claims).values()},
+    )
+    api.kubectl("delete", "--wait=false", "pvc,pods", "--all")
+
+    def are_gone() -> bool:
+        has_claim = any(claim["metadata"]["uid"] in old_claims for claim in api.items(claims).values())
+        return not has_claim and not any(pod in old_pods for pod in runner.pods.values())
+
+    runner.run_until("the removal", are_gone)
     for index in range(3):
-        api.add_volume(f"restored-{index}")
-    release.sandbox.run("helm", api.option, "install", "tandem", CHART, *release.values, "--set=bootstrap=false")
-    runner.run_until("the waiting pods", lambda: len(runner.pods) == 3)
+        api.add_volume(f"{prefix}-{index}")
+
+
+def wait_for_waiting_pods(release: Release) -> None:
+    pods = release.runner.pods
+    release.runner.run_until(
+        "the waiting pods", lambda: sum("Back up and restore" in pod.log.read_text() for pod in pods.values()) == 3
+    )
+    assert not any((pod.volume("data") / "data").exists() for pod in pods.values())
+
+
+def back_up(release: Release) -> None:
+    with (release.sandbox.directory / "tandem.backup").open("wb") as file:
+        release.runner.pods["tandem-0"].execute("tandem", "backup", "-", stdout=file)
+
+
+def restore(release: Release) -> None:
+    wait_for_waiting_pods(release)
     [script] = re.findall(r"'(.*tandem restore.*)'", (ROOT / "docs/operate/kubernetes.md").read_text())
-    with backup.open("rb") as file:
-        runner.pods["tandem-0"].execute("sh", "-c", script, stdin=file)
-    runner.run_until("the restored cluster", lambda: release.has_members(VOTERS))
+    with (release.sandbox.directory / "tandem.backup").open("rb") as file:
+        release.runner.pods["tandem-0"].execute("sh", "-c", script, stdin=file)
+    release.runner.run_until("the restored cluster", lambda: release.has_members(VOTERS))
+
+
+def restore_into_a_new_installation(release):
+    back_up(release)
+    release.sandbox.run("helm", release.api.option, "uninstall", "tandem")
+    replace_all_volumes(release, "restored")
+    release.sandbox.run(
+        "helm", release.api.option, "install", "tandem", CHART, *release.values, "--set=bootstrap=false"
+    )
+    restore(release)
     restart_all_pods(release)
 
 
@@ -285,6 +323,7 @@ def test_gateways_use_an_existing_nats(sandbox):
     urls = ",".join(servers.addresses.values())
     values = [*release.values[:2], f"--set=gateway.nats={{{urls}}},gateway.partitions=4,env.TANDEM_HOLD=20s"]
     release.api.add_machine("first")
+    release.create_secret()
     sandbox.run("helm", "lint", "--strict", CHART, *values)
     assert "TANDEM_SERVER_SIZE" in sandbox.run("helm", release.api.option, "install", "tandem", CHART, *values)
 

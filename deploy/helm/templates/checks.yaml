@@ -6,8 +6,21 @@
 {{- if not .Values.image.repository }}
 {{- fail "Set image.repository to the image that you built from deploy/docker/Dockerfile." }}
 {{- end }}
-{{- if eq (empty .Values.secret.contents) (empty .Values.secret.existing) }}
-{{- fail "Run `tandem secret new tandem.secret`, then pass either --set-file secret.contents=tandem.secret or --set secret.existing=NAME." }}
+{{- /* Helm deletes a Secret that an earlier revision has created, unless it has this annotation. */}}
+{{- $annotations := lookup "v1" "Secret" .Release.Namespace $name | dig "metadata" "annotations" dict }}
+{{- $isOwned := eq (get $annotations "meta.helm.sh/release-name") .Release.Name }}
+{{- if and $isOwned (ne (get $annotations "helm.sh/resource-policy") "keep") }}
+{{- fail (printf "This upgrade would delete the cluster's secret. Run `kubectl --namespace %s annotate secret %s helm.sh/resource-policy=keep`, then pass --set secret.contents=,secret.existing=%s." .Release.Namespace $name $name) }}
+{{- end }}
+{{- if or .Values.secret.contents (not .Values.secret.existing) }}
+{{- fail "Store the file of `tandem secret new` with `kubectl create secret generic NAME --from-file=tandem.secret`, then pass --set secret.contents=,secret.existing=NAME. If Helm stored the secret, a rollback would undo its rotation." }}
+{{- end }}
+{{- range list "StatefulSet" "Deployment" }}
+{{- range lookup "apps/v1" . $.Release.Namespace $name | dig "spec" "template" "spec" "volumes" list }}
+{{- if and (eq .name "secret") (ne (dig "secret" "secretName" "" .) $.Values.secret.existing) }}
+{{- fail (printf "The name of the Secret is fixed, so that no rollback returns to an old one. Set secret.existing=%s, and replace its contents." .secret.secretName) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- range keys .Values.env }}
 {{- if regexMatch "^TANDEM_(ID|LISTEN|ADVERTISE|DATA|SECRET|HOST|VOTER|WITNESS|JOIN|REJOIN|LEARNER|NATS|PARTITIONS)$" . }}

@@ -3,6 +3,7 @@
 {{- $isVoter := eq $component "voter" }}
 {{- $isGateway := eq $component "gateway" }}
 {{- $cluster := include "tandem.name" . }}
+{{- $mayBootstrap := and $isVoter .Values.bootstrap }}
 {{- $name := print $cluster $suffix }}
 {{- $url := printf "https://%s.%s.svc:12345" $cluster .Release.Namespace }}
 {{- $host := print $name "." .Release.Namespace }}
@@ -37,7 +38,10 @@ spec:
       labels: {{ $labels }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
-      automountServiceAccountToken: false
+      {{- if $mayBootstrap }}
+      serviceAccountName: {{ $cluster }}-cluster
+      {{- end }}
+      automountServiceAccountToken: {{ $mayBootstrap }}
       enableServiceLinks: false
       securityContext: {{ toJson .Values.podSecurityContext }}
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
@@ -67,6 +71,7 @@ spec:
             - | {{- .Files.Get "start-voter.sh" | trim | nindent 14 }}
             - start-voter.sh
             - {{ $url }}
+            - https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/configmaps/{{ $cluster }}-cluster
             - {{ ternary (include "tandem.voters" .) "" .Values.bootstrap | quote }}
           {{- else }}
           command: [tandem, serve, --join, {{ quote $url }}, --rejoin, --learner]
@@ -112,6 +117,9 @@ spec:
             {{- if not $isGateway }}
             - { name: data, mountPath: /var/lib/tandem }
             {{- end }}
+            {{- if $mayBootstrap }}
+            - { name: cluster, mountPath: /etc/tandem-cluster, readOnly: true }
+            {{- end }}
             # subPath would hide a rotated secret from running pods.
             - { name: secret, mountPath: /etc/tandem, readOnly: true }
             {{- range .Values.extraVolumeMounts }}
@@ -119,7 +127,10 @@ spec:
             {{- end }}
       volumes:
         - name: secret
-          secret: { secretName: {{ .Values.secret.existing | default $cluster | quote }}, defaultMode: 0440 }
+          secret: { secretName: {{ quote .Values.secret.existing }}, defaultMode: 0440 }
+        {{- if $mayBootstrap }}
+        - { name: cluster, configMap: { name: {{ $cluster }}-cluster } }
+        {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
         {{- end }}
