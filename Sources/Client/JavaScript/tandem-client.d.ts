@@ -204,7 +204,7 @@ export interface QueueSettings {
   /** Refuse senders at this number or size, such as `"1GiB"`, of unhandled jobs. */
   maxMessages?: number;
   maxBytes?: number | string;
-  /** Default: `"1d"`, which implies `keep`. With `null`, also pass `keep: true` to protect unhandled jobs. */
+  /** Default: `"1d"`, which implies `keep`. With `null`, handled jobs stay. */
   removeHandled?: Duration | null;
   /** The cluster fails an attempt that runs for longer. */
   timeout?: Duration | null;
@@ -212,6 +212,7 @@ export interface QueueSettings {
   maxLeased?: number | null;
   maxLeasedPerGroup?: number | null;
   maxBatchPerGroup?: number | null;
+  /** Default: `true`, if the token and the gateway allow it. */
   keep?: boolean | null;
   paused?: boolean | null;
   /** The recipient of dead letters. */

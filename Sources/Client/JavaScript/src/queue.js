@@ -40,24 +40,23 @@ export class Queue {
       if (value === null) delete body[name];
       else if (value !== undefined) body[name] = setting(name, value);
     }
-    try {
-      await this.cluster.call({ method: "PUT", path: this.path, body, headers: { "If-None-Match": "*" } });
-      return true;
-    } catch (error) {
-      if (!(error instanceof TandemError)) throw error;
-      if (error.status === 412) return false;
-      const isGateway = error.type === "not-on-this-engine";
-      if (!isGateway || settings.removeHandled !== undefined) throw error;
-    } finally {
-      this.cluster.routes.delete(this.name);
+    if ("removeHandled" in body) {
+      try {
+        return await createConsumer(this, body);
+      } catch (error) {
+        const isGateway = error instanceof TandemError && error.type === "not-on-this-engine";
+        if (!isGateway || settings.removeHandled !== undefined) throw error;
+        delete body.removeHandled;
+      }
     }
     try {
-      // removeHandled implies keep, which stays unless the gateway's stream has limits.
-      return await this.create({ ...settings, removeHandled: null, keep: settings.keep ?? true });
+      return await createConsumer(this, { keep: true, ...body });
     } catch (error) {
-      if (!(error instanceof TandemError) || error.type !== "not-on-this-engine" || settings.keep) throw error;
-      const isNew = await this.create({ ...settings, removeHandled: null });
-      console.warn(`Tandem: the queue ${this.name} can lose unhandled jobs: ${error.message}`);
+      if (!(error instanceof TandemError) || "keep" in body) throw error;
+      // A user's token, or a gateway whose stream has limits, does not allow keep.
+      if (error.type !== "not-on-this-engine" && error.type !== "scope-missing") throw error;
+      const isNew = await createConsumer(this, body);
+      if (isNew) console.warn(`Tandem: the queue ${this.name} can lose unhandled jobs: ${error.message}`);
       return isNew;
     }
   }
@@ -127,4 +126,21 @@ export class Queue {
 function setting(name, value) {
   if (name === "backoff" && Array.isArray(value)) return value.map((delay) => duration(name, delay));
   return ["lease", "delay", "removeHandled", "timeout"].includes(name) ? duration(name, value) : value;
+}
+
+/**
+ * Returns false if the consumer exists.
+ * @param {Queue} queue
+ * @param {Record<string, unknown>} body
+ */
+async function createConsumer({ cluster, name, path }, body) {
+  try {
+    await cluster.call({ method: "PUT", path, body, headers: { "If-None-Match": "*" } });
+    return true;
+  } catch (error) {
+    if (error instanceof TandemError && error.status === 412) return false;
+    throw error;
+  } finally {
+    cluster.routes.delete(name);
+  }
 }

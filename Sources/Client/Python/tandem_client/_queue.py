@@ -45,32 +45,34 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         given = settings_json(settings)
         recipient = None if given.keys() & {"recipients", "recipientPrefix"} else self.name
         body = without_none({"recipient": recipient, "removeHandled": "1d", **given})
+        if "removeHandled" in body:
+            try:
+                return await self._create(body)
+            except TandemError as error:
+                if error.type != "not-on-this-engine" or "removeHandled" in given:
+                    raise
+                del body["removeHandled"]
+        try:
+            return await self._create({"keep": True, **body})
+        except TandemError as error:
+            # A user's token, or a gateway whose stream has limits, does not allow keep.
+            if "keep" in body or error.type not in ("not-on-this-engine", "scope-missing"):
+                raise
+            is_new = await self._create(body)
+            if is_new:
+                log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
+            return is_new
+
+    async def _create(self, body: JSON) -> bool:
         try:
             await self._transport.call("PUT", self._path, body, headers={"If-None-Match": "*"})
         except TandemError as error:
-            if error.type == "not-on-this-engine" and "removeHandled" not in given:
-                return await self._create_without_cleanup(settings)
             if error.status == 412:
                 return False
             raise
         finally:
             self._transport.settings.routes.pop(self.name, None)
         return True
-
-    async def _create_without_cleanup(self, settings: QueueSettings) -> bool:
-        """removeHandled implies keep, which stays unless the gateway's stream has limits."""
-        settings["remove_handled"] = None
-        kept = settings.copy()
-        if kept.get("keep") is None:
-            kept["keep"] = True
-        try:
-            return await self.create(**kept)
-        except TandemError as error:
-            if error.type != "not-on-this-engine" or settings.get("keep"):
-                raise
-            is_new = await self.create(**settings)
-            log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
-            return is_new
 
     async def status(self) -> JSON:
         """The settings, and counts such as `unread`, `leased`, `waiting` and `dead`."""
