@@ -94,8 +94,10 @@ class Message:
     missing_at: float = math.inf
     # Whether a cleanup may ever have hidden or removed it, which is no gap.
     may_be_cleaned: bool = False
-    # The `removeHandled` of consumers whose filter included its recipient before a change. It may still apply.
+    # The `removeHandled` of consumers whose job it was before a change of their filter. It may still apply.
     former_ages: set[str] = field(default_factory=set)
+    # Whether its recipient had a queue with `removeHandled` before such a change.
+    had_cleaning_queue: bool = False
 
     @property
     def may_be_lost(self) -> bool:
@@ -199,6 +201,9 @@ class Consumer:
 
     def having(self, *states: str) -> list[Job]:
         return [job for job in self.jobs.values() if job.state in states]
+
+    def may_have_got(self, message: Message) -> bool:
+        return message.id in self.jobs and self.jobs[message.id].outcomes != {"absent"}
 
     def open_job(self, message: Message, doubts: set[str]) -> Job:
         if message.id in self.jobs:

@@ -7,7 +7,7 @@ until a listing of the messages decides.
 import collections
 import math
 
-from jobs import EARLY, JSON, LATE, PENDING, RACES, Consumer, Job, Message, covers, require, seconds
+from jobs import EARLY, JSON, LATE, PENDING, RACES, Consumer, Job, Message, covers, require, seconds, selects
 
 # For how many seconds compaction leaves an expired message.
 EXPIRED_GRACE = 60
@@ -99,7 +99,10 @@ class Model:
         unmatched = [message for message in self.stored() if not consumer.matches(message)]
         excluded = [job.message for job in consumer.having("skipped") if not consumer.matches(job.message)]
         for message in self.stored():
-            if "removeHandled" in settings and covers(consumer.settings, message.recipient):
+            if "removeHandled" not in settings:
+                break
+            message.had_cleaning_queue |= covers(consumer.settings, message.recipient)
+            if consumer.may_have_got(message):
                 message.former_ages.add(settings["removeHandled"])
                 consumer.formerly_cleaned.add(message)
         consumer.settings = settings
@@ -166,16 +169,23 @@ class Model:
                 message.within_limits_at = self.ended
                 message.stays_hidden = False
 
+    def cleaning_queues(self, message: Message, certain: bool) -> list[Consumer]:
+        """The queues with `removeHandled` that certainly or possibly had the recipient when the message was stored."""
+        queues = [each for each in self.consumers.values() if "removeHandled" in each.settings]
+        queues = [each for each in queues if covers(each.settings, message.recipient)]
+        if not certain:
+            return queues
+        # Tolerance: a cleanup need not remove a message next to a takeover, because the API does not show whether the
+        # takeover began before or after it.
+        active = [each for each in queues if not each.is_draining and message not in each.near_takeover]
+        return [each for each in active if message.id > max(each.start, each.changed_after)]
+
     def removal_ages(self, message: Message, certain: bool) -> set[str]:
-        """The values of `removeHandled` that certainly or possibly apply to the message."""
+        """The values of `removeHandled` that certainly or possibly apply. A cleanup covers only its queue's jobs."""
         ages = set() if certain else set(message.former_ages)
-        for each in self.consumers.values():
-            # Tolerance: a cleanup need not remove an unmatched message next to a takeover, because the API does not
-            # show whether the takeover began before or after it.
-            if each.is_draining or (certain and message in each.near_takeover):
-                continue
-            start = max(each.start, each.changed_after) if certain else each.start
-            if "removeHandled" in each.settings and covers(each.settings, message.recipient) and message.id > start:
+        for each in self.cleaning_queues(message, certain):
+            is_job = selects(each.settings, message) if certain else each.may_have_got(message)
+            if is_job and message.id > each.start:
                 ages.add(each.settings["removeHandled"])
         return ages
 
@@ -191,7 +201,8 @@ class Model:
         """Whether the message is no job of the queue whose quota covers it, and therefore takes none of the quota."""
         rule = self.rule(message.recipient) or {}
         is_quota = rule.get("whenFull") == "refuse" and rule.get("untilHandled") and not rule.get("paused")
-        return bool(is_quota and not self.is_cleaned(message, certain) and self.removal_ages(message, certain))
+        has_queue = self.cleaning_queues(message, certain) or (message.had_cleaning_queue and not certain)
+        return bool(is_quota and not self.is_cleaned(message, certain) and has_queue)
 
     def is_finished(self, message: Message, certain: bool = True) -> bool:
         return not self.pending(message) and self.is_cleaned(message, certain)

@@ -31,7 +31,7 @@ final class Format5EncodingTests: EncodingTestCase {
         FormerFilter(
             ended: stamp.next,
             consumer: "jobs",
-            recipients: queue.settings.filter,
+            filter: queue.settings.filter,
             through: 258,
             cleanup: queue.cleanup
         )

@@ -91,7 +91,8 @@ function rulesOf(consumer, rules) {
 function handledText({ recipient, removeHandled }, [rule]) {
   const limited = "Stay until a limit removes them"
   if (recipient && rule) return rule.untilHandled && rule.state === "active" ? "Removed by the rule" : limited
-  const own = !removeHandled ? limited : removeHandled === "0s" ? "Removed" : `Removed at the age of ${removeHandled}`
+  const own = !removeHandled ? limited
+    : removeHandled === "0s" ? "Can be removed at once" : `Can be removed after ${removeHandled}`
   return rule || !may("admin") ? `${own}, unless a rule applies` : own
 }
 

@@ -104,6 +104,6 @@ function policyCard({ maxAge, maxMessages, maxBytes, whenFull, eraseWithin }) {
   return card("Policy", "", h("dl", "settings",
     fact("Age", maxAge ?? "Unlimited"), fact("Messages", maxMessages ? count(maxMessages) : "Unlimited"),
     fact("Log size", maxBytes ? bytes(maxBytes) : "Unlimited"),
-    !!maxBytes && fact("When full", whenFull === "refuse" ? "Refuses senders" : "Drops the oldest"),
+    !!maxBytes && fact("When full", whenFull === "drop" ? "Drops the oldest" : "Refuses senders"),
     fact("Erases removed content", eraseWithin ? `Within ${eraseWithin}` : "No deadline")))
 }

@@ -18,7 +18,9 @@ extension Setup {
     ///   - isExpendable: see `RetentionCategory.isExpendable`. Even a quota removes such messages.
     func limits(of rule: RetentionRule?, isKept: Bool, isExpendable: Bool = false) -> RetentionPolicy {
         guard let rule else {
-            return isKept ? RetentionPolicy(maxBytes: options.refusesWhenFull == true ? nil : policy.maxBytes) : policy
+            // With `keep: log`, recipients have no shares at which their senders could be refused.
+            let dropsJobs = options.dropsWhenFull || options.keepsPerMessage == false
+            return isKept ? RetentionPolicy(maxBytes: dropsJobs ? policy.maxBytes : nil) : policy
         }
         return rule.limits(removing: isKept ? .unhandled : isExpendable ? .held : .unclaimed)
     }
@@ -58,7 +60,7 @@ extension QueueChange {
     var endsCleanup: Bool {
         guard let old, old.settings.removeHandled != nil else { return false }
         guard let new, new.settings.removeHandled != nil, new.created == old.created else { return true }
-        return !isCutover && old.settings.filter.recipientsOnly.subtracting(new.settings.filter.recipientsOnly) != nil
+        return !isCutover && old.settings.filter.subtracting(new.settings.filter) != nil
     }
     var beginsCollapse: Bool { old?.settings.collapse != true && new?.settings.collapse == true }
     var losesKeep: Bool { old?.settings.keep == true && new?.settings.keep == false }

@@ -119,7 +119,7 @@ def test_filter_and_cleanup_are_edited_in_place(page, node):
     expect(region(page, "Cleanup")).to_contain_text("Limits can remove them")
     press(page, "Edit")
     submit(page, "Save", {"Remove handled jobs at the age of": "2h"})
-    expect(region(page, "Cleanup")).to_contain_text("Removed at the age of 2hUnhandled jobsKept")
+    expect(region(page, "Cleanup")).to_contain_text("Can be removed after 2hUnhandled jobsKept")
     expect(page.get_by_role("dialog")).to_have_count(0)
 
     press(page, "Edit")

@@ -77,7 +77,7 @@ final class RemovedQueueLimitTests: XCTestCase {
         let former = FormerFilter(
             ended: .zero,
             consumer: "q1",
-            recipients: MessageFilter(recipient: "q1"),
+            filter: MessageFilter(recipient: "q1"),
             through: 5,
             cleanup: cleanup
         )

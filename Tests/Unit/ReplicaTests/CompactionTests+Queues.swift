@@ -69,9 +69,10 @@ extension CompactionTests {
         XCTAssertEqual(try storedAfterCleaning(), 3)
     }
 
-    func testCleanupThatIsAddedLaterCoversEarlierJobsAndThoseThatNoFilterMatches() throws {
+    func testCleanupThatIsAddedLaterCoversEarlierJobs() throws {
         try send(40, to: "jobs")
-        try perform(.consumer("jobs", .put(ConsumerSettings(recipient: "jobs", sender: "bob"))))
+        try createQueue("jobs", keep: false)
+        try handle(40, of: "jobs")
         try update("jobs") { ($0.keep, $0.removeHandled) = (true, .zero) }
         XCTAssertEqual(try storedAfterCleaning(), 0)
     }
@@ -122,7 +123,7 @@ extension CompactionTests {
         XCTAssertTrue(consumers.departures(of: "jobs").isEmpty)
     }
 
-    func testConsumerWithoutKeepDoesNotFillTheDisk() throws {
+    func testConsumerWithoutKeepOrWorkersDoesNotFillTheDisk() throws {
         try skipUnlessExhaustive()
         try startWithSmallBlocks()
         try createSafeQueue()

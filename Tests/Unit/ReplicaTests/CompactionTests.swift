@@ -195,7 +195,7 @@ final class CompactionTests: XCTestCase {
     func testBusyQueueExceedingMaxBytesDoesNotEvictJobsOfOtherQueues() throws {
         try createQueue("busy")
         try createQueue("quiet")
-        try change(.policy(RetentionPolicy(maxBytes: 40_000)))
+        try change(.policy(RetentionPolicy(maxBytes: 40_000), RetentionOptions(refusesWhenFull: false)))
         try send(5, to: "quiet")
         for _ in 0..<10 {
             try send(30, to: "busy")
@@ -207,9 +207,9 @@ final class CompactionTests: XCTestCase {
         XCTAssertEqual(["busy", "quiet"].map { replica.core.consumers.snapshot[$0]?.gap }, [true, false])
     }
 
-    func testLargestQueueLosesNoJobIfThePolicyRefusesWritesWhenFull() throws {
+    func testLargestQueueLosesNoJobBecauseThePolicyRefusesWritesByDefault() throws {
         try createQueue("busy")
-        try change(.policy(RetentionPolicy(maxBytes: 40_000), RetentionOptions(refusesWhenFull: true)))
+        try change(.policy(RetentionPolicy(maxBytes: 40_000)))
         try send(90, to: "busy")
         try run(for: 14)
         guard case .notAccepted(.recipientFull("busy", .share)) = try send(to: "busy") else {

@@ -19,6 +19,7 @@ struct Retention: AsyncParsableCommand {
         var lines = ["messages are retained" + age + most.joined()]
         if case .within(let time) = retention.erasure { lines.append("removed content is erased within \(time.text)") }
         if retention.whenFull == .refuse { lines.append("a full recipient refuses its senders") }
+        if retention.whenFull == .drop { lines.append("a full recipient loses its oldest unhandled messages") }
         if retention.keep == .log { lines.append("a consumer with keep holds the whole log") }
         return lines.joined(separator: "\n")
     }
@@ -122,7 +123,7 @@ extension Retention {
         @Option("Erase removed content from the disks within this time, or off.")
         var eraseWithin: MessageRetention.Erasure?
 
-        @Option("If unhandled messages exceed half of --max-bytes, refuse their senders or drop the oldest.")
+        @Option("If unhandled messages exceed half of --max-bytes, refuse their senders (default) or drop the oldest.")
         var whenFull: MessageRetention.WhenFull?
 
         @Option("What a queue with keep protects from the limits.")

@@ -6,8 +6,8 @@ package struct RetentionOptions: Hashable, Sendable {
 
     /// The time limit, in milliseconds, for erasing removed content from the disks. In a change, 0 turns erasure off.
     package var eraseWithin: UInt64?
-    /// Whether to refuse writes to a recipient whose unhandled messages exceed its share of `maxBytes`. Otherwise those
-    /// messages are removed.
+    /// Whether to refuse writes to a recipient whose unhandled messages exceed its share of `maxBytes`, which is the
+    /// default. Otherwise those messages are removed.
     package var refusesWhenFull: Bool?
     /// Whether a `keep` consumer protects only its own messages. Otherwise it holds the whole log, as in version 0.2.0.
     package var keepsPerMessage: Bool?
@@ -19,6 +19,7 @@ package struct RetentionOptions: Hashable, Sendable {
     }
 
     package var isEmpty: Bool { self == RetentionOptions() }
+    package var dropsWhenFull: Bool { refusesWhenFull == false }
 
     package mutating func apply(_ change: RetentionOptions) {
         if let time = change.eraseWithin { eraseWithin = time == 0 ? nil : time }

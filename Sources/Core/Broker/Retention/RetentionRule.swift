@@ -37,7 +37,7 @@ package struct RetentionRule: Hashable, Sendable {
     /// Whether the rule is a quota on open jobs.
     package var isQueueQuota: Bool { isQuota && untilHandled }
     /// Whether each message replaces the one before it, as read markers do.
-    var keepsOnlyLatest: Bool { limits.maxMessages == 1 && whenFull != .refuse }
+    package var keepsOnlyLatest: Bool { limits.maxMessages == 1 && whenFull != .refuse }
     package var removesHandled: Bool { untilHandled && !isPaused }
     package var activeMaxAge: UInt64? { isPaused ? nil : limits.maxAge }
     /// Whether the rule would remove or refuse anything.

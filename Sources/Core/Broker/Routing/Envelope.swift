@@ -7,10 +7,12 @@ package struct Envelope: Sendable {
     package var sender: String
     package var recipient: String
     package var lane: LaneKey = .plain
-    /// Whether a consumer has moved the message to its `deadTo`.
-    package private(set) var isDeadLetter = false
+    /// The consumer that has moved the message to its `deadTo`.
+    package private(set) var deadLetterQueue: ExactText?
     /// In the byte order of their names.
     package private(set) var attributes: [Attribute] = []
+
+    package var isDeadLetter: Bool { deadLetterQueue != nil }
 
     package init(sender: String, recipient: String, attributes: [String: String] = [:]) {
         self.sender = sender
@@ -23,7 +25,7 @@ package struct Envelope: Sendable {
         self.recipient = recipient
         guard !extras.isEmpty else { return }
         lane = extras.lane
-        isDeadLetter = extras.fields.dead != nil
+        deadLetterQueue = extras.fields.dead.map { ExactText($0.consumer) }
         attributes = extras.sortedAttributes
     }
 
@@ -40,7 +42,7 @@ package struct Envelope: Sendable {
             var value = ByteReader(payload[try reader.skip(lengthBytes: 4)])
             switch tag {
             case .attributes: attributes = try value.attributes()
-            case .dead: isDeadLetter = true
+            case .dead: deadLetterQueue = ExactText(try DeadLetter(decoding: &value).consumer)
             case .group: lane.group = ExactText(try value.text(lengthBytes: 2))
             case .priority: lane.priority = UInt8(try value.number(bytes: 1))
             default: break

@@ -35,7 +35,7 @@ final class ConsumerAdmin: DispatcherPart {
             if restored.isDraining {
                 resume(restored, with: context.state.unreplacedRoute(of: restored), restoring: earlier.settings.filter)
             } else {
-                addStoredMessages(to: name, except: earlier.settings.filter)
+                addStoredMessages(to: name, except: earlier.settings.filter, cleanedAfter: earlier.start)
                 takeOver(by: name, formerly: earlier)
             }
         } else {
@@ -85,7 +85,7 @@ final class ConsumerAdmin: DispatcherPart {
         var changed = consumer
         changed.settings = settings
         if settings.filter != consumer.settings.filter {
-            changed.start = changeFilter(of: consumer, to: settings.filter)
+            changed.start = changeFilter(of: consumer)
             reroute(changed)
             context.count(unread, for: consumer.name, becomesWatched: settings.isMonitored)
         }
@@ -104,13 +104,12 @@ final class ConsumerAdmin: DispatcherPart {
     }
 
     /// Returns the consumer's new `start`.
-    private func changeFilter(of consumer: Consumer, to filter: MessageFilter) -> UInt64? {
-        // The consumer has passed the earlier messages of new recipients without receiving them, so its cleanup must
-        // not cover those. The former filter keeps covering the earlier messages of the old recipients.
+    private func changeFilter(of consumer: Consumer) -> UInt64 {
+        // The consumer has passed the earlier messages that only its new filter matches without receiving them, so its
+        // cleanup must not cover those. The former filter keeps covering the ones that it has received.
         let passed = max(context.state.lastPassed(by: consumer), consumer.lastCutover)
-        let hasNewRecipients = filter.recipientsOnly != consumer.settings.filter.recipientsOnly
-        endFilter(of: consumer, through: passed, cleanup: hasNewRecipients ? consumer.cleanup : nil)
-        return hasNewRecipients ? max(passed, consumer.start ?? 0) : consumer.start
+        endFilter(of: consumer, through: passed, cleanup: consumer.cleanup)
+        return max(passed, consumer.start ?? 0)
     }
 
     /// Makes the consumer's leases follow its new filter.
@@ -133,12 +132,12 @@ final class ConsumerAdmin: DispatcherPart {
 
     func endFilter(of consumer: Consumer, through last: UInt64, cleanup: Cleanup?) {
         guard cleanup != nil || context.state.open[consumer.name] != nil else { return }
-        addFormer(consumer.settings.filter.recipientsOnly, of: consumer.name, through: last, cleanup: cleanup)
+        addFormer(consumer.settings.filter, of: consumer.name, through: last, cleanup: cleanup)
     }
 
-    func addFormer(_ recipients: MessageFilter, of name: ExactText, through last: UInt64, cleanup: Cleanup?) {
+    func addFormer(_ filter: MessageFilter, of name: ExactText, through last: UInt64, cleanup: Cleanup?) {
         let ended = context.environment.stamp()
-        let former = FormerFilter(ended: ended, consumer: name, recipients: recipients, through: last, cleanup: cleanup)
+        let former = FormerFilter(ended: ended, consumer: name, filter: filter, through: last, cleanup: cleanup)
         context.write(.addFormerFilter(former))
     }
 

@@ -1,7 +1,7 @@
 package import TandemBroker
 import TandemCoding
 
-/// Which messages of a consumer's recipients its `removeHandled` covers.
+/// Which messages of a consumer's filter its `removeHandled` covers.
 package struct Cleanup: Hashable, Sendable {
     /// The minimum age of a message at its removal.
     package let age: Duration
@@ -16,15 +16,18 @@ extension Consumer {
     var cleanup: Cleanup? { settings.removeHandled.map { Cleanup(age: $0, start: start, created: created) } }
 }
 
-/// The recipients that a consumer had until its filter changed, or until it was removed. For the messages up to
+/// The filter that a consumer had until it changed, or until the consumer was removed. For the messages up to
 /// `through`, the consumer still protects its open ones, and its cleanup still applies.
 package struct FormerFilter: Hashable, Sendable {
     /// When the filter ended. No other one has this stamp.
     package let ended: HybridTimestamp
     package let consumer: ExactText
-    package let recipients: MessageFilter
+    /// Versions up to 0.15.0 stored only its recipients.
+    package let filter: MessageFilter
     package let through: UInt64
     package var cleanup: Cleanup?
+
+    package var recipients: MessageFilter { filter.recipientsOnly }
 
     var encodedSize: Int {
         var bytes: [UInt8] = []
@@ -33,11 +36,11 @@ package struct FormerFilter: Hashable, Sendable {
     }
 }
 
-// The stamp, and then a consumer at `through` with the recipients and the cleanup.
+// The stamp, and then a consumer at `through` with the filter and the cleanup.
 extension [UInt8] {
     mutating func append(former: FormerFilter) {
         var settings = ConsumerSettings.omitted
-        settings.filter = former.recipients
+        settings.filter = former.filter
         settings.removeHandled = former.cleanup?.age
         let created = former.cleanup?.created ?? .zero
         var consumer = Consumer(name: former.consumer, created: created, settings: settings, after: former.through)
@@ -53,7 +56,7 @@ extension ByteReader {
         return FormerFilter(
             ended: ended,
             consumer: consumer.name,
-            recipients: consumer.settings.filter,
+            filter: consumer.settings.filter,
             through: consumer.after,
             cleanup: consumer.cleanup
         )

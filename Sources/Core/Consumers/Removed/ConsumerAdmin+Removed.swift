@@ -83,11 +83,13 @@ extension ConsumerAdmin {
     }
 
     /// Gives a restored queue the stored messages that its former filter did not match, as a new queue would get them.
-    func addStoredMessages(to name: ExactText, except former: MessageFilter) {
+    ///
+    /// - Parameter start: where the cleanup of the former filter began; nil for the queue's current start.
+    func addStoredMessages(to name: ExactText, except former: MessageFilter, cleanedAfter start: UInt64? = nil) {
         guard let queue = context[name], let added = queue.routed?.subtracting(MessageSet(former)) else { return }
         // It has already had the messages of its earlier recipients.
         let earlier = context.state.formerFilters(of: name).filter { $0.ended >= queue.created }.compactMap { other in
-            other.recipients.subtracting(former.recipientsOnly).map {
+            other.filter.subtracting(former.recipientsOnly).map {
                 (messages: MessageSet($0), through: other.through)
             }
         }
@@ -98,9 +100,9 @@ extension ConsumerAdmin {
         }
         if !queue.periods.isEmpty { setPeriods(periods, of: name) }
         let widensMatch = added.filter.recipientsOnly.overlaps(former.recipientsOnly)
-        // Former filters record only recipients, so the added messages can include open jobs of an earlier `match`.
+        // The added messages can include open jobs of an earlier `match`.
         if widensMatch { excludeOpen(of: name) }
-        let spared = widensMatch ? queue.start ?? 0 : 0
+        let spared = widensMatch ? start ?? queue.start ?? 0 : 0
         extendCleanup(of: queue, to: added.filter, after: max(queue.after, spared))
     }
 
@@ -170,11 +172,12 @@ extension ConsumerAdmin {
         let queue = predecessor.queue
         let after = max(takeover.ownThrough, queue.consumer.after)
         if takeover.movesOpen(of: predecessor) { moveOpenWithCleanup(of: queue, to: successor.name) }
-        let filters = predecessor.focused.filter.segments(after: after).compactMap {
-            messages.filter.narrowed(to: $0.filter.withoutExceptions)
-        }
-        if let first = filters.first {
-            extendCleanup(of: successor, to: filters.reduce(first) { $0.covering($1) }, after: after)
+        var covered: [MessageFilter] = []
+        for segment in predecessor.focused.filter.segments(after: after) {
+            guard let filter = messages.filter.narrowed(to: segment.filter.withoutExceptions) else { continue }
+            guard covered.allSatisfy({ filter.subtracting($0) != nil }) else { continue }
+            covered.append(filter)
+            extendCleanup(of: successor, to: filter, after: segment.after)
         }
         recordTakeover(of: messages, from: queue, after: after)
     }
@@ -185,7 +188,7 @@ extension ConsumerAdmin {
         startCleanup(of: successor.name, after: context.lastIndex)
         let predecessors = takeover.predecessors.map(\.queue.consumer)
         let continued = predecessors.map { takeover.gained.filter.narrowed(to: $0.settings.filter) }
-        guard let rest = MessageSet(route).subtracting(filters: continued)?.filter.recipientsOnly else { return }
+        guard let rest = MessageSet(route).subtracting(filters: continued)?.filter else { return }
         let starts = predecessors.filter { rest.overlaps($0.settings.filter) }.compactMap(\.start)
         extendCleanup(of: successor, to: rest, after: max(successor.start ?? 0, starts.max() ?? 0))
     }
@@ -193,7 +196,7 @@ extension ConsumerAdmin {
     /// Makes a queue's cleanup cover some stored messages before its own start.
     private func extendCleanup(of queue: Consumer, to filter: MessageFilter, after start: UInt64) {
         let cleanup = queue.settings.removeHandled.map { Cleanup(age: $0, start: start, created: queue.created) }
-        addFormer(filter.recipientsOnly, of: queue.name, through: context.lastIndex, cleanup: cleanup)
+        addFormer(filter, of: queue.name, through: context.lastIndex, cleanup: cleanup)
     }
 
     /// Replaces a removed queue's cursors by exceptions, and moves its position back to `start` if that is earlier.
@@ -239,7 +242,7 @@ extension ConsumerAdmin {
         // The removed queue's cleanup must spare these messages for as long as the successor has not handled them.
         for former in context.state.formerFilters(of: queue) {
             context.write(.removeFormerFilter(former.ended))
-            addFormer(former.recipients, of: name, through: former.through, cleanup: former.cleanup)
+            addFormer(former.filter, of: name, through: former.through, cleanup: former.cleanup)
         }
     }
 

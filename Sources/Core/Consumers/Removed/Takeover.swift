@@ -75,7 +75,7 @@ struct Takeover {
             // If it was removed before, that record has its former filter with all conditions.
             let previous = state.removed.named(consumer.name).first { $0.ended < queue.ended }?.ended ?? .zero
             let formers = state.formerFilters(of: queue).filter { $0.ended > previous }.compactMap { former in
-                former.recipients.subtracting(recipients).map { (recipients: $0, through: former.through) }
+                former.filter.subtracting(recipients).map { (recipients: $0, through: former.through) }
             }
             let focused = consumer.focused(on: routed.filter)
             predecessors.append(Predecessor(queue: queue, focused: focused, messages: messages, formers: formers))

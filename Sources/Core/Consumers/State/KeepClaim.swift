@@ -9,6 +9,7 @@ package struct KeepClaim {
         let keep: Bool
         let cleanup: Cleanup?
         package let isLimited: Bool
+        package let deadTo: ExactText?
     }
 
     package let terms: Terms
@@ -32,7 +33,8 @@ extension ConsumerState {
                 filter: consumer.filter,
                 keep: settings.keep,
                 cleanup: consumer.cleanup,
-                isLimited: settings.sizeLimits.limitsSize
+                isLimited: settings.sizeLimits.limitsSize,
+                deadTo: consumer.keptDeadTo
             ),
             handledThrough: min(position, max(open[name]?.firstID ?? .max, 1) - 1),
             unreadAfter: max(position, frontier(of: consumer))
@@ -51,13 +53,26 @@ extension ConsumerState {
     /// Whether `removeHandled` may cover any message.
     package var hasCleanup: Bool { !receivers.cleanups.isEmpty || !receivers.formers.isEmpty }
 
+    /// Whether `removeHandled` may cover any message of this recipient.
     package func hasCleanup(for recipient: ExactText) -> Bool {
         guard hasCleanup else { return false }
-        var isFound = false
+        var isFound = hasUnconditionalCleanup(for: recipient)
         let envelope = Envelope(sender: "", recipient: recipient.text)
-        receivers.cleanups.forEach(matching: envelope) { _ in isFound = true }
+        receivers.selectiveCleanups.forEach(matching: envelope) { _ in isFound = true }
         receivers.formersByRecipient.forEach(matching: envelope) { isFound = isFound || $0.cleanup != nil }
         return isFound
+    }
+
+    /// Whether a queue with `removeHandled` gets this recipient's messages, whatever their senders and attributes.
+    package func hasUnconditionalCleanup(for recipient: ExactText) -> Bool {
+        var isFound = false
+        receivers.cleanups.forEach(matching: Envelope(sender: "", recipient: recipient.text)) { _ in isFound = true }
+        return isFound
+    }
+
+    /// The `keep` consumers that move their dead letters to this recipient.
+    package func queues(withDeadTo recipient: ExactText) -> [ExactText] {
+        receivers.byDeadTo.values(including: recipient)
     }
 
     package var hasLimitedQueue: Bool { !receivers.limits.isEmpty }
@@ -167,6 +182,29 @@ package struct KeepingConsumers: Sendable {
         return othersAwaiting(id, envelope).filter { state.table[$0]?.isWatched == true }
     }
 
+    /// Whether one of those names the recipient. A cleanup waits for such a queue even if the disk is filling.
+    package func isAwaitedByWorkers(_ id: UInt64, _ envelope: Envelope) -> Bool {
+        watchedOthersAwaiting(id, envelope).contains { name in
+            let filters = (state.table[name]?.filter.variants ?? []) + state.formerFilters(of: name).map(\.filter)
+            return filters.contains { $0.recipientNames.contains(ExactText(envelope.recipient)) }
+        }
+    }
+
+    /// Whether this is a dead letter in the `deadTo` of a `keep` consumer, and no queue of its recipient has handled
+    /// it. The consumer may have another name or another `deadTo` by now.
+    package func awaitsOperator(_ id: UInt64, _ envelope: Envelope) -> Bool {
+        guard let origin = envelope.deadLetterQueue else { return false }
+        let recipient = ExactText(envelope.recipient)
+        guard state.keeping[origin] != nil || state.receivers.byDeadTo.mayInclude(recipient) else { return false }
+        var names = state.table[recipient]?.isMailbox == true ? [recipient] : []
+        state.receivers.keeping.forEach(matching: envelope, id: id) { names.append($0) }
+        state.receivers.others.forEach(matching: envelope, id: id) { names.append($0) }
+        return !names.contains { name in
+            guard let queue = state.table[name], queue.isWatched, queue.filter.restrictsRecipients else { return false }
+            return !state.isUnhandled(id, in: envelope.lane, by: name)
+        }
+    }
+
     /// All watched consumers for which the message is unread or open.
     package func watchedAwaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
         awaiting(id, envelope) + watchedOthersAwaiting(id, envelope)
@@ -195,16 +233,29 @@ package struct KeepingConsumers: Sendable {
         func consider(_ cleanup: Cleanup?) {
             if let cleanup, cleanup.covers(id, stamp: stamp) { longest = max(longest ?? .zero, cleanup.age) }
         }
+        state.receivers.cleanups.forEach(matching: envelope, consider)
         // A dead letter that no filter matches still waits for an operator, unless its own queue was retired.
-        let awaitsOperator = envelope.isDeadLetter && !receive(envelope, id: id)
-        if !awaitsOperator { state.receivers.cleanups.forEach(matching: envelope, consider) }
+        let hasNoQueue = envelope.isDeadLetter && !receive(envelope, id: id)
         state.receivers.formersByRecipient.forEach(matching: envelope) { former in
-            guard id <= former.through, !awaitsOperator || former.recipients.recipient != nil else { return }
+            guard id <= former.through, former.filter.matches(envelope) else { return }
+            guard !hasNoQueue || former.filter.recipient != nil else { return }
             // The cleanup of a removed queue spares the jobs that the queue has not handled.
             let isUnhandled = state.removed.named(former.consumer).contains { $0.awaits(id, envelope) }
             if !isUnhandled { consider(former.cleanup) }
         }
         return longest == nil || wasLeftBehind(id, envelope, stamp: stamp) ? nil : longest
+    }
+
+    /// Whether the recipient has or had a queue with `removeHandled` that rejects some messages. The caller has checked
+    /// that no queue gets this one.
+    package func isRejected(_ id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp) -> Bool {
+        guard !envelope.isDeadLetter else { return false }
+        var isFound = false
+        state.receivers.selectiveCleanups.forEach(matching: envelope) { _ in isFound = true }
+        state.receivers.formersByRecipient.forEach(matching: envelope) { former in
+            if id <= former.through, former.cleanup?.covers(id, stamp: stamp) == true { isFound = true }
+        }
+        return isFound && !wasLeftBehind(id, envelope, stamp: stamp)
     }
 
     /// Whether a removed queue has not handled the job, and a queue that continues it may pass the job without running

@@ -9,8 +9,12 @@ struct Receivers: Sendable {
     private(set) var selective = ConsumerIndex<ExactText>()
     /// The consumers without `keep`, except mailboxes. There can be millions of those, and their name finds them.
     private(set) var others = ConsumerIndex<ExactText>()
-    /// The consumers' cleanups, by their recipients.
+    /// The consumers' cleanups, by their filters.
     private(set) var cleanups = ConsumerIndex<Cleanup>()
+    /// Those whose filters have a condition on the sender or attributes, by their recipients alone.
+    private(set) var selectiveCleanups = ConsumerIndex<Cleanup>()
+    /// The `keep` consumers, by their `deadTo`.
+    private(set) var byDeadTo = ConsumerIndex<ExactText>()
     /// The consumers with `maxMessages` or `maxBytes`, by their filters and by their names.
     private(set) var limited = ConsumerIndex<ExactText>()
     private(set) var limits = SortedMap<ExactText, RetentionPolicy>()
@@ -30,11 +34,24 @@ struct Receivers: Sendable {
             limits.set(new.name, new.settings.sizeLimits)
             limited.insert(new.name, for: new.filter)
         }
+        if old?.keptDeadTo != new?.keptDeadTo {
+            if let old, let deadTo = old.keptDeadTo { byDeadTo.remove(old.name, for: .init(recipient: deadTo.text)) }
+            if let new, let deadTo = new.keptDeadTo { byDeadTo.insert(new.name, for: .init(recipient: deadTo.text)) }
+        }
         let hasNewFilter = old?.filter != new?.filter
         if hasNewFilter || old?.settings.keep != new?.settings.keep { replaceFilter(of: old, with: new) }
-        guard hasNewFilter || old?.cleanup != new?.cleanup else { return }
-        if let old, let cleanup = old.cleanup { cleanups.remove(cleanup, for: old.filter.recipientsOnly) }
-        if let new, let cleanup = new.cleanup { cleanups.insert(cleanup, for: new.filter.recipientsOnly) }
+        if hasNewFilter || old?.cleanup != new?.cleanup { replaceCleanup(of: old, with: new) }
+    }
+
+    private mutating func replaceCleanup(of old: Consumer?, with new: Consumer?) {
+        if let filter = old?.settings.filter, let cleanup = old?.cleanup {
+            cleanups.remove(cleanup, for: filter)
+            if filter != filter.recipientsOnly { selectiveCleanups.remove(cleanup, for: filter.recipientsOnly) }
+        }
+        if let filter = new?.settings.filter, let cleanup = new?.cleanup {
+            cleanups.insert(cleanup, for: filter)
+            if filter != filter.recipientsOnly { selectiveCleanups.insert(cleanup, for: filter.recipientsOnly) }
+        }
     }
 
     private mutating func replaceFilter(of old: Consumer?, with new: Consumer?) {
@@ -75,6 +92,9 @@ extension Consumer {
     fileprivate var selectivelyKept: [MessageFilter] {
         settings.keep && filter != filter.recipientsOnly ? filter.variants.map(\.recipientsOnly) : []
     }
+
+    /// The recipient at which the consumer protects dead letters.
+    var keptDeadTo: ExactText? { settings.keep ? settings.deadTo : nil }
 
     /// Whether the consumer has no `keep`, and receives exactly the messages for its own name.
     var isMailbox: Bool { !settings.keep && periods.isEmpty && settings.filter.onlyRecipient == name }

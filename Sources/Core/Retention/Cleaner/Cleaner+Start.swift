@@ -74,10 +74,13 @@ extension Cleaner {
         // An erasure for which a member had no space must be repeated.
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
+        let isErasureDue = term.erasure.isDue(broker, hasRemovedContent: isMissed ? true : hasRemovedContent, now: now)
+        // An erasure removes a deleted marker, so it needs the cutoff for the one that this has replaced.
+        let beginsScan = due.contains(.scan) && !measurements.scans.isScanning && !isBehind
         return CleanerTask.Situation(
             wakeups: wakeups,
             due: due,
-            isErasureDue: term.erasure.isDue(broker, hasRemovedContent: isMissed ? true : hasRemovedContent, now: now),
+            isErasureDue: isErasureDue && !beginsScan,
             isFloorUnannounced: hasWitness && LogContents(broker).isCompacted && broker.floor > term.announcedFloor,
             isBlocked: term.obstacle != nil,
             isBehind: isBehind
@@ -117,6 +120,7 @@ extension Cleaner {
         var judge = RetentionJudge(state, now: host.trustedTime, cutoffs: cutoffs, tuning: tuning)
         judge.keysEvictedThrough = host.keysEvictedThrough
         judge.isShortOfSpace = disk.isShortOfSpace
+        if broker.compaction.rules.hasLimits, !LogContents(broker).isErasing { judge.ledger = usage.ledger }
         judge.allowsSafeQueues = node.membership.format.allows(.safeQueues)
         judge.reportTime = host.time
         return judge

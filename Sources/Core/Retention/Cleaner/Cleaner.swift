@@ -66,7 +66,7 @@ final class Cleaner: RetentionComponent {
     let context: RetentionContext
     let fence: RemovalFence
     let quotas: Quotas
-    private let usage: UsageTracker
+    let usage: UsageTracker
     var term: TermState
 
     // The remaining state lasts as long as the process. A run, for example, can outlast the term that started it.

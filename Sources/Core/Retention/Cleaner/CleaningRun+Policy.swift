@@ -68,8 +68,8 @@ extension CleaningRun {
     /// because the cleaner would otherwise rewrite the log endlessly or evict all other messages.
     private func sizeBudget(maxBytes: Int, _ estimate: GarbageEstimate) -> Int {
         // Unhandled messages may fill half of `maxBytes`, or any amount if a full recipient refuses its senders.
-        let refusesWhenFull = broker.compaction.options.refusesWhenFull ?? false
-        let protected = refusesWhenFull ? estimate.protectedBytes : min(estimate.protectedBytes, maxBytes / 2)
+        let dropsWhenFull = broker.compaction.options.dropsWhenFull
+        let protected = dropsWhenFull ? min(estimate.protectedBytes, maxBytes / 2) : estimate.protectedBytes
         let unremovable = estimate.exemptBytes + protected
         // Leave space for garbage among the unremovable data, and a quarter of `maxBytes` for all other messages.
         return max(maxBytes, unremovable * 3 / 2 + maxBytes / 4)

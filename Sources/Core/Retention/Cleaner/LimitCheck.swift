@@ -76,12 +76,16 @@ struct LimitCheck {
     // MARK: The cluster policy
 
     private mutating func addUnderPolicy(_ tally: Tally, of key: TallyKey) {
-        if let recipient = key.ownRecipient {
-            // A cleanup replaces the policy.
-            guard !state.consumers.hasCleanup(for: recipient) else { return }
-            if tally[.unhandled].bytes > 0 { protected.append((recipient, tally)) }
+        var counted = tally
+        if let recipient = key.ownRecipient, state.consumers.hasCleanup(for: recipient) {
+            // A cleanup replaces the policy only for the jobs of its queue. The scan finds out which those are.
+            if state.consumers.hasUnconditionalCleanup(for: recipient) { counted[.handled] = .zero }
+            counted[.unhandled] = .zero
+            guard counted.kept(under: nil) != .zero else { return }
+        } else if let recipient = key.ownRecipient, tally[.unhandled].bytes > 0 {
+            protected.append((recipient, tally))
         }
-        underPolicy.add(tally)
+        underPolicy.add(counted)
         underPolicy.version = max(underPolicy.version, tally.version)
     }
 
@@ -99,15 +103,14 @@ struct LimitCheck {
         guard let maxBytes = state.broker.retention?.maxBytes else { return }
         let sizes = protected.map { $0.tally[.unhandled].bytes }
         guard let share = Self.fairShare(of: Int(clamping: maxBytes / 2), among: sizes) else { return }
-        let refusesWhenFull = state.broker.compaction.options.refusesWhenFull ?? false
         // The share depends on the tallies of all these recipients.
         let version = protected.reduce(0) { max($0, $1.tally.version) }
         for (recipient, tally) in protected where tally[.unhandled].bytes > share {
-            if refusesWhenFull {
-                exceeded.beyondShare.insert(recipient)
-            } else {
+            if state.broker.compaction.options.dropsWhenFull {
                 let limit = LimitScan.Limit(RetentionPolicy(maxBytes: UInt64(share)))
                 record(limit, for: .share(recipient), version: version)
+            } else {
+                exceeded.beyondShare.insert(recipient)
             }
         }
     }

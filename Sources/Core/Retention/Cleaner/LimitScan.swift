@@ -45,31 +45,33 @@ struct LimitScan: Sendable {
     mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int) throws -> Bool {
         var reader = ItemReader(LogContents(judge.state.broker), in: log)
         defer { bytesRead += reader.bytesRead }
-        let hasSameRules = judge.state.broker.compaction.rules == cutoffs.settings.rules
+        let (rules, initialRules) = (judge.state.broker.compaction.rules, cutoffs.settings.rules)
+        let hasSameRules = rules == initialRules
+        func hasSameRule(_ recipient: ExactText) -> Bool {
+            hasSameRules || rules.rule(for: recipient.text) == initialRules.rule(for: recipient.text)
+        }
         cursor = min(cursor, judge.state.broker.appliedIndex)
         while !unresolved.isEmpty, cursor > 0 {
             guard reader.bytesRead < bytesMax else { return false }
             let start = reader.startOfRead(endingAt: cursor)
-            var found: [(id: UInt64, bytes: Int, message: RetentionJudge.Facts)] = []
+            var found: [(id: UInt64, bytes: Int, scope: LimitScope, isProtected: Bool)] = []
             try reader.visit(start + 1...cursor) { id, payload in
                 // Messages beyond an earlier cutoff count too, so that the new cutoff still removes them.
                 let verdict = try judge.verdict(on: id, payload)
-                guard verdict.fate != .finished, let message = verdict.message else { return }
-                let hasSameRule =
-                    hasSameRules || message.terms.rule == cutoffs.settings.rules.rule(for: message.recipient.text)
-                if hasSameRule { found.append((id, payload.count, message)) }
+                if let recipient = verdict.endedMarkerOf, hasSameRule(recipient) {
+                    found.append((id, payload.count, .rule(recipient), true))
+                } else if verdict.fate != .finished, let message = verdict.message, hasSameRule(message.recipient) {
+                    found.append((id, payload.count, message.terms.scope(for: message.recipient), message.isUnhandled))
+                }
             }
-            for (id, bytes, message) in found.reversed() { count(id, bytes: bytes, message) }
+            for (id, bytes, scope, isProtected) in found.reversed() {
+                count(id, bytes: bytes, isProtected: isProtected, in: scope)
+                // The message also takes space in the wider scope, but can't be displaced there.
+                if let enclosing = scope.enclosing { count(id, bytes: bytes, isProtected: true, in: enclosing) }
+            }
             cursor = start
         }
         return true
-    }
-
-    /// Counts a message in its own scope, and in the wider one where it takes space but can't be displaced.
-    private mutating func count(_ id: UInt64, bytes: Int, _ message: RetentionJudge.Facts) {
-        let scope = message.terms.scope(for: message.recipient)
-        count(id, bytes: bytes, isProtected: message.isUnhandled, in: scope)
-        if let enclosing = scope.enclosing { count(id, bytes: bytes, isProtected: true, in: enclosing) }
     }
 
     /// Adds a message to a limit. If newer ones already fill the limit, this message is its cutoff.

@@ -17,6 +17,8 @@ struct RetentionJudge: Sendable {
         var message: Facts?
         /// Whether the message's own expiry time has passed. It may still be kept for a grace period.
         var hasExpired = false
+        /// The recipient, if this is a deleted or expired marker. It has still replaced the earlier ones.
+        var endedMarkerOf: ExactText?
     }
 
     /// What the judge has learned about a message, so that its callers need not decode it again.
@@ -37,8 +39,10 @@ struct RetentionJudge: Sendable {
     var policyThrough: UInt64 = 0
     /// Whether the log exceeds the policy's `maxBytes`.
     var isOverBudget: Bool = false
-    /// Whether the disk is nearly full, so that `held` messages are removed.
+    /// Whether the disk is nearly full, so that `held` messages may be removed.
     var isShortOfSpace = false
+    /// Shows which recipients have replaced markers. Nil during an erasure, which must remove every ended marker.
+    var ledger: UsageLedger?
     /// Whether the cluster has format 5, whose carries count casualties and keep the keys of webhooks.
     var allowsSafeQueues = false
     /// The time, trusted or not, at which a sweep counts a removed job as expired instead of as dropped.
@@ -71,18 +75,38 @@ struct RetentionJudge: Sendable {
             // Only messages have an envelope, so this is a record.
             return Verdict(fate: state.consumers.needsRecord(id) ? .kept : .finished)
         }
-        guard !state.consumers.deleted.contains(id) else { return Verdict(fate: .finished) }
+        guard !state.consumers.deleted.contains(id) else { return verdict(onEnded: id, envelope, isRemovable: true) }
         let expires = try Command.expiry(of: payload)
         if let expires, hasPassed(0, since: expires) {
             // An expired message stays for a grace period, unless it is beyond the policy and has no rule.
             let isBeyondPolicy = id <= policyThrough && classifier.rules.rule(for: envelope.recipient) == nil
             let isRemoved = isBeyondPolicy || hasPassed(expiredGracePeriod, since: expires)
-            return Verdict(fate: isRemoved ? .finished : .kept, hasExpired: true)
+            var result = verdict(onEnded: id, envelope, isRemovable: isRemoved)
+            result.hasExpired = true
+            return result
         }
         let terms = classifier.terms(of: id, envelope, stamp: try Command.messageStamp(of: payload), expires: expires)
         let message = Facts(recipient: ExactText(envelope.recipient), expires: expires, terms: terms)
-        let fate = terms.fate(of: id, to: message.recipient, at: now, isShortOfSpace: isShortOfSpace, cutoff: cutoff)
+        let mustYield = isShortOfSpace && terms.category == .held && yieldsSpace(id, envelope, under: terms)
+        let fate = terms.fate(of: id, to: message.recipient, at: now, isShortOfSpace: mustYield, cutoff: cutoff)
         return Verdict(fate: fate, message: message)
+    }
+
+    /// Whether a filling disk removes a `held` message. A queue with workers loses it only to the policy.
+    private func yieldsSpace(_ id: UInt64, _ envelope: Envelope, under terms: RemovalTerms) -> Bool {
+        let isBeyondPolicy = terms.rule == nil && (id <= policyThrough || isOverBudget)
+        return isBeyondPolicy || !keeping.isAwaitedByWorkers(id, envelope)
+    }
+
+    /// The verdict on a deleted or expired message. The latest marker outlasts the earlier ones, which it hides.
+    private func verdict(onEnded id: UInt64, _ envelope: Envelope, isRemovable: Bool) -> Verdict {
+        guard let rule = classifier.rules.rule(for: envelope.recipient), rule.limitsSize, rule.keepsOnlyLatest else {
+            return Verdict(fate: isRemovable ? .finished : .kept)
+        }
+        let recipient = ExactText(envelope.recipient)
+        let isReplaced = WindowKind.allCases.contains { id <= cutoffs[$0.scope(of: recipient)] }
+        let mayHideOthers = !isReplaced && ledger?.mayHaveExcess(of: recipient, under: rule, through: id) == true
+        return Verdict(fate: isRemovable && !mayHideOthers ? .finished : .kept, endedMarkerOf: recipient)
     }
 
     /// The last id that the limit of this scope displaces; 0 for none.

@@ -45,6 +45,8 @@ final class ScanSchedule: RetentionComponent {
         return survey.exceeded.version > lastScan.version || hasNewSettings || hasNewErasure
     }
 
+    var isScanning: Bool { scan != nil }
+
     func isDue() -> Bool {
         guard scan == nil else { return true }
         guard needsScan else { return false }

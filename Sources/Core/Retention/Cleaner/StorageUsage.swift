@@ -11,6 +11,9 @@ package struct StorageUsage: Hashable, Sendable {
         package var unhandledBytes: Int = 0
         /// The messages that would be removed as handled, but for a consumer without `keep`.
         package var heldMessages: Int = 0
+        package var heldBytes: Int = 0
+        /// The messages that no `keep` consumer gets.
+        package var unclaimedBytes: Int = 0
         /// The messages that are not due yet. The other figures exclude them.
         package var scheduledMessages: Int = 0
         package var scheduledBytes: Int = 0

@@ -99,6 +99,8 @@ extension StorageUsage.Amount {
         messages += kept.messages
         bytes += kept.bytes
         heldMessages += tally[.held].messages
+        heldBytes += tally[.held].bytes
+        unclaimedBytes += tally[.unclaimed].bytes
         unhandledMessages += tally[.unhandled].messages
         unhandledBytes += tally[.unhandled].bytes
         scheduledMessages += tally[.scheduled].messages

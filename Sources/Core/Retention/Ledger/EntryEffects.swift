@@ -176,7 +176,11 @@ struct EntryEffects {
         // The consumer may have open messages of other recipients, from before a change of its filter.
         formerFilterEnds += old.consumers.formerFilters(of: name).map(\.ended)
         // The `variants` of a filter are the filter itself and those of its periods.
-        let filters = claims.flatMap(\.terms.filter.variants)
+        var filters = claims.flatMap(\.terms.filter.variants)
+        // The policy must look at the dead letters again if they may have lost their protection.
+        if let deadTo = before?.terms.deadTo, deadTo != after?.terms.deadTo {
+            filters.append(MessageFilter(recipient: deadTo.text))
+        }
         var seen: Set<MessageFilter> = []
         changedFilters += filters.filter { seen.insert($0).inserted }
     }

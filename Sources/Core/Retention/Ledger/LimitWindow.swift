@@ -75,6 +75,13 @@ extension UsageLedger {
         return key.kind.amount(of: tally, under: rule).fills(rule.limits)
     }
 
+    /// False if the rule's size limit removes none of the recipient's messages up to an id.
+    func mayHaveExcess(of recipient: ExactText, under rule: RetentionRule, through id: UInt64) -> Bool {
+        guard id <= basis, !recount.covers(.recipient(recipient)) else { return true }
+        guard let tally = tally(of: recipient) else { return false }
+        return WindowKind.allCases.contains { $0.removable(in: tally, under: rule) > 0 }
+    }
+
     /// Schedules an update of a recipient's windows after a change of its tally or its rule.
     mutating func markDirty(_ recipient: ExactText) {
         guard state.broker.compaction.rules.hasLimits || !windows.isEmpty else { return }

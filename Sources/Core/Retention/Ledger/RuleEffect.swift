@@ -13,7 +13,7 @@ struct RuleEffect: Equatable {
     /// Whether the rule replaces a queue's `removeHandled`.
     private let overridesCleanup: Bool
     /// Whether a message can be `rejected`.
-    let mayReject: Bool
+    private let mayReject: Bool
 
     /// - Parameter states: the consumers before and after the change.
     init(on recipient: ExactText, rules: RetentionRules, _ states: [ConsumerState]) {

@@ -6,7 +6,7 @@ enum TallyKey: Comparable, Hashable, Sendable {
     case pool(rule: ExactText)
     /// The same for the recipients of job results (`QUEUE.results.ID`), which are many and short-lived.
     case resultPool(rule: ExactText)
-    /// The unhandled jobs of a queue with a size limit, except those that a rule hides.
+    /// The unhandled jobs of a queue with a size limit, except the finished ones and those that a rule hides.
     case queue(ExactText)
     /// The messages in a `LimitWindow`.
     case window(WindowKey)
@@ -27,7 +27,6 @@ enum TallyKey: Comparable, Hashable, Sendable {
     }
 
     /// Whether the tally counts messages that are also in that of a recipient or a pool.
-    /// Such a tally omits the finished messages.
     var isSecondary: Bool {
         switch self {
         case .queue, .window: true

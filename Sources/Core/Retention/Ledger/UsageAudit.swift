@@ -60,10 +60,9 @@ extension UsageLedger {
         let rules = ChargeRules(state, precision: precision)
         var reader = ItemReader(LogContents(state.broker), in: log)
         try reader.visit(1...basis) { id, payload in
-            guard let charge = try rules.charge(of: id, payload), !hasEnded(charge) else { return }
-            guard charge.category != .finished, charge.category != .scheduled else { return }
+            guard let charge = try rules.charge(of: id, payload), charge.category != .scheduled else { return }
             var keys = windowKeys(of: charge.recipient, containing: id).map(TallyKey.window)
-            keys += queues(counting: charge, of: id)
+            if !hasEnded(charge) { keys += queues(counting: charge, of: id) }
             for key in keys { rest[key, default: .zero] -= Amount(messages: 1, bytes: payload.count) }
         }
         let wrong = rest.filter { $0.value != .zero }.sorted { $0.key < $1.key }

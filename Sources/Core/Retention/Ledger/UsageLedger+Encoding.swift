@@ -8,7 +8,7 @@ import TandemStateMachine
 /// the first byte. The numbers in parentheses are sizes in bytes, and an amount is messages (8) and bytes (8).
 ///
 /// ```
-/// 6 │ precision (1) │ agedThrough (8) │ time (8) │ lastErasableRecord (8)
+/// 7 │ precision (1) │ agedThrough (8) │ time (8) │ lastErasableRecord (8)
 /// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), a bit for each category (1), their amounts
 /// deadlines   count (8), each: time (8), key, category (1), amount
 /// windows     count (8), each: key, after (8)
@@ -26,19 +26,23 @@ extension UsageLedger {
         case release5 = 3
         /// Versions 0.6.0 and 0.7.0 had no gaps.
         case release7 = 5
-        case current = 6
+        /// Versions up to 0.15.0 let a cleanup cover the messages that its queue rejects, and their windows omitted the
+        /// finished messages.
+        case release15 = 6
+        case current = 7
 
         var hasFlagAfterPrecision: Bool { self == .release4 }
         var hasAgedThrough: Bool { rawValue >= Self.release7.rawValue }
         /// Whether the sections `windows` and `dropped` exist.
         var hasWindows: Bool { rawValue >= Self.release7.rawValue }
+        var hasGaps: Bool { rawValue >= Self.release15.rawValue }
 
         /// The bits of the categories that every tally has; nil if each tally stores its own bits.
         var fixedCategoryBits: UInt64? {
             switch self {
             case .release4: 0b11_1111
             case .release5: 0b111_1111
-            case .release7, .current: nil
+            case .release7, .release15, .current: nil
             }
         }
     }
@@ -86,7 +90,7 @@ extension UsageLedger {
         let deadlines = try Self.deadlines(from: &reader)
         let openWindows = try encoding.hasWindows ? reader.savedIDs() : []
         let dropped = try encoding.hasWindows ? reader.savedIDs() : []
-        let savedGaps = try encoding == .current ? RecipientGaps(from: &reader) : nil
+        let savedGaps = try encoding.hasGaps ? RecipientGaps(from: &reader) : nil
         let state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
 
         self.init(state: state, precision: precision, time: time, tallies: tallies, deadlines: deadlines)
@@ -99,7 +103,7 @@ extension UsageLedger {
             droppedThrough.set(ExactText(recipient), id)
             dirtyRecipients.set(ExactText(recipient), ())
         }
-        if !encoding.hasWindows { keepOnlyNeededTallies() }
+        if encoding != .current { convert(from: encoding) }
         // The file does not say which windows were in place, so all are checked again.
         for (key, _) in self.tallies {
             if let recipient = key.ownRecipient { markDirty(recipient) }
@@ -157,15 +161,16 @@ extension UsageLedger {
 
     /// Converts the ledger of an earlier release. It keeps the tallies that are never pooled and whose categories are
     /// still right, so that their limits stay in force. A recount fills the others.
-    private mutating func keepOnlyNeededTallies() {
-        let state = state
+    private mutating func convert(from encoding: Encoding) {
+        removeTallies(Set(windows.map { TallyKey.window($0.key) }))
         let rules = ChargeRules(state, precision: precision)
-        resetAll { key, tally in
+        let keeping = KeepingConsumers(state.consumers)
+        guard !encoding.hasWindows || keeping.mayReject(MessageFilter()) else { return }
+        resetAll { key, _ in
+            if case .queue = key { return true }
             guard let recipient = key.ownRecipient else { return false }
-            let effect = RuleEffect(on: recipient, rules: state.broker.compaction.rules, [state.consumers])
-            // An earlier release may have counted `rejected` messages as `unclaimed`.
-            let mayHaveRejected = effect.mayReject && tally[.unclaimed].messages > 0
             let isNeverPooled = rules.pool(of: recipient) == nil
+            let mayHaveRejected = keeping.mayReject(MessageFilter(recipient: recipient.text))
             return isNeverPooled && !mayHaveRejected && !recipient.isJobResult
         }
     }

@@ -34,7 +34,7 @@ struct UsageLedger: Sendable {
     var state: ReplicatedState
     /// The amount of each recipient, pool, queue and window. No tally is empty.
     private(set) var tallies = SortedMap<TallyKey, Tally>()
-    /// The number of `finished` messages in all tallies.
+    /// The number of `finished` messages in the primary tallies.
     private(set) var finishedCount = 0
     /// Whether there is a pool for other recipients than those of job results.
     private(set) var hasOrdinaryPool = false
@@ -102,7 +102,7 @@ struct UsageLedger: Sendable {
         self.tallies = tallies
         self.deadlines = deadlines
         gaps = RecipientGaps(unknownIn: LogContents(state.broker))
-        finishedCount = tallies.reduce(0) { $0 + $1.value[.finished].messages }
+        finishedCount = tallies.reduce(0) { $0 + ($1.key.isSecondary ? 0 : $1.value[.finished].messages) }
         updateHasOrdinaryPool()
     }
 
@@ -228,14 +228,14 @@ struct UsageLedger: Sendable {
         tallies.update(key, default: Tally()) { [version] tally in
             newlyFinished -= tally[.finished].messages
             body(&tally)
-            // A finished message no longer counts towards the limit of a queue or a window.
-            if key.isSecondary { tally[.finished] = .zero }
+            // A finished message no longer counts towards the limit of a queue.
+            if case .queue = key { tally[.finished] = .zero }
             assert(key.isSecondary || !isComplete || tally.stored.messages >= 0, "a charge was subtracted twice")
             newlyFinished += tally[.finished].messages
             tally.version = version
             return !tally.isEmpty
         }
-        finishedCount += newlyFinished
+        if !key.isSecondary { finishedCount += newlyFinished }
         if key.isPool { updateHasOrdinaryPool() }
         if let recipient = key.ownRecipient { markDirty(recipient) }
     }

@@ -20,8 +20,11 @@ enum WindowKind: CaseIterable, Comparable, Sendable {
 
     /// The part of a tally that takes space in a window of this kind. `kept` is the part that counts towards the rule's
     /// size limit: all that is unhandled or unclaimed, and what is handled unless the rule removes that.
+    ///
+    /// A finished marker takes space too, because the one that it has replaced must not come back.
     func amount(of tally: Tally, under rule: RetentionRule) -> Amount {
-        tally.kept(under: rule) + (self == .expendable ? tally.expendable : .zero)
+        let endedMarkers = rule.keepsOnlyLatest ? tally[.finished] : .zero
+        return tally.kept(under: rule) + endedMarkers + (self == .expendable ? tally.expendable : .zero)
     }
 
     /// An upper bound on the messages that the size limit removes, given a recipient's whole tally.

@@ -26,10 +26,9 @@ extension WindowUpdate {
             return abs(Int(clamping: fitting) - amount.messages)
         }
 
-        /// Counts a message that enters (`.plus`) or leaves (`.minus`). Finished messages take no space.
+        /// Counts a message that enters (`.plus`) or leaves (`.minus`).
         mutating func add(_ charge: Charge, sign: Charge.Sign, in ledger: UsageLedger) {
-            guard charge.category != .finished, !ledger.hasEnded(charge) else { return }
-            tally[charge.category] += charge.amount(sign)
+            tally[ledger.hasEnded(charge) ? .finished : charge.category] += charge.amount(sign)
         }
     }
 }

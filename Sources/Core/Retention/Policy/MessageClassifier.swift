@@ -24,6 +24,10 @@ package final class MessageClassifier: Sendable {
     {
         var terms = RemovalTerms(sent: stamp.timestamp, rule: rules.rule(for: envelope.recipient))
         if hasClaims { addClaims(on: id, envelope, stamp: stamp, to: &terms) }
+        // A dead letter's category does not show this, so that a change of a queue needs no recount of its `deadTo`.
+        if envelope.isDeadLetter, terms.followsPolicy, terms.category != .unhandled {
+            terms.awaitsOperator = keeping.awaitsOperator(id, envelope)
+        }
         // The sender of a job may ask for its result until that expires. So if another queue's prefix covers the
         // result, that queue's cleanup must not remove it earlier.
         if let expires, let age = terms.cleanupAge, ExactText(envelope.recipient).isJobResult {
@@ -50,7 +54,8 @@ package final class MessageClassifier: Sendable {
         let isClaimed = terms.cleanupAge != nil || keeping.receive(envelope, id: id)
         guard isClaimed else {
             // The recipient has a queue, but no queue's filter matches. Such a message must not fill the queue's quota.
-            if cleanupAge != nil, let rule = terms.rule, rule.isQueueQuota { terms.category = .rejected }
+            guard let rule = terms.rule, rule.isQueueQuota else { return }
+            if cleanupAge != nil || keeping.isRejected(id, envelope, stamp: stamp) { terms.category = .rejected }
             return
         }
         terms.category = .handled

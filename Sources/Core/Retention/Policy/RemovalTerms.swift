@@ -13,9 +13,11 @@ package struct RemovalTerms: Sendable {
     var awaiting: [ExactText] = []
     /// The longest `removeHandled` that covers the message; nil if there is none, or if a rule overrides it.
     package var cleanupAge: Duration?
+    /// Whether it is a dead letter in `deadTo` that only a rule could remove.
+    var awaitsOperator = false
 
     /// Whether the cluster's policy applies, because neither a rule nor a cleanup does.
-    package var followsPolicy: Bool { rule == nil && cleanupAge == nil }
+    package var followsPolicy: Bool { rule == nil && cleanupAge == nil && !awaitsOperator }
 
     /// The age at which the message is released, once it is handled; nil if being handled does not remove it.
     package var releaseAge: Duration? { rule.removesHandled ? .zero : cleanupAge }
@@ -34,8 +36,7 @@ package struct RemovalTerms: Sendable {
     /// - Parameters:
     ///   - now: nil while the clock may be wrong, which suspends removal by age.
     ///   - isDisplaced: whether the message is beyond the cutoff of its `LimitScope`.
-    ///   - isShortOfSpace: if so, a consumer without `keep` holds no message, because it must never cause a refused
-    ///     write.
+    ///   - isShortOfSpace: whether the consumers without `keep` must give up the message to free disk space.
     package func fate(at now: Timestamp?, isDisplaced: Bool, isShortOfSpace: Bool = false) -> Fate {
         // 1. Under the cluster's policy, the cutoff alone decides.
         guard !followsPolicy else { return isDisplaced ? .beyondPolicy : .kept }

@@ -2,8 +2,8 @@
 package enum RetentionCategory: UInt8, CaseIterable, Sendable {
     /// A `keep` consumer has not handled the message.
     case unhandled = 0
-    /// All `keep` consumers that match the message have handled it, or `removeHandled` covers it and no consumer
-    /// needs it.
+    /// All `keep` consumers that match the message have handled it, or a queue with `removeHandled` did so under
+    /// a former filter.
     case handled = 1
     /// No `keep` consumer matches the message.
     case unclaimed = 2

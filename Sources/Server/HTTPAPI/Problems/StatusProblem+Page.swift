@@ -238,8 +238,8 @@ extension StatusProblemName {
                 title: "Retention has removed unhandled messages",
                 meaning:
                     "A consumer lost messages that it had not handled. Without `keep`, any limit or a filling disk "
-                    + "can remove them. With `keep`, they used more than half of the policy's `maxBytes`, or their "
-                    + "recipient reached the limit of a rule with `whenFull: drop`. The node that was the primary "
+                    + "can remove them. With `keep`, they exceeded a size limit of the policy or of a rule "
+                    + "that has `whenFull: drop`. The node that was the primary "
                     + "reports this for an hour, or until it restarts.",
                 remedy: "Add workers or disk space, set `keep`, raise the limit, or set `whenFull: refuse`. "
                     + "`tandem retention show` lists the limits. Send the lost messages again."

@@ -35,6 +35,11 @@ struct ConsumerReport: RouteHandler {
     /// The node's status, including the problems and notices of consumers.
     func measuredStatus() -> ReplicaStatus {
         var status = statusWithoutNotices()
+        let diskProblem = status.problems.firstIndex { $0.name == .diskFilling || $0.name == .diskFull }
+        if let diskProblem, let usage = status.cleaningAsPrimary?.usage {
+            let holders = SpaceHolders(usage: usage, snapshot: replica.recentConsumers)
+            for sentence in holders.sentences { status.problems[diskProblem].detail += " " + sentence }
+        }
         status.consumerNotices += RecurringReport(replica.recentConsumers.state.recurring).notices
         for detail in authorizer?.refusals ?? [] {
             status.consumerNotices.append(.init(name: .subjectRefused, detail: detail))

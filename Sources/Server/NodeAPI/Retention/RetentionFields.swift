@@ -28,7 +28,7 @@ extension RetentionOptions {
         let keep: MessageRetention.Keep? = try fields.choice("keep")
         self.init()
         if fields.mentions("eraseWithin") { eraseWithin = time ?? 0 }
-        if fields.mentions("whenFull") { refusesWhenFull = whenFull == .refuse }
+        if fields.mentions("whenFull") { refusesWhenFull = whenFull != .drop }
         if fields.mentions("keep") { keepsPerMessage = keep != .log }
     }
 }

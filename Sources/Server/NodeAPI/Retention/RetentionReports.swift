@@ -13,7 +13,7 @@ extension MessageRetention {
         self.init(status.retention, options, keepHoldsLog: status.keepHoldsLog)
     }
 
-    /// Omits options that have their default value, so that the response matches that of version 0.2.0.
+    /// Omits the options that were never set, so that the response matches that of version 0.2.0.
     init(_ policy: RetentionPolicy, _ options: RetentionOptions, keepHoldsLog: Bool) {
         self.init(
             maxAge: policy.maxAge.map { .milliseconds($0) },
@@ -21,7 +21,7 @@ extension MessageRetention {
             maxBytes: policy.maxBytes
         )
         erasure = options.eraseWithin.map { .within(.milliseconds($0)) }
-        if options.refusesWhenFull == true { whenFull = .refuse }
+        whenFull = options.refusesWhenFull.map { $0 ? .refuse : .drop }
         let keepsPerMessage = options.keepsPerMessage ?? (policy.isUnlimited || !keepHoldsLog)
         if !keepsPerMessage { keep = .log }
     }

@@ -236,7 +236,7 @@ struct EffectJudge {
         let scope = terms.scope(for: ExactText(message.recipient))
         let isKept = !onceHandled && terms.category == .unhandled
         let configured = setup.limits(of: terms.rule, isKept: isKept, isExpendable: terms.category.isExpendable)
-        var limits = terms.cleanupAge == nil ? configured : RetentionPolicy()
+        var limits = terms.rule != nil || terms.followsPolicy ? configured : RetentionPolicy()
         if onceHandled, terms.category == .unhandled || terms.category == .held { terms.category = .handled }
         if terms.category == .handled, let age = terms.releaseAge { limits.maxAge = UInt64(age / .milliseconds(1)) }
         return Exposure(scope: scope, terms: terms, limits: limits)

@@ -35,7 +35,6 @@ struct ScanPlan {
         for queue in moving { addGains(of: queue, lastPassed: lastPassed ?? 0) }
         for queue in difference.queues {
             addLosses(of: queue, destinations: destinations)
-            addCleanup(of: queue)
             if queue.beginsCollapse, let new = queue.new {
                 optionalScans.insert(.stored(new.filter, after: new.after, through: .max), at: 0)
             }
@@ -113,17 +112,5 @@ struct ScanPlan {
         // Schedules are indexed only by single recipients.
         let single = lost.recipientNames.map { MessageFilter(recipient: $0.text) }
         scans += (single.isEmpty ? [lost] : single).map { .scheduled($0) }
-    }
-
-    /// A new cleanup also removes the messages that its queue's filter rejects.
-    private mutating func addCleanup(of queue: QueueChange) {
-        guard let new = queue.new?.settings, let age = new.removeHandled else { return }
-        let recipients = new.filter.recipientsOnly
-        // After a cutover to other recipients, the cleanup covers only later messages.
-        if queue.isCutover, queue.old?.settings.filter.recipientsOnly != recipients { return }
-        let continuesCleanup = queue.old?.settings.removeHandled != nil && queue.old?.created == queue.new?.created
-        let covered = continuesCleanup ? queue.old?.settings.filter.recipientsOnly : nil
-        guard new.filter != recipients, let added = recipients.subtracting(covered) else { return }
-        scans.append(.older(added, thanMilliseconds: UInt64(age / .milliseconds(1))))
     }
 }

@@ -17,7 +17,6 @@ struct SetupNotices {
         case unkept(rule: ExactText?, RetentionPolicy)
         case dropping(rule: ExactText?, RetentionPolicy)
         case uncleaned(rule: ExactText)
-        case deadToUnkept(ExactText)
         case deadToCovered(ExactText, by: ExactText)
     }
 
@@ -50,10 +49,8 @@ struct SetupNotices {
                 partial = [SetupPreview.Notice("partly-checked", "Only \(index) queues were checked for new risks.")]
                 break
             }
-            let known = before.consumers[consumer.name].map {
-                risks(of: $0.settings, in: before, oldRules, oldCleanups)
-            }
-            for risk in risks(of: consumer.settings, in: after, newRules, newCleanups).subtracting(known ?? []) {
+            let known = before.consumers[consumer.name].map { risks(of: $0, in: before, oldRules, oldCleanups) }
+            for risk in risks(of: consumer, in: after, newRules, newCleanups).subtracting(known ?? []) {
                 exposed[risk, default: []].append(consumer.name)
             }
         }
@@ -157,25 +154,28 @@ struct SetupNotices {
         caller.mayUse(name: consumer.name) && caller.mayConsume(consumer.settings.filter)
     }
 
-    private func risks(of settings: ConsumerSettings, in setup: Setup, _ rules: [RetentionRule], _ cleanups: Cleanups)
+    private func risks(of consumer: Consumer, in setup: Setup, _ rules: [RetentionRule], _ cleanups: Cleanups)
         -> Set<Risk>
     {
+        let settings = consumer.settings
         var risks: Set<Risk> = settings.filter == MessageFilter() ? [.noFilter] : []
         if let deadTo = settings.deadTo {
             let receivers = setup.consumers.consumers(receiving: deadTo, limit: Self.checkedMin).filter {
                 isVisible($0) && $0.settings.filter.includes(recipient: deadTo.text)
             }
-            if settings.keep, !receivers.contains(where: \.settings.keep) { risks.insert(.deadToUnkept(deadTo)) }
             for other in receivers where other.settings.filter.recipientPrefix != nil {
                 if other.settings.removeHandled != nil { risks.insert(.deadToCovered(deadTo, by: other.name)) }
             }
         }
         // Only an administrator may read the rules.
         guard caller.has(.admin) else { return risks }
-        if !settings.keep, cleanups.cover(settings.filter) { risks.insert(.heldOnlyWithSpace) }
+        let isAlwaysAwaited = settings.keep || (consumer.isWatched && !settings.filter.recipientNames.isEmpty)
+        if !isAlwaysAwaited, cleanups.cover(settings.filter) { risks.insert(.heldOnlyWithSpace) }
         for recipient in Self.representatives(of: settings.filter, among: rules) {
             let rule = setup.rules.rule(for: recipient.text)
-            guard rule != nil || !setup.consumers.state.hasCleanup(for: recipient) else { continue }
+            let isCleaned =
+                settings.removeHandled != nil || setup.consumers.state.hasUnconditionalCleanup(for: recipient)
+            guard rule != nil || !isCleaned else { continue }
             if let rule, settings.removeHandled != nil, !rule.untilHandled { risks.insert(.uncleaned(rule: rule.name)) }
             let limits = setup.limits(of: rule, isKept: settings.keep, isExpendable: rule?.untilHandled == true)
             guard !limits.isUnlimited else { continue }
@@ -241,12 +241,6 @@ struct SetupNotices {
                 "cleanup-overridden",
                 "\(title(rule)) overrides removeHandled, so the handled jobs of \(queues) stay and count towards it.",
                 "To free them, set its untilHandled."
-            )
-        case .deadToUnkept(let recipient):
-            return notice(
-                "dead-to-without-queue",
-                "No queue keeps \(recipient.text), so limits can remove the dead letters of \(queues) there.",
-                "Create a queue for that recipient."
             )
         case .deadToCovered(let recipient, let other):
             return notice(
