@@ -21,12 +21,20 @@ class AdmissionTests: XCTestCase {
         let server = try makeServer()
         let client = try server.connect()
         for (path, body) in [
-            ("/allowed", "bob 2"), ("/other", "no"), ("/public", "anonymous 0"), ("/allowed", "bob 2"),
+            ("/allowed", "bob 2"), ("/other", "no"), ("/public", "anonymous 2"), ("/allowed", "bob 2"),
         ] {
             try client.send("POST \(path) HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\nhi")
             XCTAssertEqual(try client.reply().body, body)
         }
         XCTAssertEqual(server.handled.all, ["POST /allowed", "POST /public", "POST /allowed"])
+    }
+
+    func testOnlyTheStartOfADiscardedBodyIsKept() throws {
+        let server = try makeServer()
+        let client = try server.connect()
+        try client.send("POST /public HTTP/1.1\r\nHost: h\r\nContent-Length: 400000\r\n\r\n")
+        try client.send([UInt8](repeating: 65, count: 400_000))
+        XCTAssertEqual(try client.reply().body, "anonymous \(Request.discardedBodyStartBytes)")
     }
 
     func testRefusalIsSentBeforeLargeBodyArrives() throws {

@@ -174,7 +174,7 @@ extension ConnectionLoop {
         let dropsBody = reservation != nil && [.get, .head].contains(head.method)
         let request = Request(
             head: head,
-            body: dropsBody ? [] : body,
+            body: dropsBody ? Array(body.prefix(Request.discardedBodyStartBytes)) : body,
             reservation: dropsBody ? nil : reservation,
             transport: connection.transport,
             attachment: connection.admission?.attachment,

@@ -12,7 +12,7 @@ package enum Transport: Sendable {
 package enum Admission: Sendable {
     /// Reads the body and calls the handler. The value becomes ``Request/attachment``.
     case accept((any AnyObject & Sendable)?)
-    /// Like `accept`, but discards the body as it arrives.
+    /// Like `accept`, but discards the body as it arrives, except for its start.
     case acceptWithoutBody((any AnyObject & Sendable)?)
     /// Discards the body and sends this response instead of calling the handler.
     indirect case refuse(Response)

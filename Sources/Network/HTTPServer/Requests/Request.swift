@@ -14,6 +14,7 @@ package final class Request: Sendable {
     package var targetAuthority: String? { head.target.authority }
     /// Decoded, in the order sent, including duplicates. "+" is a space.
     package var query: [(name: String, value: String)] { head.target.query }
+    /// Only its first ``discardedBodyStartBytes`` if the server has discarded it.
     package let body: [UInt8]
     private let head: RequestHead
     /// The memory for the body. It stays reserved while a handler holds the request, even if the client is gone.
@@ -22,6 +23,9 @@ package final class Request: Sendable {
     /// The value that ``HTTPServerConfiguration/admit`` attached.
     package let attachment: (any AnyObject & Sendable)?
     private let address: IPAddress
+
+    /// Enough for a handler to tell a placeholder from data that it would ignore.
+    package static let discardedBodyStartBytes = 32
 
     /// The other end of the connection. Nil unless the server has TLS, proxies or a limit for each address.
     package var remoteAddress: String? { address.bits == 0 ? nil : address.text }

@@ -43,7 +43,11 @@ struct RequestIntake {
     mutating func received(_ piece: some Collection<UInt8>) -> ChunkAction {
         receivedBytes += piece.count
         guard receivedBytes > bodyBytesMax else {
-            guard keepsBody, refusal == nil else { return .proceed }
+            guard refusal == nil else { return .proceed }
+            guard keepsBody else {
+                body += piece.prefix(Request.discardedBodyStartBytes - body.count)
+                return .proceed
+            }
             if receivedBytes > Self.reservedBytesMax { body.reserveCapacity(expectedBytes) }
             body.append(contentsOf: piece)
             return .proceed

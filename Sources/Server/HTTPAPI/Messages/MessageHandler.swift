@@ -9,7 +9,6 @@ package final class MessageHandler: Sendable {
     let source: any MessageSource
     package let origins: OriginPolicy
     let authorizer: Authorizer?
-    let ignoredBodyWarning: IgnoredBodyWarning
     private let logger: Logger
 
     package init(
@@ -25,7 +24,6 @@ package final class MessageHandler: Sendable {
         source = log.source
         self.origins = origins
         self.authorizer = authorizer
-        ignoredBodyWarning = IgnoredBodyWarning(logger: logger)
         self.logger = logger
     }
 

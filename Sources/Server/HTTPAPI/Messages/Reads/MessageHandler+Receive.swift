@@ -28,7 +28,7 @@ extension MessageHandler {
 
     /// - Parameter mayStream: whether `Accept` alone may select a stream.
     package func parse(_ call: RoutedRequest, mayStream: Bool = true) throws(Problem) -> MessageRead {
-        ignoredBodyWarning.check(call.exchange.request)
+        try call.exchange.request.requireNoMessageInBody()
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
         let types = selection.isFollowed ? Self.streamTypes : mayStream ? Self.allTypes : Self.pageTypes
         let type = MediaType.choose(among: types, for: call.exchange.request)
