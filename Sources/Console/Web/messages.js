@@ -4,7 +4,7 @@ import { problemArea, problemList } from "./cluster.js"
 import { h, patch } from "./dom.js"
 import { loadStates } from "./job-states.js"
 import { messageRow } from "./message.js"
-import { periodFields } from "./period.js"
+import { emptyPeriod, periodFields } from "./period.js"
 import { Search } from "./search.js"
 import { sendForm } from "./send.js"
 import { mayAny, namesFor } from "./session.js"
@@ -110,7 +110,8 @@ function messageList(filter, { monitor, signal }, { form, rowsMax, offersSend })
     patch(rows,
       ...messages.map((message) =>
         messageRow(message, { isNew: isLoaded, loadStates, afterDelete: () => forget(message.id) })),
-      !messages.length && empty(title, hasEnd ? "" : "New messages appear here as they arrive."),
+      !messages.length
+        && (emptyPeriod(filter) ?? empty(title, hasEnd ? "" : "New messages appear here as they arrive.")),
       h("footer", "row optional", hasOlder && h("a", { href: older }, "Older messages"),
         offersSend && h("a", { href: "#messages", "data-key": "send" }, "Send a message")))
     isLoaded = true

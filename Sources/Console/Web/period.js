@@ -1,12 +1,30 @@
 // The Period field of the Messages view: a recent period, or a start and an end.
 import { h } from "./dom.js"
-import { field, input } from "./widgets.js"
+import { empty, field, input } from "./widgets.js"
 
 const PERIODS = { "": "All time", "10m": "Last 10 minutes", "1h": "Last hour", "1d": "Last day", "7d": "Last 7 days" }
 const RANGE = "range"
+/** @type {Record<string, number>} */
+const MILLISECONDS = { d: 86400000, h: 3600000, m: 60000, s: 1000, ms: 1 }
 
 /** @param {string} bound A time or a duration. */
 const isTime = (bound) => bound.includes("-") && !Number.isNaN(Date.parse(bound))
+
+/** @param {string} duration Such as "1h30m". */
+const milliseconds = (duration) => [...duration.matchAll(/([\d.]+)(ms|[dhms])/g)]
+  .reduce((sum, [, number, unit]) => sum + Number(number) * MILLISECONDS[unit], 0)
+
+/**
+ * Explains a period that can't have any messages. Null for any other.
+ * @param {import("./tail.js").Filter} filter
+ */
+export function emptyPeriod({ since, until }) {
+  const now = Date.now()
+  const [start, end] = [since, until].map((bound) => isTime(bound) ? Date.parse(bound) : now - milliseconds(bound))
+  if (!since || !until || start < end) return null
+  return empty("The period is empty", start > end ? "Its start is after its end."
+    : "It starts and ends at the same time. For a whole day, end it at 00:00 of the next day.")
+}
 
 /**
  * The field shows local time, and the URL has UTC. A duration from a URL stays text.

@@ -4,6 +4,7 @@ import { h, patch } from "./dom.js"
 import { count, time } from "./format.js"
 import { loadStates } from "./job-states.js"
 import { messageRow } from "./message.js"
+import { emptyPeriod } from "./period.js"
 import { listPath, PAGE_SIZE } from "./tail.js"
 import { alertArea, button, card, empty, failure } from "./widgets.js"
 
@@ -123,7 +124,8 @@ export class Search {
     const toggle = isRunning ? button("Stop", () => this.stop()) : button("Continue", () => this.start())
     patch(this.controls, h("span", { role: "status" }, status), this.next && toggle)
     patch(this.footer,
-      !this.next && !found && empty("No matching messages", "The search ignores case, but not accents."),
+      !this.next && !found
+        && (emptyPeriod(this.filter) ?? empty("No matching messages", "The search ignores case, but not accents.")),
       this.next && !isRunning && found > 0 && button("Find older messages", () => this.start()))
   }
 }

@@ -134,6 +134,17 @@ def test_a_period_has_a_start_and_an_end_in_local_time(page, node):
     expect(previews(page)).to_have_text(["order 3", "order 2", "order 1"])
 
 
+def test_an_empty_period_says_why(page, node):
+    node.send("order 1")
+    for query, cause in [
+        ("since=1h&until=2h", "Its start is after its end."),
+        ("since=2026-12-18&until=2026-12-18&contains=order", "It starts and ends at the same time."),
+        ("since=1h30m&until=1h", "No matching messages"),
+    ]:
+        page.goto(f"{node.url}/#messages?{query}")
+        expect(page.get_by_text(cause)).to_be_visible()
+
+
 def test_the_rate_limit_slows_a_search_and_is_no_error(page, secret):
     node = secret.cluster()[0]
     node.send("the needle")
