@@ -2,11 +2,13 @@
 
 import hmac
 import time
+from subprocess import PIPE
 
 import pytest
 import requests
-from harness import TANDEM, Node, Sandbox
+from harness import TANDEM, TIMEOUT, Node, Sandbox
 from marks import CAUSE, MARKS, MESSAGE, SHORT_MARKS, check_contents_and_errors, check_refusals, encoded
+from secured import Secret
 
 LOCAL_TIME = "2027-02-04T09:00:00"
 
@@ -33,6 +35,44 @@ def test_runs_of_accents_in_sqs(node: Node) -> None:
     assert call("SendMessage", QueueUrl=url, MessageBody=SHORT_MARKS, MessageAttributes=attributes).ok
     [message] = call("ReceiveMessage", QueueUrl=url, MessageAttributeNames=["All"]).json()["Messages"]
     assert (message["Body"], message["MessageAttributes"]) == (SHORT_MARKS, attributes)
+
+
+def test_runs_of_accents_in_the_command(sandbox: Sandbox, node: Node) -> None:
+    lines = [{MARKS: 1}, [{MARKS: 1}], MESSAGE | {"content": MARKS}]
+    send = (TANDEM, "send", f"--url={node.url}", "--json", "--keep-going")
+    process = sandbox.start(*send, stdin=PIPE, stderr=PIPE)
+    errors = process.communicate("\n".join(encoded(line).decode() for line in lines), timeout=TIMEOUT)[1]
+    assert errors.count(CAUSE) == 2 and node.contents("marks") == [MARKS], errors
+
+    apply = (TANDEM, "apply", f"--url={node.url}", "--file")
+    for text in (f"version: {MARKS}", f"queues:\n  ? {MARKS}\n  : {{}}", encoded({MARKS: 1}).decode()):
+        status, errors = sandbox.attempt(*apply, str(sandbox.write("setup.yaml", text)))
+        assert status != 0 and CAUSE in errors, errors
+    message = MESSAGE | {"content": {SHORT_MARKS: SHORT_MARKS}}
+    node.call("PUT", "/recurring/marks", {"every": "1h", "message": message})
+    exported = sandbox.run(TANDEM, "export", f"--url={node.url}")
+    sandbox.run(*apply, str(sandbox.write("setup.yaml", exported.replace("1h", "2h"))))
+    changed = node.get("/recurring/marks").json()
+    assert (changed["every"], changed["message"]["content"]) == ("2h", message["content"])
+
+
+def test_code_fence_in_a_setup_file_is_named(sandbox: Sandbox, node: Node) -> None:
+    setup = "version: 2\nqueues:\n  mail: {}\n"
+    for text, line in [(f"```yaml\n{setup}```", 1), (f"Here it is\n\n```\n{setup}```", 3), (f"{setup}```\n", 4)]:
+        path = sandbox.write("setup.yaml", text)
+        status, errors = sandbox.attempt(TANDEM, "apply", f"--url={node.url}", f"--file={path}")
+        assert status != 0 and f"setup.yaml:{line}:" in errors and "code fence" in errors, errors
+
+
+@pytest.mark.parametrize("is_secured", [False, True])
+def test_message_in_the_body_of_a_get_is_refused(sandbox: Sandbox, is_secured: bool) -> None:
+    node = (Secret(sandbox).cluster() if is_secured else sandbox.cluster(1))[0]
+    bodies = [(b"", 200), (b"{}", 200), (b"{ }\r\n", 200), (b"null", 200), (b"up", 400), (encoded(MESSAGE), 400)]
+    for body, status in [*bodies, (b" " * 100_000 + b"down", 400)]:
+        # An iterator is sent in chunks.
+        for data in (body, iter([body])):
+            response = node.request("GET", "/messages?sender=monitor&recipient=ops", data=data)
+            assert (response.status_code, "use POST" in response.text) == (status, status == 400), body[:40]
 
 
 @pytest.mark.parametrize("half", [r"\ud83d", r"\ud83d\u2026", r"\ude00", r"\ud83d\ud83d\ude00"])

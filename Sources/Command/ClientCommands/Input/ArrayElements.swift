@@ -7,15 +7,13 @@ struct ArrayElements: IteratorProtocol {
     /// - Parameter source: an array that `JSONScanner` has accepted, with its brackets.
     init(validated source: ArraySlice<UInt8>) { scanner = JSONScanner(Array(source)) }
 
-    mutating func next() -> JSONDocument? {
+    /// Accepting the array has not checked the names of its objects, so an element can still be invalid.
+    mutating func next() -> Result<JSONDocument, JSONSyntaxError>? {
         guard scanner.take(source: "[") || scanner.take(source: ","), !scanner.isAt("]") else { return nil }
-        do throws(JSONSyntaxError) {
+        return Result { () throws(JSONSyntaxError) in
             let value = try scanner.value()
             if scanner.isAt("]") { scanner = JSONScanner([]) }
-            guard case .object(let source) = value else { return .other(value) }
-            return try JSONScanner.document(Array(source), membersMax: .max)
-        } catch {
-            preconditionFailure("the array is not valid")
+            return try value.nested(membersMax: .max) ?? .other(value)
         }
     }
 }

@@ -73,7 +73,10 @@ struct MessageInput {
             }
             line.element = (line.element ?? 0) + 1
             unread.append(.array(elements, at: line))
-            return item(element, at: line)
+            switch element {
+            case .success(let document): return item(document, at: line)
+            case .failure(let error): return Self.refusal(error.reason, at: line)
+            }
         }
     }
 
@@ -129,7 +132,7 @@ struct MessageInput {
             guard let loss = Self.losses[name], given.contains(name) else { return }
             return warnOnce(about: name, "\(line.location): only the server can set the field \"\(name)\"; \(loss)")
         }
-        let key = name.lowercased().filter(\.isLetter)
+        let key = name.excerpt.lowercased().filter(\.isLetter)
         if let field = Self.synonyms.first(where: { $0.value.contains(key) })?.key {
             if given.contains(name), !given.contains(field) { throw .field(name, rule: "is unknown: use \"\(field)\"") }
         }

@@ -27,7 +27,11 @@ struct SetupFile {
     init(text: String, directory: String = "") throws {
         var errors = SetupErrors()
         var entries: [SetupEntry] = []
-        let root = try errors.collect { try Self.parse(text) }
+        let root = try errors.collect {
+            let root = try Self.parse(text)
+            try root.requireFewMarks()
+            return root
+        }
         for (kind, section) in try root.flatMap({ root in try errors.collect { try Self.sections(of: root) } }) ?? [] {
             let named: [SetupValue.Member]? =
                 kind == .policy ? [("", section)] : try errors.collect { try Self.members(of: section) }

@@ -56,6 +56,7 @@ extension SetupValue {
         if let tag = scalar.tag {
             throw SetupError(line, "Tags such as \(tag.excerpt) are not supported. Put text in quotes.")
         }
+        if text.hasTooManyMarks { return .text(text) }
         if ["", "~", "null", "Null", "NULL"].contains(text) { return .literal("null") }
         if ["true", "True", "TRUE", "false", "False", "FALSE"].contains(text) { return .literal(text.lowercased()) }
         return isNumber(text) ? .literal(text) : .text(text)
@@ -75,7 +76,7 @@ extension SetupValue {
             try budget.spend(values: 0, text: name.text, line: line)
             try StraySpace.refuse(in: name, line: line)
             let value = try SetupValue(node, line: line, budget: &budget)
-            guard name.text == "<<", name.isPlain else {
+            guard ExactText(name.text) == "<<", name.isPlain else {
                 members.append((name.text, value))
                 continue
             }
@@ -93,6 +94,10 @@ extension SetupError {
     fileprivate init(_ error: YAMLError, in text: String) {
         switch error {
         case .syntax(let problem, let line):
+            if let fence = Self.lineOfCodeFence(in: text) {
+                self.init(fence, "The line is a Markdown code fence. Remove it, and any text outside the fences.")
+                return
+            }
             let advice = "Indent with spaces, and quote text that starts with a symbol or has \": \"."
             self.init(line, "Invalid YAML: \(problem). \(StraySpace.advice(for: text, through: line) ?? advice)")
         case .invalid(let problem, let line): self.init(line, "Invalid YAML: \(problem).")
@@ -102,6 +107,11 @@ extension SetupError {
         case .tooManyValues(let line): self.init(line, SetupValue.tooManyValues)
         case .library(let problem): self.init(1, "libyaml failed: \(problem).")
         }
+    }
+
+    /// A fence in a message's content is indented.
+    private static func lineOfCodeFence(in text: String) -> Int? {
+        LineSequence(Array(text.utf8)).enumerated().first { $0.element.starts(with: "```".utf8) }.map { $0.offset + 1 }
     }
 }
 
@@ -125,6 +135,7 @@ extension SetupValue {
 
     /// For the sake of other tools, this includes what YAML 1.1 could read as a Boolean, a number or a time.
     private static func needsQuotes(_ text: String) -> Bool {
+        if text.hasTooManyMarks { return true }
         if keywords.contains(text.lowercased()) || text.contains(where: \.isNewline) { return true }
         if StraySpace.first(in: text.unicodeScalars) != nil { return true }
         let unsigned = text.drop { "+-".contains($0) }

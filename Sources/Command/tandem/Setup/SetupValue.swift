@@ -85,7 +85,8 @@ extension SetupValue {
             let first = line
             if isObject {
                 var members: [Member] = []
-                try scanner.object { scanner, name throws(JSONSyntaxError) in members.append((name, try read(&scanner)))
+                try scanner.members { scanner throws(JSONSyntaxError) in
+                    members.append((try scanner.freeMemberName(), try read(&scanner)))
                 }
                 return SetupValue(.object(members), line: first)
             }
@@ -94,7 +95,7 @@ extension SetupValue {
                 try scanner.array { scanner throws(JSONSyntaxError) in items.append(try read(&scanner)) }
                 return SetupValue(.list(items), line: first)
             }
-            if case .string(let text) = try scanner.value() { return SetupValue(.text(text), line: first) }
+            if let text = try scanner.value().freeText { return SetupValue(.text(text), line: first) }
             return SetupValue(
                 .literal(String(decoding: bytes[start..<scanner.rest.startIndex], as: UTF8.self)),
                 line: first

@@ -29,13 +29,13 @@ struct Expectation {
     func verify(_ change: ListedChange, of kind: ResourceKind) throws {
         guard change.fields.mentions("expected") else { return }
         let expected = try change.fields.object("expected")
-        let current = try definition(of: kind, change.name).map(Self.document)
+        let current = try definition(of: kind, change.name).map { try Self.parts(of: $0[...]) }
         if expected == nil, current == nil { return }
-        if let expected, case .object(let members)? = current {
-            let isSame = kind.definitionNames.allSatisfy { name in
-                let value = members.first { $0.name == name }?.value ?? .null
-                let ignored = name == "push" ? PushPatch.readOnlyNames : []
-                return Self.isEqual(.other(value), .other(expected[name] ?? .null), ignoring: ignored)
+        if let expected, let members = current {
+            let isSame = try kind.definitionNames.allSatisfy { name in
+                let value = members.first { $0.name == ExactText(name) }?.value ?? .null
+                let ignored = name == "push" ? PushPatch.readOnlyNames.map { ExactText($0) } : []
+                return try Self.isEqual(value, expected[name] ?? .null, ignoring: ignored)
             }
             if isSame { return }
         }
@@ -44,30 +44,39 @@ struct Expectation {
         throw Problem(.preconditionFailed, detail, .init(field: "expected"))
     }
 
-    private static func document(_ bytes: [UInt8]) throws -> JSONDocument {
-        try JSONScanner.document(bytes, membersMax: bytes.count, elementsMax: bytes.count)
-    }
-
     /// Ignores spaces, escapes and the order of members.
-    private static func isEqual(_ current: JSONDocument, _ given: JSONDocument, ignoring ignored: [String] = []) -> Bool
+    private static func isEqual(
+        _ current: JSONDocument.Value,
+        _ given: JSONDocument.Value,
+        ignoring ignored: [ExactText]
+    )
+        throws -> Bool
     {
         guard current != given else { return true }
         switch (current, given) {
-        case (.other(.object(let own)), .other(.object(let other))),
-            (.other(.array(let own)), .other(.array(let other))):
+        case (.object(let own), .object(let other)), (.array(let own), .array(let other)):
             // The bound keeps a large body from being parsed into many times its size.
             guard other.count <= 8 * own.count + (16 << 10) else { return false }
-            // A content with too many combining marks in a name has no document. It equals only its own bytes.
-            guard let own = try? document(Array(own)), let other = try? document(Array(other)) else { return false }
-            return isEqual(own, other, ignoring: ignored)
-        case (.array(let own, _), .array(let other, _)): return own.elementsEqual(other) { isEqual($0, $1) }
-        case (.object(let own), .object(let other)):
-            let lists = [own, other].map { $0.filter { !ignored.contains($0.name) }.sorted { $0.name < $1.name } }
-            return lists[0].elementsEqual(lists[1]) {
-                $0.name == $1.name && isEqual(.other($0.value), .other($1.value))
+            let lists = try [own, other].map { try parts(of: $0).filter { !ignored.contains($0.name) } }
+            return try lists[0].elementsEqual(lists[1]) {
+                try $0.name == $1.name && isEqual($0.value, $1.value, ignoring: [])
             }
         default: return false
         }
+    }
+
+    /// An object's members by name, or an array's elements with empty names. A message's content can have any names.
+    private static func parts(of source: ArraySlice<UInt8>) throws -> [(name: ExactText, value: JSONDocument.Value)] {
+        var parts: [(name: ExactText, value: JSONDocument.Value)] = []
+        var scanner = JSONScanner(Array(source))
+        guard scanner.isAt("{") else {
+            try scanner.array { scanner throws(JSONSyntaxError) in parts.append(("", try scanner.value())) }
+            return parts
+        }
+        try scanner.members { scanner throws(JSONSyntaxError) in
+            parts.append((ExactText(try scanner.freeMemberName()), try scanner.value()))
+        }
+        return parts.sorted { $0.name < $1.name }
     }
 }
 
