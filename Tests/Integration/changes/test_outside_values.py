@@ -110,3 +110,13 @@ def test_an_import_skips_expired_lines_and_warns_of_timestamps(node: Node) -> No
     assert status == 0 and "skipped: 300." in errors and errors.count('the field "timestamp"') == 1, errors
     stored = node.get("/messages?limit=1000").json()["messages"]
     assert [message["content"] for message in stored] == [str(n) for n in range(1, 600, 2)]
+
+
+def test_a_repeated_import_stores_only_the_corrected_and_the_added_lines(node: Node) -> None:
+    def run(*contents: str | None) -> int:
+        text = "\n".join(json.dumps({"sender": "a", "recipient": "bob", "content": content}) for content in contents)
+        return tandem(node, "send", "--json", "--keep-going", "--idempotency-key=import", text=text)[0]
+
+    assert run(None, "2", "3", None, "5") == 1
+    assert run("1", "2", "3", "4", "5", "6") == 0
+    assert node.contents("bob") == ["2", "3", "5", "1", "4", "6"]
