@@ -151,6 +151,7 @@ class Sandbox(contextlib.ExitStack):
     def cluster(self, size, *flags, tuning=RELAXED, program=TANDEM, node_type=None, witness=False):
         addresses = {name: f"127.0.0.1:{self.port()}" for name in "abcde"[:size] + "w" * witness}
         voters = [f"--{'witness' if name == 'w' else 'voter'}={name}=http://{url}" for name, url in addresses.items()]
+        voters += ["--min-copies=1"] * witness
         nodes = [
             (node_type or Node)(self, program, address, "--id", name, *voters, *tuning, *flags)
             for name, address in addresses.items()

@@ -36,7 +36,8 @@ class Network:
         self.link(self.ports, name, **settings)
 
     def launch(self, name, *flags):
-        node = SlowLinkNode(self.sandbox, TANDEM, f"127.0.0.1:{self.ports[name]}", "--id", name, *self.flags, *flags)
+        address = f"127.0.0.1:{self.ports[name]}"
+        node = SlowLinkNode(self.sandbox, TANDEM, address, "--id", name, "--min-copies=1", *self.flags, *flags)
         node.use_tls(self.secret.ca, self.secret.admin)
         self.nodes.append(node)
         return node

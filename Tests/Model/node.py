@@ -21,7 +21,7 @@ TIMEOUT = 90
 # Small segments make compaction run after a few messages. Long timeouts keep a slow machine from causing a 504.
 FLAGS = ["--segment-size=64KiB", "--hold=50s", "--request-timeout=60s", "--log-level=warning"]
 # An unplanned election would leave the outcome of a request unknown.
-CLUSTER_FLAGS = ["--election-timeout=3s"]
+CLUSTER_FLAGS = ["--election-timeout=3s", "--min-copies=1"]
 
 
 class Receiver(http.server.HTTPServer):

@@ -58,7 +58,8 @@ public final class ThrowawayCluster: Sendable {
     ///
     /// - Parameters:
     ///   - nodes: The number of voters: 1, 2, 3 or 5.
-    ///   - witness: Whether to add a witness for automatic failover. Requires two voters.
+    ///   - witness: Whether to add a witness for automatic failover. Requires two voters. The pair continues with one
+    ///     copy after a failure, unless `flags` has `--min-copies 2`.
     ///   - flags: Additional `tandem serve` flags for every node.
     ///   - directory: The parent of the cluster's directory. Defaults to the system's temporary directory.
     ///   - time: The startup timeout.
@@ -315,6 +316,7 @@ public final class ThrowawayCluster: Sendable {
         arguments += ["serve", "--id", node] + addressFlags(of: node)
         arguments += ["--data", dataDirectory(of: node).path]
         if let secretFile { arguments += ["--secret", secretFile] }
+        if witness != nil { arguments += ["--min-copies", "1"] }
         let joining = joinFlags.withLock { $0[node] }
         arguments += joining ?? []
         for other in founders where joining == nil {

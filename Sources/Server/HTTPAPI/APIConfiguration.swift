@@ -29,6 +29,8 @@ package struct APIConfiguration: Sendable {
     package var requestTimeout: Duration
     /// The minimum number of copies of a message. A client can ask for more.
     package var copiesMin: Int
+    /// False if the operator has not chosen `copiesMin`. A new witness would then allow single copies unasked.
+    package var acceptsWitness = true
     /// The maximum size of `content`, in bytes.
     package var contentBytesMax: Int
     /// The maximum number of messages in one request.

@@ -25,7 +25,8 @@ def start(sandbox, topology):
     """Returns the nodes, with the primary first and a witness last."""
     addresses = {name: f"127.0.0.1:{sandbox.port()}" for name in TOPOLOGIES[topology]}
     members = [f"--{'witness' if name == 'w' else 'voter'}={name}=http://{at}" for name, at in addresses.items()]
-    nodes = [SlowDiskNode(sandbox, TANDEM, at, "--id", name, *members, *TUNING) for name, at in addresses.items()]
+    flags = [*members, "--min-copies=1", *TUNING]
+    nodes = [SlowDiskNode(sandbox, TANDEM, at, "--id", name, *flags) for name, at in addresses.items()]
     for node in nodes:
         wait_for_http(f"{node.url}/readyz")
     wait_until("a healthy cluster", lambda: all(node.status()["health"] == "ok" for node in nodes))

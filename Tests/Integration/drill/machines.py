@@ -67,7 +67,7 @@ class Machine(Node):
             self.use_tls(cluster.secret.ca, cluster.secret.admin)
 
     def own_flags(self):
-        return [f"--id={self.name}", f"--data={self.directory}", *TUNING, *self.cluster.credentials]
+        return [f"--id={self.name}", f"--data={self.directory}", "--min-copies=1", *TUNING, *self.cluster.credentials]
 
     def use_options(self, *membership):
         self.flags = ["--listen", self.address, *self.own_flags(), *membership]

@@ -121,7 +121,7 @@ def test_documented_pair_loses_its_primary(sandbox: Sandbox, needs_two_copies: b
     settings = re.findall(r"TANDEM_(\w+)=(.+)", recipe("Set up two nodes and a witness", addresses, 1, "operating"))
     flags = [f"--{name.lower().replace('_', '-')}={value}" for name, values in settings for value in values.split(",")]
     if not needs_two_copies:
-        flags.remove("--min-copies=2")
+        flags[flags.index("--min-copies=2")] = "--min-copies=1"
     members = zip("abw", addresses.values(), strict=True)
     nodes = [Node(sandbox, TANDEM, address, f"--id={name}", *flags, *RELAXED) for name, address in members]
     for node in nodes:

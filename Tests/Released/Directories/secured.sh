@@ -34,7 +34,7 @@ start_cluster() { # FIRST_PORT NODE ...
     url=https://127.0.0.1:$port pids=()
     for node in "${@:2}"; do
         kind=voter
-        [[ $node != w ]] || kind=witness
+        [[ $node != w ]] || kind=witness members+=(--min-copies 1)
         members+=("--$kind" "$node=https://127.0.0.1:$port")
         echo "$node $kind $((port++))" >>nodes.txt
     done

@@ -8,6 +8,7 @@ import TandemFormat
 import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNode
+import TandemNodeAPI
 import TandemRaft
 import TandemReplica
 import TandemSQS
@@ -26,15 +27,16 @@ struct Serve: AsyncParsableCommand {
               tandem serve --id a --listen 127.0.0.1:12345
               tandem serve --id b --listen 127.0.0.1:12346
               tandem serve --id c --listen 127.0.0.1:12347
-            With only two large disks, list c in TANDEM_WITNESS instead. It then votes, but stores no messages.
+            With only two large disks, list c in TANDEM_WITNESS instead, and set TANDEM_MIN_COPIES. It then votes, \
+            but stores no messages.
 
             Add a node to an existing cluster:
               unset TANDEM_VOTER TANDEM_WITNESS
               tandem serve --id d --listen 127.0.0.1:12348 --join http://127.0.0.1:12345
 
-            Add a witness to an existing pair:
+            Add a witness to an existing pair, whose nodes run with the same --min-copies:
               tandem serve --id x --listen 127.0.0.1:12349 --join http://127.0.0.1:12345 \\
-                --witness x=http://127.0.0.1:12349
+                --witness x=http://127.0.0.1:12349 --min-copies 2
 
             On SIGTERM or SIGINT (Ctrl-C), the node transfers leadership if possible, finishes in-flight requests and \
             exits with status 0. A second signal, at least a second later, stops it immediately. Exit status 1: the \
@@ -56,10 +58,8 @@ struct Serve: AsyncParsableCommand {
             throw ValidationError("A wildcard --listen address requires --advertise URL.")
         }
         // Check only if --voter is given. A restarted node may omit it, and then only the cluster knows the count.
-        if !node.voter.isEmpty, behaviour.minCopies > node.voter.count {
-            throw ValidationError(
-                "--min-copies \(behaviour.minCopies) exceeds the number of voters (\(node.voter.count))."
-            )
+        if !node.voter.isEmpty, let copies = behaviour.minCopies, copies > node.voter.count {
+            throw ValidationError("--min-copies \(copies) exceeds the number of voters (\(node.voter.count)).")
         }
     }
 
@@ -68,6 +68,7 @@ struct Serve: AsyncParsableCommand {
         let logger = Logger(label: "tandem")
         try refusePlaceholderDirectory()
         try warnOfStrayVariables(logger)
+        try requireChoiceOfCopies()
         if limits.requests.maxMessage.bytes > limits.requests.contentBytesMax {
             logger.warning(
                 "--max-message is capped at 16MiB, because replicating larger messages could delay heartbeats"
@@ -101,10 +102,17 @@ struct Serve: AsyncParsableCommand {
         )
     }
 
+    private var isNew: Bool { access("\(node.directory)/identity", F_OK) != 0 }
+
+    /// A restart, and the replacement of a witness, don't change how many copies a cluster stores.
+    private func requireChoiceOfCopies() throws(CommandFailure) {
+        guard !node.witness.isEmpty, behaviour.minCopies == nil, isNew, !node.rejoin else { return }
+        throw CommandFailure(status: .usage, message: "--min-copies is missing. \(WitnessCopies.choice)")
+    }
+
     /// Warns of unknown variables. On a new node, fails if the variable for the member list seems misspelt, because the
     /// node would form its own cluster.
     private func warnOfStrayVariables(_ logger: Logger) throws(CommandFailure) {
-        let isNew = access("\(node.directory)/identity", F_OK) != 0
         if isNew, let (name, meant) = UnknownVariables.ofMembers {
             throw CommandFailure(
                 status: .usage,
@@ -179,9 +187,11 @@ struct Serve: AsyncParsableCommand {
             notPrimaryMode: behaviour.notPrimary,
             hold: behaviour.hold,
             requestTimeout: behaviour.requestTimeout,
-            copiesMin: behaviour.minCopies,
+            copiesMin: behaviour.minCopies ?? 1,
             batchMax: limits.maxBatch
         )
+        // A node that lists a witness already has one, and must be able to replace it.
+        api.acceptsWitness = behaviour.minCopies != nil || !node.witness.isEmpty
         limits.requests.apply(to: &api)
         security.applyLimits(to: &api.server)
         node.push.apply(to: &api)

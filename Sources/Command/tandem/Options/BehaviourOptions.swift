@@ -63,11 +63,12 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         """
         Minimum number of nodes that must store a message before it is acknowledged. Writes fail with 503 while \
-        fewer are available. With a witness, 2 rejects writes while the backup node is down.
+        fewer are available. A new cluster with a witness requires it: 2 rejects writes while a data node is down, and \
+        1 continues with one copy. Use the same value on all nodes. (default: 1)
         """,
         valueName: "count"
     )
-    var minCopies = 1
+    var minCopies: Int?
 
     @Flag(
         help: """
@@ -144,6 +145,6 @@ struct BehaviourOptions: ParsableArguments {
         if requestTimeout <= .zero { throw ValidationError("--request-timeout must be greater than zero.") }
         if hold > requestTimeout { throw ValidationError("--hold can't be longer than --request-timeout.") }
         if maxClockOffset < .milliseconds(10) { throw ValidationError("--max-clock-offset must be at least 10ms.") }
-        if !(1...9).contains(minCopies) { throw ValidationError("--min-copies must be between 1 and 9.") }
+        if !(1...9).contains(minCopies ?? 1) { throw ValidationError("--min-copies must be between 1 and 9.") }
     }
 }

@@ -61,6 +61,9 @@ extension AdministrationHandler {
             case .unsettled: return Problem(.unsettled).response(to: step.request)
             case .rejected(let rejection): return update.problem(rejection, named).response(to: step.request)
             case .done(let member): return report(member, .ok)
+            case .change(.add(let member), _, _) where member.kind == .witness && !configuration.acceptsWitness:
+                let detail = "The primary was started without --min-copies. \(WitnessCopies.choice)"
+                return Problem(.membershipRefused, detail, named("kind")).response(to: step.request)
             case .change(let change, let member, let isLast):
                 let outcome = try await awaiting { replica.changeMembership(change, completion: $0) }
                 switch outcome {

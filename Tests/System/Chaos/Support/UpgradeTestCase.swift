@@ -43,6 +43,7 @@ class UpgradeTestCase: ChaosTestCase {
         for (place, id) in ids.enumerated() {
             flags += [id == "w" ? "--witness" : "--voter", "\(id)=\(nodes.url(place))"]
         }
+        if ids.contains("w") { flags += ["--min-copies", "1"] }
         for (place, id) in ids.enumerated() { try await nodes.start(id, at: place, flags, program: released) }
         return nodes
     }
