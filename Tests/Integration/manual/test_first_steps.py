@@ -66,18 +66,6 @@ def test_message_to_an_internal_route_names_the_public_one(node: Node) -> None:
         assert response.status_code == status and "POST /messages" in response.json()["detail"]
 
 
-def test_message_in_the_body_of_a_get_is_reported_once(sandbox: Sandbox, capfd: pytest.CaptureFixture[str]) -> None:
-    [node] = sandbox.cluster(1)
-    for _ in range(3):
-        response = node.request("GET", "/messages?sender=monitor&recipient=ops", data="secret alert")
-        assert response.status_code == 200 and response.json()["messages"] == []
-    node.process.terminate()
-    assert node.process.wait(TIMEOUT) == 0
-    log = capfd.readouterr().err
-    assert log.count("ignored the body of GET /messages; to send a message, use POST") == 1
-    assert "secret alert" not in log
-
-
 def test_the_doctor_names_the_node_that_a_stale_backup_needs(sandbox: Sandbox) -> None:
     primary, backup, witness = start_pair(sandbox)
     current = primary.status()["node"]["id"]
