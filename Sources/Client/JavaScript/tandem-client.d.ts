@@ -286,8 +286,8 @@ export interface JobHandle<R = any> {
    */
   result(options?: CallOptions & { timeout?: Duration }): Promise<R>;
   /**
-   * Deletes a job that has not started, for every queue of its recipient. A job that runs or waits for a retry becomes
-   * a dead letter. Resolves to false if the job had already ended.
+   * Deletes the job for every queue of its recipient, even if it runs or is a dead letter. Resolves to false if the
+   * job had already left the queue.
    *
    * Every handle of this package has it. It is optional so that a mock needs none: call `job.cancel!()`.
    */

@@ -51,16 +51,28 @@ def test_a_handle_cancels_its_job_in_any_state(client):
     queue.create(backoff=["1h"])
     done = queue.enqueue("done")
     queue.work(lambda job: None, until_empty=True)
-    jobs = queue.enqueue_many(["waiting", "leased", "unread"], result=True)
+    jobs = queue.enqueue_many(["waiting", "dead", "leased", "unread"], result=True)
     jobs.append(queue.enqueue("delayed", delay="1h", result=True))
-    waiting, _ = client.request("POST", "/consumers/cancelled/lease", {"max": 2})["deliveries"]
+    waiting, dead, _ = client.request("POST", "/consumers/cancelled/lease", {"max": 3})["deliveries"]
+    client.request("POST", "/consumers/cancelled/nack", {"leases": [dead["lease"]], "dead": True})
     client.request("POST", "/consumers/cancelled/nack", {"leases": [waiting["lease"]]})
-    assert [job.cancel() for job in jobs] == [True] * 4
+    assert [job.cancel() for job in jobs] == [True] * 5
     assert not any(job.cancel() for job in [done, *jobs])
-    assert {"unread": 0, "leased": 0, "waiting": 0, "dead": 2}.items() <= queue.status().items()
+    assert {"unread": 0, "leased": 0, "waiting": 0, "dead": 0}.items() <= queue.status().items()
     for job in jobs:
         with pytest.raises(JobFailed):
             job.result()
+
+
+def test_a_handle_cancels_a_job_that_has_moved(client):
+    queue = client.queue("cancelled-after-move")
+    queue.create(dead_to="cancelled-copies")
+    job = queue.enqueue("moved")
+    [delivery] = client.request("POST", f"/consumers/{queue.name}/lease", {})["deliveries"]
+    client.request("POST", f"/consumers/{queue.name}/nack", {"leases": [delivery["lease"]], "dead": True})
+    assert client.request("GET", "/messages?recipient=cancelled-copies&wait=20s")["messages"]
+    assert job.cancel()
+    assert client.request("POST", f"/consumers/{queue.name}/redrive", {"moved": True})["count"] == 0
 
 
 def test_a_cancelled_task_stores_nothing(plain, client):

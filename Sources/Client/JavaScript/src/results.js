@@ -1,7 +1,7 @@
 // A result is a message that the ack stores for a recipient of its own. Only a job with the attribute gets one.
 import { Fail, JobFailed, Rejected, ResultTimeout, Unavailable } from "./errors.js";
 import { decode, encode } from "./json.js";
-import { isJobMissing, jobPath, queuePath, Route } from "./routes.js";
+import { isJobMissing, jobPath, Route } from "./routes.js";
 import { now } from "./timers.js";
 import { check, checkOptions, seconds, target } from "./values.js";
 
@@ -81,10 +81,13 @@ export class JobHandle {
     // The job can change its state between the two requests.
     do {
       const job = await watch.lookUp(this.id, false);
-      if (!["unread", "leased", "waiting"].includes(job.state)) return false;
+      if (job.state === "done") return false;
       if (await watch.cancel(job)) return true;
+      // A moved job has no attempt once its copy is gone.
+      if (job.state === "moved" && job.attempt === undefined) return false;
     } while (now() < watch.deadline);
-    throw new Unavailable(`can't cancel job ${this.id} of ${watch.owner}, because its state keeps changing; try again`);
+    const causes = "its state keeps changing, or the token lacks the scope send for its sender";
+    throw new Unavailable(`can't cancel job ${this.id} of ${watch.owner}: ${causes}`);
   }
 
   /** @param {{timeout?: number | string, signal?: AbortSignal}} options */
@@ -207,10 +210,6 @@ class Watch {
   async cancel({ id, state, due }) {
     const { cluster } = this.queue;
     const { signal } = this;
-    if (state !== "unread") {
-      const path = `${queuePath(this.owner)}/cancel`;
-      return (await cluster.call({ method: "POST", path, body: { ids: [id] }, signal })).count > 0;
-    }
     try {
       await cluster.call({ method: "DELETE", path: due ? `/scheduled/${this.id}` : `/messages/${id}`, signal });
     } catch (error) {
@@ -218,7 +217,7 @@ class Watch {
       throw error;
     }
     // A worker may have finished the job just before the deletion.
-    return (await this.lookUp(this.id, false)).outcome !== "acked";
+    return state === "moved" || (await this.lookUp(this.id, false)).outcome === "deleted";
   }
 
   startSearch() {

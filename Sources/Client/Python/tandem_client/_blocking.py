@@ -160,5 +160,5 @@ class JobHandle:
         return run_inline(self._job.result(timeout))
 
     def cancel(self) -> bool:
-        """Deletes a job that has not started, and makes any other a dead letter. False if it had already ended."""
+        """Deletes the job, even if it runs or is a dead letter. False if it had already left the queue."""
         return run_inline(self._job.cancel())

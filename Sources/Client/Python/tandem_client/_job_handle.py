@@ -69,33 +69,31 @@ class AsyncJobHandle:
             is_last_round = time.monotonic() >= deadline
 
     async def cancel(self) -> bool:
-        """Deletes a job that has not started, and makes any other a dead letter. False if it had already ended."""
+        """Deletes the job, even if it runs or is a dead letter. False if it had already left the queue."""
         deadline = time.monotonic() + self._transport.timeout
-        attempted: tuple[str, str] | None = None
+        attempted: str | None = None
         refusal: TandemError | None = None
         while True:
             state = await self._read_state(deadline, waits=False)
             if state is None:
                 raise Rejected("Cancelling a job needs a cluster of version 0.5.0 or newer, not a gateway.")
-            if state and state["state"] not in _OPEN_STATES:
-                return attempted is not None and state.get("outcome") != "acked"
+            if state.get("state") == "done":
+                return attempted is not None and state.get("outcome") == "deleted"
             is_scheduled = not state or state.get("waitsFor") == "due"
-            if is_scheduled:
-                request = "DELETE", f"/scheduled/{self.id}"
-            elif state["state"] == "unread":
-                request = "DELETE", f"/messages/{state['id']}"
-            else:
-                request = "POST", f"{self._path}/cancel"
-            if refusal and request == attempted:
+            is_moved = state.get("state") == "moved"
+            path = f"/scheduled/{self.id}" if is_scheduled else f"/messages/{state['id']}"
+            if refusal and path == attempted:
+                # A moved job has no attempt once its copy is gone.
+                if is_moved and "attempt" not in state:
+                    return False
                 raise Rejected(f"Can't cancel job {self.id}. The token must be able to send as its sender. {refusal}")
             if time.monotonic() >= deadline and attempted:
                 raise Unavailable(f"Can't cancel job {self.id} of {self._queue} in time. Try again.")
-            attempted, refusal = request, None
+            attempted, refusal = path, None
             # The job can start or end in the meantime, so the next round checks the effect.
             try:
-                body = {"ids": [state["id"]]} if request[0] == "POST" else None
-                await self._transport.call(*request, body, is_repeatable=True, timeout=time_left(deadline))
-                if is_scheduled:
+                await self._transport.call("DELETE", path, None, is_repeatable=True, timeout=time_left(deadline))
+                if is_scheduled or is_moved:
                     return True
             except Rejected as error:
                 if error.type != "no-such-message" and error.status != 410:

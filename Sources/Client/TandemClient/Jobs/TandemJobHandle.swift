@@ -23,28 +23,27 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
 
     /// Cancels the job in any state. After an error, calling it again is safe.
     ///
-    /// A job that is delayed or has not started is deleted, also for other queues of its recipient. One that runs or
-    /// waits for a retry becomes a dead letter with `reason`, and its worker stops it at the next lease extension.
-    /// `result()` then throws `.jobFailed`.
+    /// The job is deleted for every queue of its recipient, even if it is a dead letter. If it runs, its worker stops
+    /// it at the next lease extension. `result()` then throws `.jobFailed`.
     ///
-    /// - Returns: False if the job had already ended.
+    /// - Parameter reason: Ignored, because nothing of a deleted job is kept.
+    /// - Returns: False if the job had already left the queue.
     @discardableResult
     public func cancel(reason: String? = nil) async throws(TandemError) -> Bool {
         var hasTriedToDelete = false
         var failure = TandemError(.unavailable, "can't cancel \(self), because its state keeps changing; retry later")
         // The job can move to its next state between two requests: from delayed to unread, to leased, to done.
         for _ in 1...6 {
-            let (job, owner) = try await queue.locateJob(id: id)
-            if job.state.isFinal { return hasTriedToDelete && job.outcome == "deleted" }
-            guard job.state == .unread else {
-                if try await owner.cancel(ids: [job.id], reason: reason) > 0 { return true }
-                continue
-            }
+            let job = try await status()
+            if job.state == .done { return hasTriedToDelete && job.outcome == "deleted" }
             hasTriedToDelete = true
             do throws(TandemError) {
                 try await delete(job)
+                if job.state == .moved { return true }
             } catch {
                 guard error.problem?.name == "no-such-message" else { throw error }
+                // A moved job has no attempt once its copy is gone.
+                if job.state == .moved, job.attempt == nil { return false }
                 failure = error.explained("can't cancel \(self); the token needs the scope send for the job's sender")
             }
         }

@@ -142,16 +142,17 @@ test("recovery", { ...bounded, concurrency: true }, async (suite) => {
   it("a handle cancels its job in any state", async () => {
     const queue = tandem.queue(uniqueName());
     await queue.create();
-    const [done, leased, unread] = await queue.enqueueMany([1, 2, 3]);
-    const { deliveries } = await tandem.request("POST", `/consumers/${queue.name}/lease`, { max: 2 });
+    const [done, dead, leased, unread] = await queue.enqueueMany([0, 1, 2, 3]);
+    const { deliveries } = await tandem.request("POST", `/consumers/${queue.name}/lease`, { max: 3 });
     await tandem.request("POST", `/consumers/${queue.name}/ack`, { leases: [deliveries[0].lease] });
+    await tandem.request("POST", `/consumers/${queue.name}/nack`, { leases: [deliveries[1].lease], dead: true });
     const [delayed, due] = [await queue.enqueue(4, { delay: "1h" }), await queue.enqueue(5, { delay: 0.05 })];
     await waitUntil("the due job", async () => (await queue.status()).unread === 2);
-    const cancelAll = () => Promise.all([done, leased, unread, delayed, due].map((job) => job.cancel()));
-    assert.deepEqual(await cancelAll(), [false, true, true, true, true]);
-    assert.deepEqual(await cancelAll(), [false, false, false, false, false]);
+    const cancelAll = () => Promise.all([done, dead, leased, unread, delayed, due].map((job) => job.cancel()));
+    assert.deepEqual(await cancelAll(), [false, true, true, true, true, true]);
+    assert.deepEqual(await cancelAll(), [false, false, false, false, false, false]);
     const status = await queue.status();
-    assert.deepEqual([status.unread, status.leased, status.dead], [0, 0, 1]);
+    assert.deepEqual([status.unread, status.leased, status.dead], [0, 0, 0]);
   });
 
   it("jobs and results follow a queue's recipient", async () => {

@@ -186,7 +186,9 @@ final class TypedJobTests: AcceptanceTestCase {
         let leased = try await queue.enqueue(Ping())
         let waiting = try await queue.enqueue(Ping())
         let done = try await queue.enqueue(Ping())
-        let deliveries = try await queue.lease(max: 3)
+        let dead = try await queue.enqueue(Ping())
+        let deliveries = try await queue.lease(max: 4)
+        try await queue.cancel(ids: [dead.id])
         try await queue.nack([deliveries[1]], delay: .seconds(600))
         try await queue.ack([deliveries[2]])
         let due = try await queue.enqueue(Ping(), deliver: .after(.milliseconds(1)))
@@ -195,10 +197,10 @@ final class TypedJobTests: AcceptanceTestCase {
         let unread = try await queue.enqueue(Ping())
         let delayed = try await queue.enqueue(Ping(), deliver: .after(.seconds(600)))
 
-        for (job, cause) in [(leased, "no"), (waiting, "no"), (due, "no"), (unread, "deleted"), (delayed, "deleted")] {
-            let results = try await [job.cancel(reason: "no"), job.cancel()]
+        for job in [leased, waiting, dead, due, unread, delayed] {
+            let results = try await [job.cancel(), job.cancel()]
             XCTAssertEqual(results, [true, false], "\(job)")
-            await assertThrows(.jobFailed, ": \(cause)") { try await job.result() }
+            await assertThrows(.jobFailed, ": deleted") { try await job.result() }
         }
         let isCancelled = try await done.cancel()
         XCTAssertFalse(isCancelled)
