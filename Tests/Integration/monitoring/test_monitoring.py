@@ -92,7 +92,7 @@ def test_stopping_all_workers_of_a_default_queue_fires_an_alert(sandbox: Sandbox
     nodes = secret.cluster()
     prometheus = Prometheus(sandbox, secret, nodes, write_quick_stall_rule(sandbox))
     for name in ("jobs", "idle"):
-        nodes[0].request("PUT", f"/consumers/{name}", json={"recipient": name}).raise_for_status()
+        nodes[0].request("PUT", f"/consumers/{name}", json={"recipient": name, "keep": True}).raise_for_status()
 
     def send_job() -> None:
         nodes[0].request("POST", "/messages?sender=shop&recipient=jobs", data="job").raise_for_status()

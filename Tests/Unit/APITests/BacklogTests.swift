@@ -49,7 +49,7 @@ final class BacklogTests: APITestCase {
 
     func testAQueueWithoutWorkersShowsItsBacklogAndAge() async throws {
         create("idle")
-        create("jobs", jobs: 777)
+        create("jobs", jobs: 777) { $0.keep = true }
         let expected = #""unread":777,"backlog":777,"backlogAgeSeconds":600"#
         for target in ["/consumers", "/consumers/jobs"] {
             let text = try await ask(.get, target).text
@@ -62,7 +62,15 @@ final class BacklogTests: APITestCase {
         replica.update { $0.consumers.apply(.ackThrough("jobs", 777)) }
         let lines = try await scrape()
         XCTAssertTrue(lines.contains("tandem_backlog_messages 0"))
-        XCTAssertEqual(lines.filter { $0.contains("{consumer=") }, [], "idle mailboxes have no series")
+    }
+
+    func testMetricsCountAMailboxWithoutNamingIt() async throws {
+        create("user:zelda", jobs: 3)
+        let losses = Departures(dropped: 7).occurring(at: time(600))
+        replica.update { $0.consumers.apply(.count("user:zelda", losses)) }
+        try await assertSamples(["backlog_messages 3", "backlog_consumers 1"])
+        let lines = try await scrape()
+        XCTAssertEqual(lines.filter { $0.contains("zelda") }, [])
     }
 
     func testCountContinuesWhereItsStepsStop() async throws {
@@ -73,7 +81,7 @@ final class BacklogTests: APITestCase {
     }
 
     func testCountThatStopsEarlyIsMarkedAndStillDrawsAttention() async throws {
-        create("rare") { $0.filter.match = ["kind": ["rare"]] }
+        create("rare") { ($0.filter.match, $0.keep) = (["kind": ["rare"]], true) }
         for _ in 0..<3 { replica.store(to: "rare", "other") }
         replica.update { $0.countBudget = 0 }
         let text = try await ask(.get, "/consumers/rare").text
@@ -115,7 +123,7 @@ final class BacklogTests: APITestCase {
         ])
     }
 
-    func testMetricsStayBoundedWithManyMailboxesAndStillShowAStalledQueue() async throws {
+    func testMetricsStayBoundedWithManyQueuesAndStillShowAStalledQueue() async throws {
         try skipUnlessExhaustive()
         for number in 100..<400 { create("mail-\(number)", jobs: 1) }
         create("paused") { $0.paused = true }
@@ -124,6 +132,9 @@ final class BacklogTests: APITestCase {
         create("x-worked", jobs: 1)
         create("z-oldest")
         replica.update { state in
+            for name in (100..<400).map({ "mail-\($0)" }) + ["x-large"] {
+                state.consumers.apply(.noteWorkers(ExactText(name)))
+            }
             state.consumers.open(1...1, of: "z-oldest", as: .waiting)
             state.consumers.outcomes = [.success(.leased([]), copies: 1)]
         }
@@ -139,7 +150,7 @@ final class BacklogTests: APITestCase {
     }
 
     func testMetricsKeepTheLastKnownBacklogIfReadingItFails() async throws {
-        create("jobs", jobs: 2)
+        create("jobs", jobs: 2) { $0.keep = true }
         _ = try await scrape()
         replica.update { $0.readFailure = .overloaded }
         try await assertSamples([#"consumer_backlog_messages{consumer="jobs"} 2"#])

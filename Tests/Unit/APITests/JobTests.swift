@@ -204,6 +204,7 @@ final class JobTests: APITestCase {
     func testLossesNeedAttentionForADayEvenWithoutKeep() async throws {
         replica.update { state in
             state.consumers.apply(.create("plain", ConsumerSettings(recipient: "plain")))
+            state.consumers.apply(.noteWorkers("plain"))
             state.consumers.apply(.count("plain", Departures(dropped: 7).occurring(at: Self.start)))
             state.consumers.apply(.count("jobs", Departures(expired: 3, expiredDead: 2).occurring(at: Self.start)))
         }

@@ -77,9 +77,14 @@ final class RetentionReportTests: APITestCase {
         try assertProblem(try await ask(.get, "/retention/usage"), 400, "not-supported-yet")
     }
 
-    func testOnlyThePrimaryExportsLiveBytesAndTheTenLargestRecipients() async throws {
+    func testOnlyThePrimaryExportsLiveBytesAndTheTenLargestRecipientsOfJobQueues() async throws {
         finishSurvey()
         replica.update { state in
+            for number in 1...12 {
+                var settings = ConsumerSettings(recipient: ExactText("r\(number)"))
+                settings.keep = number < 12
+                state.consumers.apply(.create(ExactText("c\(number)"), settings))
+            }
             state.status.cleaning.carriedBytes = 5
             state.status.cleaning.removedMessages = 6
             state.status.cleaning.refusedWrites = 7
@@ -89,10 +94,13 @@ final class RetentionReportTests: APITestCase {
             "compaction_carried_bytes_total 5", "compaction_removed_messages_total 6", "quota_refusals_total 7",
             "log_oldest_index 8",
         ]
-        let onPrimary: [String] = ["storage_live_bytes 8000", #"recipient_bytes{recipient="r12"} 1200"#]
+        let onPrimary: [String] = [
+            "storage_live_bytes 8000", #"recipient_bytes{recipient="r11"} 1100"#,
+            #"recipient_bytes{recipient=""} 1300"#,
+        ]
         let primary: [String] = try await samples()
         XCTAssertEqual((everywhere + onPrimary).filter(primary.contains), everywhere + onPrimary)
-        XCTAssertEqual(primary.count { $0.hasPrefix("recipient_bytes") }, 10)
+        XCTAssertEqual(primary.count { $0.hasPrefix("recipient_bytes") }, 11)
         replica.follow(.b)
         let backup: [String] = try await samples()
         XCTAssertEqual((everywhere + onPrimary).filter(backup.contains), everywhere)

@@ -3,6 +3,8 @@ import TandemConsumers
 import TandemHTTPAPI
 
 /// Selects the consumers that have their own backlog metrics, so that the size of a scrape is bounded.
+///
+/// Only job queues qualify. A mailbox is named after a person, and no erasure reaches the systems that store metrics.
 struct BacklogSeries: Sendable {
     /// How many consumers are selected by each ranking: backlog age, backlog size, and open messages.
     static let rankedMax = 100
@@ -26,7 +28,7 @@ struct BacklogSeries: Sendable {
 
     /// Replaces `ranked` with the worst of these backlogs, none of which may be of a permanent consumer.
     mutating func rank(_ backlogs: [Backlog]) {
-        let candidates = backlogs.filter { !$0.isEmpty || $0.consumer.counts.total > 0 }
+        let candidates = backlogs.filter { $0.consumer.isJobQueue && (!$0.isEmpty || $0.consumer.counts.total > 0) }
         ranked = Set(candidates.map(\.consumer.name))
         guard candidates.count > Self.rankedMax else { return }
         // Rank paused consumers last. They raise no alert, so they must not displace one that does.
@@ -41,6 +43,11 @@ struct BacklogSeries: Sendable {
         let scored = backlogs.map { (score: score($0), name: $0.consumer.name) }.filter { $0.score > 0 }
         return scored.sorted { ($1.score, $0.name) < ($0.score, $1.name) }.prefix(rankedMax).map { $0.name }
     }
+}
+
+extension Consumer {
+    /// Only a lease opens a message, so open messages reveal workers that the state has not recorded.
+    var isJobQueue: Bool { isWatched || counts.total > 0 }
 }
 
 extension MetricsText {

@@ -18,6 +18,7 @@ final class BacklogSurvey: Sendable {
         var creditedAt = MonotonicInstant.now
         /// The table's metrics as text, so that an HTTP thread only copies it.
         var rendered = MetricsText()
+        var recipients: Set<ExactText> = []
     }
 
     /// Rounds may use at most 1/`timeShare` of the time.
@@ -42,6 +43,9 @@ final class BacklogSurvey: Sendable {
     /// The results of the latest round.
     var latest: MetricsText { state.withLock { $0.rendered } }
 
+    /// The recipients that the queues in `latest` name exactly. Metrics name no others, which may be people.
+    var recipients: Set<ExactText> { state.withLock { $0.recipients } }
+
     var table: BacklogTable { measurements.withLock { $0 } }
 
     /// Updates `table` with backlogs that a request has measured.
@@ -64,11 +68,12 @@ final class BacklogSurvey: Sendable {
         }
     }
 
-    /// The consumers with `keep` or `push`, and then those with a recent loss.
+    /// The consumers with `keep` or `push`, and then the job queues with a recent loss.
     private func monitored(in snapshot: ConsumerSnapshot) -> Set<ExactText> {
         var names = Set(snapshot.monitored().prefix(BacklogSeries.monitoredMax))
         let now = replica.time
         for name in snapshot.withDepartures where names.count < BacklogSeries.monitoredMax {
+            guard snapshot[name]?.isJobQueue == true else { continue }
             if !snapshot.departures(of: name).attention(at: now).isEmpty { names.insert(name) }
         }
         return names
@@ -112,8 +117,10 @@ final class BacklogSurvey: Sendable {
         }
         let endsRound = measured == nil || isLastPage || deadline <= .now
         if endsRound || isFirstPage {
+            let table = table
             let text = MetricsText(table, in: snapshot, at: replica.time)
-            state.withLock { $0.rendered = text }
+            let recipients = Set(table.series.names.flatMap { snapshot[$0]?.settings.filter.recipientNames ?? [] })
+            state.withLock { ($0.rendered, $0.recipients) = (text, recipients) }
         }
         if endsRound { endRound(deadline: deadline) }
         return endsRound

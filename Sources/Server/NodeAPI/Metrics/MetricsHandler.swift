@@ -17,7 +17,7 @@ struct MetricsHandler: RouteHandler {
 
     /// After this time, a scrape gets the backlogs of the previous one.
     private static let backlogWait = Duration.milliseconds(500)
-    /// How many of the largest recipients have a series.
+    /// How many of the largest recipients of job queues have a series.
     private static let recipientsMax: Int = 10
 
     func report(_ call: RoutedRequest) throws(Problem) {
@@ -97,12 +97,20 @@ struct MetricsHandler: RouteHandler {
         if let bytes = cleaning.liveBytes {
             metrics.add("storage_live_bytes", .gauge, "An estimate of the log's bytes that are needed.", Double(bytes))
         }
-        guard let recipients = cleaning.usage?.recipients, !recipients.isEmpty else { return }
-        metrics.begin("recipient_bytes", .gauge, "The size of the retained messages of the largest recipients.")
-        for recipient in recipients.prefix(Self.recipientsMax) {
+        if let usage = cleaning.usage { addRecipients(usage, to: &metrics) }
+    }
+
+    private func addRecipients(_ usage: StorageUsage, to metrics: inout MetricsText) {
+        let help = "The retained bytes of the largest recipients of job queues, and of all others without a name."
+        metrics.begin("recipient_bytes", .gauge, help)
+        let named = backlogs.recipients
+        var rest = usage.total.bytesWithScheduled
+        for recipient in usage.recipients.filter({ named.contains($0.name) }).prefix(Self.recipientsMax) {
             let bytes = recipient.amount.bytesWithScheduled
             metrics.add("recipient_bytes", ["recipient": recipient.name.text], Double(bytes))
+            rest -= bytes
         }
+        metrics.add("recipient_bytes", ["recipient": ""], Double(max(0, rest)))
     }
 
     private func addMembers(_ status: ReplicaStatus, to metrics: inout MetricsText) {

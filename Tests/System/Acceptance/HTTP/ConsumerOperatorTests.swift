@@ -34,6 +34,7 @@ final class ConsumerOperatorTests: AcceptanceTestCase {
     }
 
     func testEveryVoterReportsTheBacklogOfAQueueWithoutWorkers() async throws {
+        try await node.expect(200, "PATCH \(path)", #"{"keep":true}"#)
         for content in ["1", "2", "3"] { _ = try await send(content) }
         for node in nodes {
             let listed = try await node.expect(200, "GET /consumers?prefix=\(party)").consumers[0]
