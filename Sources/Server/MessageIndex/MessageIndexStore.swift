@@ -84,6 +84,8 @@ package final class MessageIndexStore: Sendable {
                 state.shards = [shard]
                 state.recent = RecentMessages(after: start)
             }
+        } catch let error as StorageError {
+            throw StorageError(.ioError, "The index can't be created. \(error)")
         } catch {
             throw StorageError(
                 .ioError,

@@ -1,5 +1,5 @@
-import FoundationEssentials
 import TandemLibC
+import TandemStorage
 
 /// The database file of a shard, and the marker file that says whether it can be trusted.
 ///
@@ -26,7 +26,7 @@ struct ShardFile: Sendable {
 
     /// Must precede the first write to a new or synced file.
     func markUnsynced() throws {
-        try Data().write(to: URL(filePath: path + Self.markerSuffix))
+        try RealDisk(path: directory, isMade: false).open(name + Self.markerSuffix, creating: true).close()
         // Syncing a new file also persists its name on most file systems that can't sync a directory.
         if try !disk.syncDirectory() { try disk.sync(file: name + Self.markerSuffix) }
     }
@@ -52,6 +52,8 @@ struct ShardFile: Sendable {
     private func exists(_ suffix: String) throws -> Bool { try FileLookup.exists(path + suffix) }
 
     private func remove(_ suffixes: [String]) throws {
-        for suffix in suffixes where try exists(suffix) { try FileManager.default.removeItem(atPath: path + suffix) }
+        for suffix in suffixes where try exists(suffix) {
+            try RealDisk(path: directory, isMade: false).remove(name + suffix)
+        }
     }
 }

@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define PAGE_BYTES 4096
 #define CHECKSUM_BYTES 4
@@ -116,10 +117,17 @@ static const sqlite3_io_methods checked_methods = {
     .xShmUnmap = forward_shm_unmap,
 };
 
+/* Stored indexes may be readable by others. A failure is no reason to refuse a file that this user does not own. */
+static void hide_from_others(const char *path) {
+  struct stat status;
+  if (stat(path, &status) == 0 && status.st_mode & S_IRWXO) (void)chmod(path, status.st_mode & S_IRWXU);
+}
+
 static int checked_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int flags, int *result_flags) {
   (void)vfs;
   bool has_pages = path && flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL);
   if (!has_pages) return underlying_vfs->xOpen(underlying_vfs, path, file, flags, result_flags);
+  hide_from_others(path);
   /* Only the last component counts, so that the directory can be moved. */
   const char *slash = strrchr(path, '/');
   const char *name = slash ? slash + 1 : path;

@@ -11,6 +11,8 @@ package enum ProcessSettings {
         // The logrotate rules of other servers send these signals, which terminate a process by default.
         signal(SIGUSR1, SIG_IGN)
         signal(SIGUSR2, SIG_IGN)
+        // SQLite would create its files with mode 0644, and the data directory may be open to others.
+        umask(0o077)
         // Each connection needs an open file. The usual limit of 1024 exists only for select(2).
         _ = DescriptorLimit.raise()
         // Pin these thresholds. glibc would raise them under load, and each thread would keep up to 64 MiB of freed

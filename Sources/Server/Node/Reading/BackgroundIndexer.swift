@@ -35,6 +35,8 @@ final class BackgroundIndexer: Sendable {
     private let initialEnd: LogIndex
     private let isRebuilding = Atomic(false)
     private let failure = Mutex<String?>(nil)
+    /// Whether several attempts in a row have failed, with no batch indexed in between.
+    private let keepsFailing = Atomic(false)
     private let syncSchedule = Mutex(IndexSyncSchedule())
     private let writeSchedule = Mutex(IndexWriteSchedule())
     /// The bytes of unindexed entries that the searches since the last batch had in their ranges.
@@ -53,6 +55,8 @@ final class BackgroundIndexer: Sendable {
     /// The initial backoff after a failure. It doubles with each further failure.
     private static let pauseMin = Duration.milliseconds(250)
     private static let pauseMax = Duration.seconds(5)
+    /// A failure is reported once the backoff has grown to this, even if the log is short enough to scan.
+    private static let pauseOfLastingFailure = Duration.seconds(2)
 
     init(
         log: SegmentedLog,
@@ -81,7 +85,7 @@ final class BackgroundIndexer: Sendable {
     }
 
     var condition: Condition {
-        guard isFarBehind.load(ordering: .relaxed) else { return .near }
+        guard isFarBehind.load(ordering: .relaxed) || keepsFailing.load(ordering: .relaxed) else { return .near }
         return failure.withLock { $0 }.map(Condition.stuck)
             ?? (isRebuilding.load(ordering: .relaxed) ? .building : .near)
     }
@@ -179,6 +183,7 @@ final class BackgroundIndexer: Sendable {
                 try feed()
                 if pause != nil { logger.notice("message index updates resumed") }
                 pause = nil
+                keepsFailing.store(false, ordering: .relaxed)
                 failure.withLock { $0 = nil }
             } catch let error as StorageError where error.code == .outOfRange {
                 // A trim or a snapshot removed the entries while they were being read.
@@ -198,7 +203,12 @@ final class BackgroundIndexer: Sendable {
                 failure.withLock { $0 = "\(error)" }
                 beginRebuild()
                 recordDistance()
-                if (error as? StorageError)?.isCorruption == true { onCorruption() }
+                // A corrupt log is reported as a problem of its own.
+                if (error as? StorageError)?.isCorruption == true {
+                    onCorruption()
+                } else if let pause, pause >= Self.pauseOfLastingFailure {
+                    keepsFailing.store(true, ordering: .relaxed)
+                }
             }
         }
     }
@@ -237,6 +247,7 @@ final class BackgroundIndexer: Sendable {
             let end = batch.end
             try store.feed(batch.messages, blocks: batch.blocks, through: end.index, chain: end.chain, isBurst: isBurst)
             searchedBytes.store(0, ordering: .relaxed)
+            keepsFailing.store(false, ordering: .relaxed)
         }
     }
 
