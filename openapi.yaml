@@ -223,8 +223,8 @@ paths:
         each new one as it is committed. They accept the filters, a starting position (`after`, `since` or
         `lastEventId`) and, for NDJSON, `positions`. Each SSE `message` event has a message as its data and an opaque
         `id`. To resume on any node without loss or duplicates, send that ID in `Last-Event-ID`, as browsers do
-        automatically. A stream omits the messages that were deleted before the request, unless the node finds no
-        primary.
+        automatically. A stream omits the messages that were deleted before the request, unless you set
+        `consistency=stale`. Without a primary, an SSE stream is empty, so that browsers reconnect, and NDJSON gets 503.
 
         A `gap` event, or the line `{"gap":{"through":1042}}`, means that messages up to that ID were deleted, and that
         you may have missed some. An idle stream sends a keep-alive every 15 s: an SSE comment or an empty line. A node
@@ -429,9 +429,8 @@ paths:
       description: |
         Scope: `read:RECIPIENT` or `sent:SENDER`. Other messages get 404.
 
-        A node first confirms that it is up to date, unless you set `consistency=stale`. Without a primary, it returns
-        a message that it has with `Consistency: stale`, or 503 if you set `consistency=linearizable`. A witness always
-        routes the request to the primary.
+        A node first confirms that it is up to date, unless you set `consistency=stale`. A witness always routes the
+        request to the primary.
 
         ```
         curl -i http://127.0.0.1:12345/messages/1042
@@ -3066,6 +3065,37 @@ paths:
               schema: { $ref: '#/components/schemas/HealthReport' }
               example: { health: unavailable }
         default: { $ref: '#/components/responses/Rejected' }
+    options:
+      operationId: checkHealth
+      tags: [operation]
+      summary: Check the health with OPTIONS, the default method of some load balancers.
+      description: |
+        ```
+        curl -i -X OPTIONS http://127.0.0.1:12345/health
+        ```
+      parameters:
+        - name: strict
+          in: query
+          description: Return 503 for `warning` too.
+          allowEmptyValue: true
+          schema: { type: string }
+      responses:
+        '204':
+          description: The health is `ok`, or `warning` without `strict`.
+          headers:
+            Allow: { $ref: '#/components/headers/Allow' }
+        '503':
+          description: The health is `unavailable`, or `warning` with `strict`, or the node cannot accept the request.
+          x-problems: [overloaded, stopping, too-many-connections]
+          headers:
+            Retry-After: { $ref: '#/components/headers/Retry-After' }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+            application/json:
+              schema: { $ref: '#/components/schemas/HealthReport' }
+              example: { health: unavailable }
+        default: { $ref: '#/components/responses/Rejected' }
   /livez:
     get:
       operationId: getLiveness
@@ -3737,7 +3767,7 @@ components:
       description: |
         A `linearizable` read includes every message acknowledged before it started, and requires a primary that can
         reach a majority. A `stale` read returns immediately with what this node has applied; a witness returns what the
-        primary has applied. The default is `linearizable`.
+        primary has applied. The default is `linearizable`. For a stream, it applies to the start.
       schema: { type: string, enum: [linearizable, stale] }
     min_id:
       name: min_id

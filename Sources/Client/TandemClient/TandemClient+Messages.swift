@@ -84,7 +84,7 @@ extension TandemClient {
 
     /// Returns the message with this id, or nil if it does not exist.
     ///
-    /// With either `consistency`, a node without a primary returns its own copy, which may have been deleted.
+    /// With `.stale`, a node returns its own copy, which may have been deleted.
     ///
     /// - Throws: `.rejected` with status 410 if the message was deleted.
     public func message(

@@ -12,8 +12,8 @@
 #   cancelled        it has ended after SIGTERM, and exits with 0
 #
 # The subscriber reaches the node through `links` relays (link.py), by default one. `node` is `plain` (the default),
-# `secured`, or `own` for a row that changes its node. A row with `only` runs with just those subscribers. Each step
-# is a method of Scenario in the runner.
+# `secured`, `own` for a row that changes its node, or `backup` for one that stops its peers. A row with `only` runs
+# with just those subscribers. Each step is a method of Scenario in the runner.
 
 - name: stored and new messages arrive once and in order
   steps:
@@ -226,3 +226,20 @@
     - send: [c, d, e, f, g]
     - restore: all
     - rejected: another-cluster
+
+- name: it outlasts the loss of a majority, and gets no deleted message
+  node: backup
+  steps:
+    - send: [gone]
+    - miss_deletion: gone
+    - start: {}
+    - state: offline
+    - majority: true
+    - send: [first]
+    - receives: [first]
+    - majority: false
+    - state: offline
+    - majority: true
+    - send: [second]
+    - receives: [second]
+    - state: online

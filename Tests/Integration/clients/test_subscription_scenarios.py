@@ -9,6 +9,7 @@ import yaml
 from concurrent_cases import TABLE_TIMEOUT, run_selected_cases
 from harness import RELAXED, TANDEM, TIMEOUT, Node, Sandbox, kill, wait_for_http, wait_until
 from link import Link
+from outages import CutOffBackup
 from tandem_client import Tandem
 from workers import HERE, NODE, PYTHON
 
@@ -35,7 +36,11 @@ class Scenario:
         self.language = language
         self.recipient = sandbox.directory.name
         kind = row.get("node", "plain")
-        self.node = sandbox.cluster(1)[0] if kind == "own" else shared[kind]
+        if kind == "backup":
+            self.backup = CutOffBackup(sandbox)
+            self.node = self.backup.node
+        else:
+            self.node = sandbox.cluster(1)[0] if kind == "own" else shared[kind]
         self.client = Tandem(self.node.url, token=secret.admin if kind == "secured" else None, timeout=TIMEOUT)
         self.links = [Link(sandbox.port(), self.node.endpoint) for _ in range(row.get("links", 1))]
         for link in self.links:
@@ -179,6 +184,15 @@ class Scenario:
     def keep_only(self, content):
         self.client.request("PUT", "/retention/rules/gap", {"recipient": self.recipient, "maxMessages": 1})
         wait_until("the removal", lambda: self.node.contents(self.recipient) == [content])
+
+    def miss_deletion(self, content: str) -> None:
+        self.backup.miss_deletion(self.ids[content])
+
+    def majority(self, is_running: bool) -> None:
+        if is_running:
+            self.backup.regain_majority()
+        else:
+            self.backup.lose_majority()
 
     def back_up(self):
         self.sandbox.run(TANDEM, "backup", "--url", self.node.url, "tandem.backup")

@@ -2,8 +2,9 @@
 
 import pytest
 import requests
-from harness import TIMEOUT, launch_chromium
-from playwright.sync_api import expect, sync_playwright
+from harness import TIMEOUT, Sandbox, launch_chromium
+from outages import CutOffBackup
+from playwright.sync_api import Page, expect, sync_playwright
 
 expect.set_options(timeout=TIMEOUT * 1000)
 
@@ -84,3 +85,24 @@ def test_event_source_reconnects_to_a_full_node(page, sandbox, origin):
     for stream in streams:
         stream.close()
     expect(page).to_have_title("hello")
+
+
+def test_event_source_outlasts_the_loss_of_a_majority_and_gets_no_deleted_message(
+    page: Page, sandbox: Sandbox, origin: str
+) -> None:
+    backup = CutOffBackup(sandbox, "--cors-origin", origin)
+    sent = backup.node.call("POST", "/messages", {"sender": "alice", "recipient": "bob", "content": "gone"}).json()
+    backup.miss_deletion(sent["id"])
+    page.goto(origin)
+    script = """url => {
+        window.source = new EventSource(url)
+        window.received = []
+        source.onmessage = (event) => document.title = (received = [...received, JSON.parse(event.data).content]).join()
+    }"""
+    page.evaluate(script, f"{backup.node.url}/messages")
+    for content, title in [("first", "first"), ("second", "first,second")]:
+        page.evaluate("() => new Promise((resolve) => source.onerror = () => resolve())")
+        backup.regain_majority()
+        backup.node.send(content)
+        expect(page).to_have_title(title)
+        backup.lose_majority()

@@ -50,8 +50,8 @@ def test_empty_voters_wait_while_the_promoted_learner_calls(sandbox, removed):
         lose_disk(sandbox, name, node)
     wait_until("no primary", lambda: "no-primary" in problems(learner))
     [message] = learner.get("/messages?consistency=stale").json()["messages"]
-    assert learner.get(f"/messages/{message['id']}").headers["Consistency"].startswith("stale")
-    assert learner.request("GET", f"/messages/{message['id']}?consistency=linearizable").status_code == 503
+    assert learner.get(f"/messages/{message['id']}?consistency=stale").headers["Consistency"].startswith("stale")
+    assert learner.request("GET", f"/messages/{message['id']}").status_code == 503
     sandbox.run(TANDEM, "promote", "--accept-loss", "--url", learner.url)
     for name in removed:
         sandbox.run(TANDEM, "member", "remove", name, "--url", learner.url)

@@ -118,23 +118,26 @@ final class FollowTests: APITestCase {
     }
 
     /// Just after startup, few entries are applied, and the uncommitted end of the log may be replaced.
-    func testStreamFromLatestStartsAtTheCommitIndexIfThereIsNoPrimary() throws {
+    func testStaleStreamFromLatestStartsAtTheCommitIndexIfThereIsNoPrimary() throws {
         replica.update { state in
             (state.status.appliedIndex, state.status.commitIndex, state.status.lastIndex) = (0, 7, 9)
             state.readOutcomes = [.notAccepted(.noPrimary)]
         }
-        XCTAssertEqual(try stream("/messages?after=latest").text, Self.padding + "retry: 1000\nid: 7\n\n")
+        let stream = try stream("/messages?after=latest&consistency=stale")
+        XCTAssertEqual(stream.text, Self.padding + "retry: 1000\nid: 7\n\n")
     }
 
     /// A node that is behind may lack deletions, even if it has the stream's position.
-    func testStreamBeginsOnlyAfterAReadBarrierIfThereIsAPrimary() async throws {
+    func testStreamBeginsOnlyAfterAReadBarrier() async throws {
         replica.store("one")
         for target in ["/messages?follow=true", "/messages?follow=true&after=1"] {
             replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
             try assertProblem(try await ask(.get, target), 503, "not-caught-up")
         }
         replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
-        XCTAssertEqual(ids(try stream("/messages")), ["1"])
+        try assertProblem(try await ask(.get, "/messages?follow=true"), 503, "no-primary")
+        replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
+        XCTAssertEqual(try exchange(.get, "/messages", Self.events).text, Self.padding + "retry: 1000\n")
     }
 
     func testFollowStreamsOneMessagePerLine() throws {
@@ -236,7 +239,7 @@ final class FollowTests: APITestCase {
     }
 
     func testStreamRejectsPagingParameters() async throws {
-        for parameter in ["limit=5", "before=7", "order=desc", "wait=5s", "min_id=1", "consistency=stale"] {
+        for parameter in ["limit=5", "before=7", "order=desc", "wait=5s", "min_id=1"] {
             let reply = try await ask(.get, "/messages?follow=true&\(parameter)")
             try assertProblem(reply, 422, "conflicting-parameters")
         }

@@ -91,10 +91,11 @@ final class OpenReadTests: APITestCase {
         XCTAssertEqual(try exchange(.get, "/messages?consumer=bob&after=1").response?.status, .notFound)
     }
 
-    func testTheStreamLinkOfARemovedConsumerNeedsNoPrimary() throws {
+    func testTheStaleStreamLinkOfARemovedConsumerNeedsNoPrimary() throws {
         replica.store(to: "a", "stored")
         replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
-        XCTAssertTrue(try exchange(.get, "/messages?recipient=a&via=gone&follow=true").text.contains("stored"))
+        let stream = try exchange(.get, "/messages?recipient=a&via=gone&follow=true&consistency=stale")
+        XCTAssertTrue(stream.text.contains("stored"))
     }
 
     func testALinkWithAFormerFilterCanStartAtTheLatestMessage() throws {

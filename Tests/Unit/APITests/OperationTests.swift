@@ -165,6 +165,8 @@ class OperationTests: APITestCase {
         for method in [HTTPRequest.Method.get, .head, .options] {
             let reply = try await ask(method, "/readyz")
             XCTAssertEqual(reply.status, 503, "\(method)")
+            let health = try await ask(method, "/health")
+            XCTAssertEqual(health.status, 503, "\(method)")
         }
         let excluded = try await ask(.options, "/readyz?exclude=leader")
         XCTAssertEqual(excluded.status, 204)

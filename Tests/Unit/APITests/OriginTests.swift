@@ -1,5 +1,6 @@
 import APITestSupport
 import HTTPTypes
+import TandemNode
 import XCTest
 
 @testable import TandemHTTPAPI
@@ -35,6 +36,16 @@ final class OriginTests: APITestCase {
         XCTAssertEqual(reply.header("Access-Control-Allow-Origin"), Self.page)
         XCTAssertTrue(try XCTUnwrap(reply.header("Access-Control-Allow-Methods")).contains("POST"))
         XCTAssertTrue(try XCTUnwrap(reply.header("Access-Control-Allow-Headers")).contains("Idempotency-Key"))
+    }
+
+    func testPreflightOfAHealthCheckSucceedsDuringAnOutage() async throws {
+        configuration.corsOrigins = [Self.page]
+        replica.update { $0.status.leader = nil }
+        for path in ["/health", "/readyz"] {
+            let reply = try await ask(.options, path, [Self.origin: Self.page, .accessControlRequestMethod: "GET"])
+            XCTAssertEqual(reply.status, 204, path)
+            XCTAssertNotNil(reply.header("Access-Control-Allow-Methods"), path)
+        }
     }
 
     func testPreflightAllowsTheRequestedHeaders() async throws {

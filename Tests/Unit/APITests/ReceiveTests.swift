@@ -230,19 +230,17 @@ class ReceiveTests: APITestCase {
         XCTAssertEqual(try reply.object()["content"] as? String, "hello")
     }
 
-    func testABackupThatHasTheMessageAnswersWithoutThePrimary() async throws {
+    /// The node may have missed the message's deletion.
+    func testOnlyAStaleLookupReturnsTheCopyOfANodeWithoutAPrimary() async throws {
         replica.store("hello")
-        replica.follow(.b)
-        replica.update { $0.readOutcomes = [.notAccepted(.noQuorum)] }
-        let reply = try await ask(.get, "/messages/1")
-        XCTAssertEqual(reply.status, 200)
-        XCTAssertEqual(reply.header("Consistency")?.prefix(5), "stale", "the message may have been deleted")
-    }
-
-    func testExplicitlyLinearizableLookupNeverReturnsAStaleCopy() async throws {
-        replica.store("hello")
+        for target in ["/messages/1", "/messages/1?consistency=linearizable"] {
+            replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
+            try assertProblem(try await ask(.get, target), 503, "no-primary")
+        }
         replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
-        try assertProblem(try await ask(.get, "/messages/1?consistency=linearizable"), 503, "no-primary")
+        let reply = try await ask(.get, "/messages/1?consistency=stale")
+        XCTAssertEqual(reply.status, 200)
+        XCTAssertEqual(reply.header("Consistency")?.prefix(5), "stale")
     }
 
     func testMissingMessageReturns404() async throws {

@@ -114,7 +114,7 @@ final class StatusContractTests: XCTestCase {
                 "404": { try $0.ask(.delete, "/members/nobody") },
             ]) { $1 }
         case "GET /readyz", "GET /health": probeWays(operation.path, .get)
-        case "OPTIONS /readyz": probeWays(operation.path, .options)
+        case "OPTIONS /readyz", "OPTIONS /health": probeWays(operation.path, .options)
         case _ where operation.path.hasPrefix("/retention"): retentionWays(operation)
         case "POST /hooks/{name}": hookEventWays
         case "POST /revocations": directiveWays(.post, "/revocations", #"{"issuer":"shop"}"#)

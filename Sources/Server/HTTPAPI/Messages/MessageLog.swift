@@ -18,14 +18,15 @@ package struct LogRead: Sendable {
         case list(MessageSelection)
         /// - Parameter after: nil for a stream that begins at the end, or at a time.
         case stream(MessageFilter, after: UInt64?)
-        /// - Parameter acceptsStale: whether a copy of the message suffices if the log can't confirm that it is
-        ///   current.
+        /// - Parameter acceptsStale: whether a gateway may use the end of the log that it last saw.
         case message(UInt64, Consistency, acceptsStale: Bool)
     }
 
     package let target: Target
     package let exchange: any Responder
     package let begun: MonotonicInstant
+    /// Set if the target is a stream.
+    package var stream: MessageRead?
 }
 
 /// The part of a log that a read may see.

@@ -119,11 +119,12 @@ package struct Router: Sendable {
             }
             throw Problem(.noSuchPath, "No endpoint matches \(request.path). \(Self.mainRoutes)")
         }
+        // A preflight must succeed even where OPTIONS is a health check that fails.
+        if method == .options, let preflight = origins.preflight(request, methods: candidates.methods) {
+            return exchange.respond(preflight)
+        }
         guard let route else {
-            if method == .options {
-                let preflight = origins.preflight(request, methods: candidates.methods)
-                return exchange.respond(preflight ?? candidates.options)
-            }
+            if method == .options { return exchange.respond(candidates.options) }
             let allowed = candidates.methods
             throw Problem(
                 .methodNotAllowed,

@@ -29,6 +29,7 @@ package enum Routes {
             Route(.get, "/readyz", needs: .nothing, as: .monitor, query: HealthHandler.parameters, health.ready),
             Route(.options, "/readyz", needs: .nothing, as: .monitor, query: HealthHandler.parameters, health.ready),
             Route(.get, "/health", needs: .nothing, as: .monitor, query: ["strict"], health.health),
+            Route(.options, "/health", needs: .nothing, as: .monitor, query: ["strict"], health.health),
             Route(.get, "/version", needs: .nothing, documents.version),
             Route(.get, "/openapi.yaml", needs: .nothing, documents.openAPI),
             Route(.get, "/problems/{name}", needs: .nothing, documents.problem),

@@ -49,6 +49,7 @@ package struct HealthHandler: Sendable {
         let isStrict = try call.query.flag("strict")
         let level = verdict().health
         let passes = isStrict ? level == .ok : level != .unavailable
+        if passes, call.exchange.request.method == .options { return call.exchange.respond(call.siblings.options) }
         call.exchange.respond(.json(["health": level], status: passes ? .ok : .serviceUnavailable))
     }
 

@@ -25,27 +25,22 @@ extension ReplicaLog {
                 wait: selection.effectiveWait,
                 completion
             )
-        case .stream: beginStream(holdUntil: .now + configuration.hold, completion)
+        case .stream where read.stream?.selection.consistency == .stale && holdsMessages:
+            // Only committed entries count: the rest of the log may be replaced.
+            let status = replica.status
+            completion(
+                status.isRestored ? .success(status.staleView(through: status.commitIndex)) : .failure(.repairing)
+            )
+        case .stream: beginStream(read, holdUntil: .now + configuration.hold, completion)
         // Deletion by retention is final, so any node can report it.
         case .message(let id, _, _) where id > 0 && id <= status.forgottenThrough:
             completion(.success(replica.status.staleView()))
-        case .message(let id, .linearizable, acceptsStale: true) where id <= status.appliedIndex && holdsMessages:
-            // Use a read barrier, because this node may lack the message's deletion. Without a primary, serve it as
-            // stale.
-            replica.read(hold: .zero) { [self] outcome in
-                switch outcome {
-                case .readable(let index): completion(.success(replica.readStatus.view(through: max(index, id))))
-                case .notAccepted(.notPrimary(let primary)):
-                    relay.settle(pending(read, minimumID: 0, completion), after: .notPrimary(primary))
-                case .notAccepted: completion(.success(replica.status.staleView()))
-                }
-            }
         case .message(_, let consistency, _): begin(read, isStale: consistency == .stale && holdsMessages, completion)
         }
     }
 
     /// Even a stream with a known position needs a read barrier, because this node may lack later deletions.
-    private func beginStream(holdUntil: MonotonicInstant, _ completion: @escaping ViewCompletion) {
+    private func beginStream(_ read: LogRead, holdUntil: MonotonicInstant, _ completion: @escaping ViewCompletion) {
         replica.read(hold: max(.zero, holdUntil - .now)) { [self] outcome in
             let status = replica.status
             switch outcome {
@@ -55,10 +50,11 @@ extension ReplicaLog {
             case .notAccepted(.notPrimary):
                 replica.whenApplied(status.appliedIndex + 1, within: max(.zero, holdUntil - .now)) { [self] isApplied in
                     guard isApplied, MonotonicInstant.now < holdUntil else { return completion(.failure(.catchingUp)) }
-                    beginStream(holdUntil: holdUntil, completion)
+                    beginStream(read, holdUntil: holdUntil, completion)
                 }
-            // Without a primary, only committed entries count: the rest of the log may be replaced.
-            case .notAccepted: completion(.success(status.staleView(through: status.commitIndex)))
+            case .notAccepted where read.stream?.reconnectsOnlyAfterEnd == true:
+                read.exchange.respond(StreamFormat.retryLater)
+            case .notAccepted(let reason): relay.settle(pending(read, minimumID: 0, completion), after: reason)
             }
         }
     }

@@ -37,7 +37,7 @@ final class AuditLogTests: SecuredTestCase {
         let sends = ["POST /messages", "POST /messages/batch"]
         XCTAssertEqual(
             Set(routine.map { "\($0.method) \($0.path)" }),
-            Set(work + sends + ["POST /hooks/{name}", "POST /preview", "OPTIONS /readyz"])
+            Set(work + sends + ["POST /hooks/{name}", "POST /preview", "OPTIONS /readyz", "OPTIONS /health"])
         )
         XCTAssertEqual(router.routes.filter { $0.method == .get && $0.isAudited }.map(\.path.description), ["/backup"])
         XCTAssertEqual(try post("/messages", user("alice")).outcome, "201")

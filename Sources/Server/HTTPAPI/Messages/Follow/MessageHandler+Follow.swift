@@ -10,6 +10,11 @@ package struct StreamStart: Sendable {
     var ignoresGapsThrough: UInt64?
 }
 
+extension MessageRead {
+    /// Whether the client may be an `EventSource`, which must get ``StreamFormat/retryLater`` instead of a 503.
+    package var reconnectsOnlyAfterEnd: Bool { format == .events && !exchange.request.isForwarded }
+}
+
 /// Streams of messages: `GET /messages` as server-sent events, or as lines with `follow=true`.
 extension MessageHandler {
     package static let heartbeatInterval = Duration.seconds(15)
@@ -22,13 +27,17 @@ extension MessageHandler {
         _ begin: @escaping @Sendable (StreamStart) -> Void
     ) {
         let fail: @Sendable (ReadFailure) -> Void = { [self] failure in
-            let reconnects = form == .events && !read.exchange.request.isForwarded
-            if reconnects { read.exchange.respond(StreamFormat.retryLater) } else { refuse(read.exchange, failure) }
+            if read.reconnectsOnlyAfterEnd {
+                read.exchange.respond(StreamFormat.retryLater)
+            } else {
+                refuse(read.exchange, failure)
+            }
         }
         let start = read.selection.start
         let after: UInt64? = if case .after(let id) = start { id } else { nil }
         let target = LogRead.Target.stream(read.selection.filter, after: read.resumed?.message ?? after)
-        log.beginRead(LogRead(target: target, exchange: read.exchange, begun: read.begun)) { [self] result in
+        let logRead = LogRead(target: target, exchange: read.exchange, begun: read.begun, stream: read)
+        log.beginRead(logRead) { [self] result in
             let view: LogView
             do throws(ReadFailure) { view = try result.get() } catch { return fail(error) }
             // A client that starts at the beginning gets no gap event for messages that were already removed.

@@ -36,7 +36,7 @@ struct ListParameter: Sendable {
         Self(name: "before", stream: .refused(), gateway: .accepted),
         Self(name: "order", stream: .refusedIf { $0 == "desc" }, gateway: .accepted),
         Self(name: "limit", stream: .refused(), gateway: .accepted),
-        Self(name: "consistency", stream: .refused(), gateway: .refusedIf { $0 == "linearizable" }),
+        Self(name: "consistency", stream: .accepted, gateway: .refusedIf { $0 == "linearizable" }),
         Self(name: "min_id", stream: .refused(), gateway: .refused()),
         Self(name: "skip_gaps", stream: .accepted, gateway: .accepted),
         Self(name: "wait", stream: .refusedIf { Duration($0) != .zero }, gateway: .accepted),

@@ -16,13 +16,11 @@ extension MessageHandler {
 
     package func receiveOne(_ call: RoutedRequest) throws(Problem) {
         let exchange = try authorizer?.guardRead(call, staysOpen: false) ?? call.exchange
-        let requested: Consistency? = try call.query.word("consistency")
-        let consistency = requested ?? .linearizable
+        let consistency: Consistency = try call.query.word("consistency") ?? .linearizable
         _ = try call.query.embedsJSON
         let lookup = Lookup(id: try call.messageID(), consistency: consistency, caller: call.caller, exchange: exchange)
         park(exchange)
-        // Without the parameter, released clients rely on a stale copy while there is no primary.
-        find(lookup, acceptsStale: requested != .linearizable)
+        find(lookup, acceptsStale: true)
     }
 
     private func find(_ lookup: Lookup, acceptsStale: Bool) {
@@ -37,8 +35,8 @@ extension MessageHandler {
             case .success(let view) where id > view.through: exchange.refuse(Self.noSuchMessage(id, view.consistency))
             case .success(let view):
                 read(id, in: view, as: lookup.caller, for: exchange) { [self] in
-                    // The message is missing. If the view was stale, check again with a current one.
-                    if acceptsStale { return find(lookup, acceptsStale: false) }
+                    // The message is missing. A gateway's view may be old, so check again with a current one.
+                    if acceptsStale, view.consistency == .prefix { return find(lookup, acceptsStale: false) }
                     let isRemoved = id > 0 && id <= view.compactedThrough
                     exchange.refuse(
                         isRemoved ? .removedMessage(id, in: view) : Self.noSuchMessage(id, view.consistency)
