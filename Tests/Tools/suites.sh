@@ -32,7 +32,7 @@ declare -A suites=(
     [scale]='        release  all   wrk'
     [security]='     release  all   chromium libnss3-tools'
     [site]='         mixed    all   chromium'
-    [sqs]='          release  all'
+    [sqs]='          release  all   faketime'
     [swift-chat]='   -        all   chromium libnss3-tools'
 )
 

@@ -16,6 +16,8 @@ package final class NodeServer: Sendable {
     private let router: Router
     private let pusher: (any PushWorker)?
     private let stallWatch: StallWatch
+    private let adapter: (any ConsumerAdapter)?
+    private let service: any ReplicaService
 
     /// - Parameters:
     ///   - service: the caller starts it, and stops it after `stop()`.
@@ -29,6 +31,8 @@ package final class NodeServer: Sendable {
         makePusher: (ConsumerActivity, Lifecycle) -> (any PushWorker)? = { _, _ in nil },
         logger: Logger
     ) {
+        self.adapter = adapter
+        self.service = service
         client = HTTPClient(
             name: "forward",
             connectionsPerHostMax: configuration.forwardConnectionsMax,
@@ -75,6 +79,7 @@ package final class NodeServer: Sendable {
     package func start() throws -> UInt16 {
         let port = try server.start()
         pusher?.start()
+        adapter?.start(on: BackgroundAccess(replica: service, lifecycle: lifecycle))
         stallWatch.start()
         return port
     }

@@ -14,7 +14,7 @@ package final class SQSAdapter: ConsumerAdapter {
     private let requestPrefix = UInt64.random(in: 0...UInt64.max)
     private let requestCount = Atomic<UInt64>(0)
     let storesAttributes: Bool
-    let removeHandled: Duration?
+    let removeHandled: Duration
     let logger = Logger(label: "tandem")
     let attempts = ReceiveAttempts()
 
@@ -24,10 +24,17 @@ package final class SQSAdapter: ConsumerAdapter {
     /// - Parameters:
     ///   - storesAttributes: whether to accept the queue attributes that have no effect in Tandem.
     ///   - removeHandled: the setting of new queues.
-    package init(credentials: Credentials, storesAttributes: Bool = false, removeHandled: Duration? = nil) {
+    package init(credentials: Credentials, storesAttributes: Bool = false, removeHandled: Duration = .zero) {
         self.credentials = credentials
         self.storesAttributes = storesAttributes
         self.removeHandled = removeHandled
+    }
+
+    package func start(on node: BackgroundAccess) {
+        Task { [logger] in
+            var sweep = RetentionSweep(node: node, logger: logger)
+            await sweep.run()
+        }
     }
 
     package func recognizes(_ head: Request) -> Bool {

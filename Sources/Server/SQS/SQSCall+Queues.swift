@@ -51,10 +51,9 @@ extension SQSCall {
     /// not asked for the setting and must keep working.
     private func newQueue(_ name: ExactText) -> (queue: Queue, obstacle: String?) {
         let plain = Queue(new: name, cluster: call.clusterPrefix)
-        guard let age = adapter.removeHandled else { return (plain, nil) }
         guard call.allowsRemoveHandled else { return (plain, "It requires a newer version on every node.") }
         var queue = plain
-        queue.settings.removeHandled = age
+        queue.settings.removeHandled = adapter.removeHandled
         do throws(Problem) {
             try call.caller.requireChange(of: name, from: nil, to: queue.settings)
             return (queue, nil)

@@ -1,4 +1,5 @@
 import TandemBroker
+import TandemConsumers
 import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
@@ -108,7 +109,9 @@ private struct OutgoingMessage: Sendable {
         parts.attributes[MessageParts.trace] = trace
         parts.attributes[MessageParts.deduplicationID] = deduplicationID
         var draft = parts.draft(to: queue.name)
-        draft.expires = .after(.seconds(queue[.retention]))
+        // `RetentionSweep` applies the current period, but it knows only the monitored consumers.
+        let isSwept = queue.settings.isMonitored
+        draft.expires = .after(isSwept ? ConsumerSettings.retentionPeriodMax : .seconds(queue[.retention]))
         if let group { draft.group = group }
         if !queue.isFIFO, case let delay = delay ?? queue[.delay], delay > 0 { draft.deliver = .after(.seconds(delay)) }
         // The size is checked above. Base64 can make the stored form of binary attributes a third larger.

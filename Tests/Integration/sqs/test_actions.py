@@ -331,7 +331,7 @@ def test_dead_letters_outlive_the_retention_of_their_source(sqs, endpoint, queue
     assert bodies(queue.receive()) == ["poison"]
     [original], [copy] = (endpoint[0].messages(each.name) for each in (source, queue))
     parse = datetime.datetime.fromisoformat
-    assert parse(copy["expires"]) - parse(original["timestamp"]) == datetime.timedelta(days=4)
+    assert parse(copy["expires"]) - parse(original["timestamp"]) == datetime.timedelta(days=14)
 
 
 def test_the_native_api_shares_the_queue(endpoint, queue):
@@ -339,7 +339,7 @@ def test_the_native_api_shares_the_queue(endpoint, queue):
     queue.send_message(MessageBody="sqs")
     [stored] = node.messages(queue.name)
     parse = datetime.datetime.fromisoformat
-    assert parse(stored["expires"]) - parse(stored["timestamp"]) == datetime.timedelta(days=4)
+    assert parse(stored["expires"]) - parse(stored["timestamp"]) == datetime.timedelta(days=14)
     node.request("POST", f"/messages?sender=curl&recipient={queue.name}&attribute=k=v", data="native")
     message = queue.receive(MessageAttributeNames=["All"])[1]
     assert (message["Body"], message["MessageAttributes"]["k"]["StringValue"]) == ("native", "v")

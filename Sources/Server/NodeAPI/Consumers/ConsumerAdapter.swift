@@ -9,6 +9,9 @@ package protocol ConsumerAdapter: ProtocolAdapter {
 
     /// Handles a normalized request on the primary.
     func handle(_ call: ConsumerAttempt) throws
+
+    /// Starts the adapter's background work, which ends when the node stops.
+    func start(on node: BackgroundAccess)
 }
 
 extension ConsumerAdapter {

@@ -1,0 +1,103 @@
+import Logging
+import TandemBroker
+import TandemConsumers
+import TandemNodeAPI
+
+/// Deletes the SQS messages that are older than their queue's current `MessageRetentionPeriod`, on the primary.
+///
+/// A stored expiry can't change, so each message has the longest one. A queue is read only when its oldest message may
+/// have reached the period.
+struct RetentionSweep {
+    private struct Progress {
+        /// No message up to this id is left.
+        var after: UInt64 = 0
+        /// No remaining message is older.
+        var oldest = Timestamp(millisecondsSinceEpoch: 0)
+    }
+
+    private let node: BackgroundAccess
+    private let logger: Logger
+    private var progress: [ExactText: Progress] = [:]
+
+    private static let pause: Duration = .seconds(1)
+    /// A round visits every queue, so it runs less often if there are thousands.
+    private static let pausePerQueue: Duration = .microseconds(500)
+
+    init(node: BackgroundAccess, logger: Logger) {
+        self.node = node
+        self.logger = logger
+    }
+
+    mutating func run() async {
+        while !node.isStopping, !Task.isCancelled {
+            let hasMore = await sweep()
+            if !hasMore { try? await Task.sleep(for: Self.pause + Self.pausePerQueue * progress.count) }
+        }
+    }
+
+    /// Handles one page of each queue that is due. Returns whether another round is due at once.
+    private mutating func sweep() async -> Bool {
+        let snapshot = node.recentConsumers
+        let periods = node.isPrimary ? Self.periods(in: snapshot) : [:]
+        progress = progress.filter { periods[$0.key] != nil }
+        var hasMore = false
+        for (name, period) in periods {
+            let current = progress[name] ?? Progress()
+            progress[name] = current
+            let isDue = Expiry.after(period).moment(since: current.oldest) <= node.now
+            guard isDue, current.after < snapshot.log.lastMessage else { continue }
+            do {
+                if try await sweepPage(of: name, period: period, through: snapshot.log.applied) { hasMore = true }
+            } catch {
+                logger.debug(
+                    "can't apply the retention period of an SQS queue; retrying",
+                    metadata: ["queue": "\(name.text)", "reason": "\(error)"]
+                )
+            }
+        }
+        return hasMore
+    }
+
+    /// A dead-letter queue keeps its messages at least as long as each of its sources would.
+    private static func periods(in snapshot: ConsumerSnapshot) -> [ExactText: Duration] {
+        let queues = snapshot.monitored().compactMap { Queue($0, snapshot[$0]?.settings) }
+        var periods = Dictionary(uniqueKeysWithValues: queues.map { ($0.name, Duration.seconds($0[.retention])) })
+        for source in queues {
+            guard let target = source.settings.deadTo, let own = periods[target] else { continue }
+            periods[target] = max(own, .seconds(source[.retention]))
+        }
+        return periods
+    }
+
+    /// Returns whether the next page is due too.
+    private mutating func sweepPage(of name: ExactText, period: Duration, through applied: UInt64) async throws -> Bool
+    {
+        let now = node.now
+        let filter = MessageFilter(recipient: name.text, sender: Queue.sender)
+        let after = progress[name]?.after ?? 0
+        let page = try await node.page(of: filter, after: after, through: applied)
+        func end(of message: Message) -> Timestamp { Expiry.after(period).moment(since: message.timestamp) }
+        // A message without an expiry was sent through the native API.
+        let messages = page.messages.filter { $0.expires != nil }
+        let due = messages.prefix { end(of: $0) <= now }.map { MessageDeletion($0, expires: end(of: $0)) }
+        let count = due.isEmpty ? 0 : try await delete(due, of: name, period: period, readAt: applied)
+        if count < messages.count {
+            progress[name] = Progress(after: messages[count].id - 1, oldest: messages[count].timestamp)
+            return count > 0 && count < due.count
+        }
+        progress[name]?.after = page.scannedThrough
+        if !page.more { progress[name]?.oldest = now }
+        return page.more && page.scannedThrough > after
+    }
+
+    /// Returns how many of the first messages are deleted. The next round retries the others.
+    private func delete(_ due: [MessageDeletion], of name: ExactText, period: Duration, readAt: UInt64) async throws
+        -> Int
+    {
+        // The period may just have been raised.
+        guard let queue = Queue(name, try await node.currentConsumers()?[name]?.settings),
+            .seconds(queue[.retention]) <= period
+        else { return 0 }
+        return try await node.delete(due, readAt: readAt)
+    }
+}

@@ -1,0 +1,57 @@
+"""How long a queue keeps its messages, when its period changes or its dead-letter queue is missing."""
+
+from aws import client
+from harness import Node, Sandbox, wait_until
+from queues import Queue, bodies, redrive_to
+
+# The dynamic loader expands $LIB.
+AN_HOUR_AGO = {
+    "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
+    "FAKETIME": "-1h",
+    "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+}
+
+
+class AgingNode(Node):
+    """Its first run is an hour in the past, so that its messages are old after a restart."""
+
+    def launch(self) -> None:
+        # libfaketime moves the environment of the first program, after which Swift can't find the arguments.
+        clock = None if hasattr(self, "process") else AN_HOUR_AGO
+        self.process = self.sandbox.start("env", self.program, "serve", *self.flags, env=clock)
+
+
+def test_a_changed_period_applies_to_stored_messages(sandbox: Sandbox) -> None:
+    [node] = sandbox.cluster(1, node_type=AgingNode)
+    sqs = client(node)
+    raised, unchanged, dead = (Queue(sqs, MessageRetentionPeriod="600") for _ in range(3))
+    lowered = Queue(sqs)
+    source = Queue(sqs, RedrivePolicy=redrive_to(dead), VisibilityTimeout="0")
+    for queue in raised, unchanged, lowered, source:
+        for body in "ab":
+            queue.send_message(MessageBody=body)
+    wait_until("the dead letters", lambda: source.receive_message() and dead.counts()[0] == 2)
+    lowered.receive(MaxNumberOfMessages=1)
+    node.request("POST", f"/messages?sender=curl&recipient={lowered.name}", data="native")
+    raised.set_queue_attributes(Attributes={"MessageRetentionPeriod": "86400"})
+    lowered.set_queue_attributes(Attributes={"MessageRetentionPeriod": "600"})
+
+    node.restart()
+    wait_until("the expiry", lambda: (unchanged.counts(), lowered.counts()) == ([0, 0, 0], [1, 0, 0]))
+    assert node.get(f"/consumers/{lowered.name}").json()["totals"]["expired"] == 2
+    assert bodies(lowered.receive()) == ["native"]
+    assert bodies(raised.receive()) == bodies(dead.receive()) == ["a", "b"]
+
+
+def test_dead_letters_wait_in_their_source_while_their_queue_is_missing(node: Node) -> None:
+    sqs = client(node)
+    dead = Queue(sqs)
+    source = Queue(sqs, RedrivePolicy=redrive_to(dead), VisibilityTimeout="0")
+    dead.delete_queue()
+    source.send_message(MessageBody="poison")
+    source.receive()
+    assert "Messages" not in source.receive_message(WaitTimeSeconds=1)
+    assert source.counts() == [1, 0, 0]
+    sqs.create_queue(QueueName=dead.name)
+    assert "Messages" not in source.receive_message(WaitTimeSeconds=1)
+    assert bodies(dead.receive()) == ["poison"]
