@@ -162,7 +162,8 @@ extension TandemConsumer {
     }
 
     /// Like `redrive(ids:discard:)`, or with `moved` like `redriveMoved(ids:discard:)`, but only for the dead letters
-    /// that match a search. With the state `waiting`, it ends the backoff of jobs instead.
+    /// that match a search. With the state `waiting`, it ends the backoff of jobs instead. A reason selects only among
+    /// the latest 1,000 dead letters, because the older ones have lost theirs.
     ///
     /// ```swift
     /// try await orders.redrive(matching: .init(reason: "timeout"))
@@ -174,6 +175,18 @@ extension TandemConsumer {
         discard: Bool = false,
         moved: Bool = false
     ) async throws(TandemError) -> Int {
+        try await redriveResult(ids: ids, matching: search, discard: discard, moved: moved).count
+    }
+
+    package struct RedriveResult: Decodable, Sendable {
+        package var count = 0
+        /// The dead letters that a search by reason could not check.
+        package var withoutReason: Int?
+    }
+
+    package func redriveResult(ids: [UInt64]?, matching search: Search, discard: Bool, moved: Bool)
+        async throws(TandemError) -> RedriveResult
+    {
         struct Body: Encodable {
             var ids: [UInt64]?
             var state: String?
@@ -182,8 +195,7 @@ extension TandemConsumer {
             var discard: Bool
             var moved: Bool?
         }
-        struct Response: Decodable { let count: Int }
-        if ids == [] { return 0 }
+        if ids == [] { return RedriveResult() }
         // Omit `moved` unless it is set, because version 0.2.0 does not know it.
         let body = Body(
             ids: ids,
@@ -193,7 +205,6 @@ extension TandemConsumer {
             discard: discard,
             moved: moved ? true : nil
         )
-        let call = try write(.post, "/redrive", body, isIdempotent: false)
-        return try await (client.result(of: call) as Response).count
+        return try await client.result(of: write(.post, "/redrive", body, isIdempotent: false))
     }
 }

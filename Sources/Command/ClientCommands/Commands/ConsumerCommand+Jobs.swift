@@ -212,14 +212,19 @@ extension ConsumerCommand {
 
         func run() async throws {
             try await target.withConsumer(check: check) { consumer in
-                let count = try await consumer.redrive(
+                let result = try await consumer.redriveResult(
                     ids: ids.isEmpty ? nil : ids,
                     matching: selection.search,
                     discard: discard,
                     moved: moved
                 )
-                try StandardOutput.print("\(count)")
-                let mayMeanWaiting = count == 0 && ids.isEmpty && selection.state == nil && !discard && !moved
+                try StandardOutput.print("\(result.count)")
+                if let left = result.withoutReason, left > 0 {
+                    let cause = "\(left) older dead letters stay dead, because the queue has forgotten their reasons."
+                    let remedy = "To select them, omit --reason, or give their ids."
+                    throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
+                }
+                let mayMeanWaiting = result.count == 0 && ids.isEmpty && selection.state == nil && !discard && !moved
                 guard mayMeanWaiting, try await consumer.status().waiting > 0 else { return }
                 StandardError.write("No dead letter matches. For the jobs that wait for a retry, add --state waiting.")
             }
