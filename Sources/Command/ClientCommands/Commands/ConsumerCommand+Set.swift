@@ -54,8 +54,11 @@ extension ConsumerCommand {
         private func create(_ consumer: TandemConsumer) async throws -> TandemConsumer.Status {
             var settings = TandemConsumer.Settings()
             options.apply(to: &settings)
-            if settings.filter == ReadFilter() {
-                StandardError.write("\(PlainText.line(target.name)) does not exist, so this command creates it.")
+            guard settings.filter != ReadFilter() || widened.contains(.to) else {
+                let cause =
+                    "\(PlainText.line(target.name)) does not exist, and without a filter it would get every message."
+                let remedy = "Check the name, or use tandem queue create. For a queue of all messages, add --any to."
+                throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
             }
             return try await consumer.set(settings, start: options.start)
         }

@@ -21,6 +21,7 @@ struct SetupChange {
     /// Nil if there is no difference.
     init?(_ entry: SetupEntry, current: SetupValue?, stored: ClusterSetup.PushCredentials?, updatesSecrets: Bool) throws
     {
+        if entry.kind == .consumer, current == nil { try Self.requireFilter(in: entry) }
         self.entry = entry
         self.current = current
         let party = Self.partyOfSecrets(in: entry.settings)
@@ -46,6 +47,14 @@ struct SetupChange {
     var changesFilter: Bool {
         guard entry.kind == .consumer else { return false }
         return current == nil || SettingsPatch.filterNames.contains { current?[$0] != entry.settings[$0] }
+    }
+
+    /// Without `version: 2`, a queue has no default recipient. A null says that it is meant to have none.
+    private static func requireFilter(in entry: SetupEntry) throws {
+        let hasFilter = SettingsPatch.filterNames.contains { entry.settings[$0]?.isNull == false }
+        guard !hasFilter, SettingsPatch.recipientNames.allSatisfy({ entry.source[$0] == nil }) else { return }
+        let remedy = "Give it a recipient, or add version: 2 to the file. If that is intended, add recipient: null."
+        throw entry.error("The new queue has no filter, so it would get every message. \(remedy)")
     }
 
     /// A hook's provider, or the origin of a push.

@@ -16,7 +16,7 @@ package struct SettingsPatch: Sendable {
         "totals", "attention",
     ]
 
-    private static let recipientNames = ["recipient", "recipients", "recipientPrefix"]
+    package static let recipientNames = ["recipient", "recipients", "recipientPrefix"]
     package static let filterNames = recipientNames + ["sender", "match"]
 
     private let edits: [Edit]

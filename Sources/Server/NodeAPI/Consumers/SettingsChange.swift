@@ -6,6 +6,8 @@ import TandemSecurity
 /// The body of `PUT` or `PATCH /consumers/{name}`, including its `push`.
 struct SettingsChange: Sendable {
     let start: ConsumerOperation.Position
+    /// Whether a queue that it creates would start where a removed one has stopped.
+    let mayContinueRemovedQueue: Bool
     private let isPatch: Bool
     private let caller: Caller
     private let push: PushPatch?
@@ -17,7 +19,13 @@ struct SettingsChange: Sendable {
         push = try body.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
             .map { fields throws(Problem) in try PushPatch(fields, isPatch: isPatch, origins: pushOrigins) }
         patch = try SettingsPatch(body)
+        // Generated clients send null for each field that their caller has not set.
+        if isPatch, SettingsPatch.recipientNames.allSatisfy({ body.mentions($0) && body[$0] == nil }) {
+            let cause = "is null together with recipients and recipientPrefix, so the queue would get every message"
+            throw .invalidField("recipient", "\(cause); omit the three, or set only the queue's own one to null")
+        }
         start = isPatch ? .after(0) : try body.initialPosition()
+        mayContinueRemovedQueue = !isPatch && start == .after(0) && body["removeHandled"] != nil
         self.isPatch = isPatch
         self.caller = caller
     }

@@ -190,7 +190,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             try queue set j --match kind=typo
             try queue set j --any match
             try queue remove j
-            try queue set jbos --paused true; grep -c 'has no filter' errors
+            try queue set jbos --any to; grep -c 'has no filter' errors
             """#,
             prints: "deliver 7",
             "delete 3",
@@ -210,7 +210,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
                 post nack "{\"leases\":[$(echo $leases | tr ' ' ,)],\"reason\":\"timeout\"}"
             done
             until post redrive '{"reason":"other"}' | grep -q withoutReason; do sleep 0.1; done
-            tandem queue redrive j --reason timeout 2>&1 | grep -oE 'oldest dead letters|old content'
+            tandem queue redrive j --reason timeout >log 2>errors || grep -oE 'oldest dead letters|old content' errors
             """#,
             prints: "oldest dead letters",
             "old content"

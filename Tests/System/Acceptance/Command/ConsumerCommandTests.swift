@@ -164,7 +164,7 @@ final class ConsumerCommandTests: CommandTestCase {
             send --attribute kind=b --group g taken >log
             t work $PARTY-f --until-empty -- sh -c 'cat; echo'
             t consumer remove $PARTY-f
-            t consumer set $PARTY-all 2>&1 | grep -c 'has no filter'
+            t consumer set $PARTY-all --any to 2>&1 | grep -c 'has no filter'
             t consumer remove $PARTY-all
             """#,
             prints: ["match kind=a kind=b", "max-leased-per-group 2", "taken", "1"]
