@@ -7,7 +7,8 @@ QUEUE = "user:support"
 DEAD_TO = "support-failed"
 REASON = "the database password was refused"
 # The scopes besides sent:user:bob, and whether they permit reading the reason.
-READERS = {"read:user:bob": False, f"read:{QUEUE}": True, f"read:{DEAD_TO}": True}
+READERS = {f"read:{name}": False for name in ("user:bob", QUEUE, DEAD_TO)}
+READERS |= {"read": True, f"receive:{QUEUE}": True, f"receive:{DEAD_TO}": True}
 
 
 def reader_of(secret, scope):

@@ -82,7 +82,14 @@ extension Pusher {
         clients.client(for: origin).send(request) { [self, lease = delivery.lease] response in
             let result = PushResult(response, now: replica.time, usesProxy: configuration.pushProxy != nil)
             let failure = result.kind == .accepted ? nil : result.reason
-            let attempt = PushAttempt(failure: failure, try? response.get(), of: target, at: now, after: .now - start)
+            let attempt = PushAttempt(
+                messageID: lease.id,
+                failure: failure,
+                try? response.get(),
+                of: target,
+                at: now,
+                after: .now - start
+            )
             Task { await finish(lease, of: consumer, size: size, attempt, result) }
         }
         return true

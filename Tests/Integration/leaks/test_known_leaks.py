@@ -91,7 +91,7 @@ def test_no_node_shows_the_sender_why_a_job_failed(sandbox, secret):
 
 def test_long_polls_for_one_copy_get_only_the_reason_that_each_may_read(node, secret):
     node.call("PUT", f"/consumers/{QUEUE}", {"recipient": QUEUE, "deadTo": DEAD_TO})
-    readers = [reader_of(secret, f"read:{name}") for name in ("user:bob", QUEUE)]
+    readers = [reader_of(secret, f"{scope}:{QUEUE}") for scope in ("read", "receive")]
     poll = f"/messages?sender=user:bob&recipient={DEAD_TO}&wait=40s"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         pages = [pool.submit(read, node, poll, auth) for auth in readers]

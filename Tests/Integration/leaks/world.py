@@ -29,6 +29,8 @@ class Observer:
     scopes: list[str]
     recipients: list[str]
     senders: list[str]
+    # The recipients whose workers' errors it may read.
+    received: list[str]
     prefix: str | None = None
 
     def may_read(self, recipient, sender=None):
@@ -36,21 +38,26 @@ class Observer:
             return any(name and name.startswith(self.prefix) for name in (recipient, sender))
         return recipient in self.recipients or sender in self.senders
 
+    def may_read_errors(self, recipient: str) -> bool:
+        return self.may_read(recipient) if self.prefix else recipient in self.received
+
 
 OBSERVERS = {
     "chat user": Observer(
         USER,
-        [f"post:{USER}", f"sent:{USER}", f"receive:{USER}", f"sent:{CODES}", f"read:{CODES}"],
-        recipients=[USER, CODES],
+        [f"post:{USER}", f"sent:{USER}", f"receive:{USER}", f"sent:{CODES}", f"read:{CODES}", f"read:{JOBS}"],
+        recipients=[USER, CODES, JOBS],
         senders=[USER, CODES],
+        received=[USER],
     ),
     "worker": Observer(
         JOBS,
         [f"send:{JOBS}", f"sent:{JOBS}", f"receive:{JOBS}", f"receive:{CODES}"],
         recipients=[JOBS, CODES],
         senders=[JOBS],
+        received=[JOBS, CODES],
     ),
-    "tenant": Observer(USER, ["send", "receive", "revoke"], recipients=[], senders=[], prefix=PREFIX),
+    "tenant": Observer(USER, ["send", "receive", "revoke"], recipients=[], senders=[], received=[], prefix=PREFIX),
 }
 
 
@@ -158,10 +165,11 @@ class World:
         self.random.shuffle(plan)
         jobs = self.send([self.draft(sender, name, is_secret=is_hidden or "deleted" in fate) for fate, sender in plan])
         self.twins.administer("POST", f"{path}/lease", {"max": len(jobs)})
-        error = "public" if self.observer.may_read(name) else SECRET
-        failure = {"reason": f"failed at {error}", "detail": f"trace of {error}"}
         for job, (fate, _) in zip(jobs, plan, strict=True):
-            self.settle(path, job, fate, failure)
+            # An error may quote its job.
+            is_gone = is_hidden or "deleted" in fate
+            error = "public" if self.observer.may_read_errors(name) and not is_gone else SECRET
+            self.settle(path, job, fate, {"reason": f"failed at {error}", "detail": f"trace of {error}"})
             # The copy of a dead letter must get its ID before the next step does.
             if fate == "dead" and "deadTo" in settings:
                 self.twins.wait_for("the move", f"{path}/messages/{job}", lambda got: got.json()["state"] == "moved")

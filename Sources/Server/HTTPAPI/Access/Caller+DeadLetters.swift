@@ -1,9 +1,16 @@
 package import TandemBroker
+package import TandemConsumers
 import TandemMessageQueries
 import TandemSecurity
 
-/// The copy of a dead letter keeps its sender, who can read it but must not learn the worker's error.
+/// A worker's error can contain the worker's secrets. Senders and the readers of a shared topic must not learn it.
 extension Caller {
+    /// Whether a caller that may see a consumer with these settings also gets its errors and tracebacks.
+    package func mayReadErrors(of settings: ConsumerSettings) -> Bool {
+        if hasWithinPrefix(.read(nil)) || mayConsume(settings.filter) { return true }
+        return settings.deadTo.map { has(.receive($0)) } ?? false
+    }
+
     /// The message as the caller may see it.
     package func view(of message: Message) -> Message {
         guard let origin = message.dead, !mayReadReason(of: origin, movedTo: message.recipient) else { return message }
@@ -45,7 +52,9 @@ extension Caller {
     }
 
     private func mayReadReason(of origin: DeadLetter, movedTo recipient: String) -> Bool {
-        has(.read(ExactText(recipient))) || has(.read(ExactText(origin.recipient)))
+        [ExactText(recipient), ExactText(origin.recipient)].contains { name in
+            has(.receive(name)) || (has(.read(name)) && hasWithinPrefix(.read(nil)))
+        }
     }
 }
 

@@ -129,7 +129,8 @@ struct ConsumerHandler: RouteHandler {
             }
             let backlog = try await step.reader.backlogs(of: [consumer], in: snapshot)[0]
             let check = AttentionCheck(snapshot, of: replica)
-            return .object { $0.add(backlog, pushes: node.activity.pushes[consumer], check: check, for: call.caller) }
+            let pushes = try await WorkerErrors(consumer: consumer, step: step).pushes(in: node.activity.pushes)
+            return .object { $0.add(backlog, pushes: pushes, check: check, for: call.caller) }
         }
     }
 
@@ -160,12 +161,20 @@ struct ConsumerHandler: RouteHandler {
         let search = OpenSearch(name: name, state: selection.state, selection: selection, returnsMessages: true)
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
-            _ = try call.caller.viewedConsumer(name, in: snapshot)
+            let showsErrors = call.caller.mayReadErrors(of: try call.caller.viewedConsumer(name, in: snapshot).settings)
+            guard showsErrors || !selection.needsReason else {
+                throw Problem.scopeMissing(.read(nil), hint: " A search by reason needs it, or receive for the queue.")
+            }
             let reservation = try await step.reserve()
             let page = try await search.page(after: after, limit: limit, in: snapshot, step)
             let found = page.found.compactMap { open, message in message.map { (open, $0) } }
             let response = call.page(after: "\(page.last)", more: page.more) { json in
-                json.add("open", objects: found) { $0.add($1.0, message: $1.1, previewBytes: previewBytes) }
+                json.add("open", objects: found) { item, job in
+                    let (open, message) = job
+                    item.add(open, sent: message.timestamp, withReason: showsErrors)
+                    if !showsErrors { item.add("reason", orNull: String?.none) }
+                    item.add(message: call.caller.view(of: message), previewBytes: previewBytes)
+                }
             }
             return response.holding(reservation)
         }

@@ -76,12 +76,7 @@ extension [UInt8] {
         }
     }
 
-    mutating func add(_ open: OpenMessage, message: Message, previewBytes: Int?) {
-        add(open, sent: message.timestamp)
-        add(message: message, previewBytes: previewBytes)
-    }
-
-    mutating func add(_ open: OpenMessage, sent: Timestamp, withReason: Bool = true) {
+    mutating func add(_ open: OpenMessage, sent: Timestamp, withReason: Bool) {
         add("state", open.state.name)
         add("attempt", open.attempt)
         add("until", orNull: open.state == .dead ? nil : open.until.description)

@@ -41,15 +41,17 @@ struct JobHandler: RouteHandler {
         try node.serve(call) { step in
             let (job, finder) = try await waitForJob(id, of: name, step)
             let obstacle = try await obstacle(to: job, finder)
-            let detail = try await detail(of: job, finder)
+            let showsErrors = !job.isHidden && call.caller.mayReadErrors(of: finder.consumer.settings)
+            let detail = showsErrors ? try await detail(of: job, finder) : nil
             let reservation = try await step.reserve(responseBytes: job.message?.approximateBytes ?? 0)
             let response = Response.object { json in
                 json.add("id", job.id)
-                json.add(stageOf: job)
+                json.add(stageOf: job, withReason: showsErrors)
                 json.add("detail", detail)
                 json.add("waitsFor", obstacle?.cause.rawValue)
                 if let blocker = obstacle?.blocker { json.add("blockedBy", blocker) }
-                if let message = job.message, !job.isHidden { json.add(message: message, previewBytes: previewBytes) }
+                guard let message = job.message, !job.isHidden else { return }
+                json.add(message: call.caller.view(of: message), previewBytes: previewBytes)
             }
             return response.holding(reservation)
         }
@@ -83,7 +85,7 @@ struct JobHandler: RouteHandler {
     }
 
     private func detail(of job: FoundJob, _ finder: JobFinder) async throws -> String? {
-        guard case .open = job.stage, !job.isHidden else { return nil }
+        guard case .open = job.stage else { return nil }
         guard let index = finder.snapshot.detailRecord(of: job.id, in: finder.consumer.name) else { return nil }
         return try await finder.step.reader.readSchedules { record in try record(index).flatMap(ConsumerRecord.detail) }
     }
@@ -121,14 +123,14 @@ extension NodeContext {
 }
 
 extension [UInt8] {
-    fileprivate mutating func add(stageOf job: FoundJob) {
+    fileprivate mutating func add(stageOf job: FoundJob, withReason: Bool) {
         switch job.stage {
         case .scheduled(let due):
             add("state", "unread")
             add("due", due.description)
         case .unread: add("state", "unread")
         case .open(let open):
-            add(open, sent: job.message?.timestamp ?? .latest, withReason: !job.isHidden)
+            add(open, sent: job.message?.timestamp ?? .latest, withReason: withReason)
             if open.reason != nil || open.leaseExpiry != nil { add("leaseExpired", open.leaseExpiry != nil) }
         case .moved(let origin):
             add("state", "moved")

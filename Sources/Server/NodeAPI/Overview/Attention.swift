@@ -90,13 +90,16 @@ struct AttentionCheck {
         }
     }
 
-    /// Why the messages behind a `failing` or `dead` have failed. Their own reasons survive a failover.
-    func failureReason(of consumer: Consumer, attention: [Attention]) -> String? {
-        guard attention.contains(.failing) || attention.contains(.dead) else { return nil }
+    /// Why the messages that cause a `failing` or `dead` have failed. Their own reasons survive a failover, so those
+    /// come first.
+    func failureReasons(of consumer: Consumer, attention: [Attention]) -> [(id: UInt64, reason: String)] {
+        guard attention.contains(.failing) || attention.contains(.dead) else { return [] }
         let state: OpenMessage.State = attention.contains(.failing) ? .waiting : .dead
         let open = snapshot.open(consumer.name, state: state, limit: Self.sampleSize)
-        return open.compactMap(\.visibleReason).last
-            ?? histories[consumer.name]?.failures(of: consumer).first?.reason
+        let recent = (histories[consumer.name]?.failures(of: consumer) ?? []).prefix(Self.sampleSize)
+        let all: [(UInt64, String?)] =
+            open.reversed().map { ($0.id, $0.visibleReason) } + recent.map { ($0.lease.id, $0.reason) }
+        return all.compactMap { id, reason in reason.map { (id: id, reason: $0) } }
     }
 
     private func hasHungJob(_ consumer: Consumer) -> Bool {

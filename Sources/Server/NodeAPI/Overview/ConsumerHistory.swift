@@ -9,7 +9,7 @@ package struct ConsumerHistory: Sendable {
         /// Nil if the lease is not known, for example because an earlier primary granted it.
         let attempt: Int?
         let time: Timestamp
-        let reason: String?
+        var reason: String?
         /// Whether a later attempt of the message has succeeded.
         var isOvercome = false
     }

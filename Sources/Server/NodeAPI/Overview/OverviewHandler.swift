@@ -29,7 +29,8 @@ struct OverviewHandler: RouteHandler {
             let check = check(in: try await step.snapshot())
             let deadline = MonotonicInstant.now + (step.pending.answerBy - .now) / 2
             let ranking = ConsumerRanking(selection, for: call.caller, check: check, until: deadline)
-            return .object { $0.add(ranking, check: check, for: call.caller) }
+            let reasons = try await failureReasons(of: ranking.page.map { ($0.backlog, $0.attention) }, check, step)
+            return .object { $0.add(ranking, reasons: reasons, check: check, for: call.caller) }
         }
     }
 
@@ -44,11 +45,28 @@ struct OverviewHandler: RouteHandler {
             let waiting = try await awaiting { replica.countWaitingLeases(of: name, completion: $0) }
             let check = check(in: snapshot)
             let isFull = replica.status.cleaningAsPrimary?.usage?.fullQueues.contains(name) == true
+            let attention = check.reasons(for: backlogs[0])
+            let reasons = try await failureReasons(of: [(backlogs[0], attention)], check, step)
+            let failures = try await WorkerErrors(consumer: consumer, step: step).failures(in: check.histories[name])
             return .object { json in
-                json.add(activityOf: backlogs[0], waitingLeases: waiting, check: check, for: call.caller)
+                json.add(backlogs[0], attention: attention, reason: reasons[name], check: check, for: call.caller)
+                json.add(activityOf: consumer, waitingLeases: waiting, failures: failures, check: check)
                 if isFull { json.add("full", true) }
             }
         }
+    }
+
+    private func failureReasons(of rows: [(Backlog, [Attention])], _ check: AttentionCheck, _ step: ConsumerAttempt)
+        async throws -> [ExactText: String]
+    {
+        let deadline = MonotonicInstant.now + (step.pending.answerBy - .now) / 4
+        var reasons: [ExactText: String] = [:]
+        for (backlog, attention) in rows {
+            let candidates = check.failureReasons(of: backlog.consumer, attention: attention)
+            let errors = WorkerErrors(consumer: backlog.consumer, step: step)
+            reasons[backlog.consumer.name] = try await errors.firstReason(among: candidates, until: deadline)
+        }
+        return reasons
     }
 
     private func check(in snapshot: ConsumerSnapshot) -> AttentionCheck {
@@ -57,7 +75,12 @@ struct OverviewHandler: RouteHandler {
 }
 
 extension [UInt8] {
-    fileprivate mutating func add(_ ranking: ConsumerRanking, check: AttentionCheck, for caller: Caller) {
+    fileprivate mutating func add(
+        _ ranking: ConsumerRanking,
+        reasons: [ExactText: String],
+        check: AttentionCheck,
+        for caller: Caller
+    ) {
         let totals = ranking.totals
         append(jsonKey: "totals")
         appendObject { json in
@@ -72,27 +95,26 @@ extension [UInt8] {
         }
         add("complete", ranking.hasSeenAll && check.table.isComplete)
         add("backlogs", objects: ranking.page) { json, row in
-            json.add(row.backlog, attention: row.attention, check: check, for: caller)
+            let reason = reasons[row.backlog.consumer.name]
+            json.add(row.backlog, attention: row.attention, reason: reason, check: check, for: caller)
         }
         check.histories.rates(for: caller, in: check.snapshot).write(to: &self, at: check.now)
     }
 
     fileprivate mutating func add(
-        activityOf backlog: Backlog,
+        activityOf consumer: Consumer,
         waitingLeases: Int,
-        check: AttentionCheck,
-        for caller: Caller
+        failures: [ConsumerHistory.Failure],
+        check: AttentionCheck
     ) {
-        let consumer = backlog.consumer
         let history = check.histories[consumer.name] ?? ConsumerHistory()
-        add(backlog, attention: check.reasons(for: backlog), check: check, for: caller)
         let lastSeen = waitingLeases > 0 ? check.now : history.lastSeen(of: consumer)
         append(jsonKey: "workers")
         appendObject { json in
             json.add("waiting", waitingLeases)
             json.add("lastSeen", orNull: lastSeen?.description)
         }
-        add("failures", objects: history.failures(of: consumer)) { json, failure in
+        add("failures", objects: failures) { json, failure in
             json.add("id", failure.lease.id)
             if let attempt = failure.attempt { json.add("attempt", attempt) }
             json.add("time", failure.time.description)
@@ -101,10 +123,16 @@ extension [UInt8] {
         history.rates.write(to: &self, at: check.now)
     }
 
-    private mutating func add(_ backlog: Backlog, attention: [Attention], check: AttentionCheck, for caller: Caller) {
+    fileprivate mutating func add(
+        _ backlog: Backlog,
+        attention: [Attention],
+        reason: String?,
+        check: AttentionCheck,
+        for caller: Caller
+    ) {
         append(jsonKey: "consumer")
         appendObject { $0.add(backlog, check: check, for: caller) }
         add("attention", attention.map(\.rawValue))
-        add("reason", check.failureReason(of: backlog.consumer, attention: attention))
+        add("reason", reason)
     }
 }

@@ -46,23 +46,26 @@ package final class PushHistory: Sendable {
 
 /// A finished webhook request.
 package struct PushAttempt: Sendable {
+    let messageID: UInt64
     /// The reason; nil if the receiver accepted the message.
-    let failure: String?
+    var failure: String?
     private let time: Timestamp
     private let duration: Duration
     private let status: Int?
     /// The start of the response's body.
-    private let excerpt: String?
+    var excerpt: String?
 
     private static let excerptBytesMax: Int = 256
 
     package init(
+        messageID: UInt64,
         failure: String?,
         _ response: HTTPClientResponse?,
         of push: ConsumerSettings.Push,
         at time: Timestamp,
         after duration: Duration
     ) {
+        self.messageID = messageID
         self.failure = failure
         self.time = time
         self.duration = duration
