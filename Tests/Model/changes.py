@@ -4,6 +4,7 @@ These are promises to users, and not copies of the node's rules:
 
 - A change loses, repeats and exposes the jobs that the command has counted.
 - `tandem apply` does none of that without `--force`.
+- Neither does it let a group's later job overtake the backlog of an ordered queue.
 - A move leaves every stored job in its queue, and a replaced queue stays until it has none.
 - A draining queue takes back the jobs that its replacement gives up: see takeovers.py.
 - A queue without open jobs accepts one.
@@ -12,6 +13,7 @@ These are promises to users, and not copies of the node's rules:
 
 import copy
 import json
+import math
 import re
 from collections.abc import Callable, Sequence
 from itertools import permutations
@@ -56,7 +58,7 @@ class Changes(Takeovers):
     def export(self) -> JSON:
         return json.loads(self.command("export", "--json")[1])
 
-    def apply(self, edit: Callable[[JSON], None]) -> str:
+    def apply(self, edit: Callable[[JSON], None], breaks_order: bool) -> str:
         """Applies a change to the queues of the file, by force if it is refused. Returns the warnings."""
         before = self.export()
         file = copy.deepcopy(before)
@@ -65,7 +67,7 @@ class Changes(Takeovers):
         status, _, warnings = self.command(*arguments, file=file, may_fail=True)
         is_harmful = any(re.search(pattern, warnings) for pattern in COUNTS.values())
         if status == 0:
-            require(not is_harmful, "preview", f"apply has needed no --force: {warnings}")
+            require(not is_harmful and not breaks_order, "preview", f"apply has needed no --force: {warnings}")
             return warnings
         require("--force" in warnings and self.export() == before, "preview", f"apply has failed: {warnings}")
         return self.command(*arguments, "--force", file=file)[2]
@@ -212,7 +214,16 @@ class Changes(Takeovers):
                     require(each.is_draining and not each.bounds(PENDING)[0], "drain", f"{each.name} was removed")
                     del model.consumers[each.name]
 
-        self.verify(lambda: self.apply(edit), follow)
+        self.verify(lambda: self.apply(edit, self.breaks_order(routes)), follow)
+
+    def breaks_order(self, routes: dict[str, JSON | None]) -> bool:
+        """Whether a new queue certainly replaces one with `ordered` or `collapse` that has jobs to run."""
+        consumers = self.model.consumers
+        replaced = [consumers[name] for name, settings in routes.items() if settings is None]
+        ordered = [each for each in replaced if each.settings.get("ordered") or each.settings.get("collapse")]
+        jobs = [job for each in ordered for job in each.having("unread", "waiting", "leased")]
+        lasts = any(not job.doubts and not job.message.is_at_risk and job.message.expires == math.inf for job in jobs)
+        return lasts and not routes.keys() <= consumers.keys()
 
     def new_name(self) -> str:
         return f"r{self.random.randrange(10**6)}"

@@ -4,19 +4,25 @@ Its queues have recipients of their own, and are held to these promises instead 
 
 - No job that was acknowledged or is dead runs again, unless its recipient has had a second reader.
 - A queue that is removed and created again has the same jobs as before.
-- Queues that are split or merged by hand have at least as many jobs to run as before.
+- Queues that are split or merged by hand have at least as many jobs to run as before, unless a creation is refused.
+- A recipient's first queue gets all of its jobs after a tap or an audit queue, or its creation is refused.
+- No queue gets everybody's messages unless the team asks for that.
 - Once the file is applied, each new job runs.
 """
 
+import re
 from collections.abc import Iterable
 
 from changes import Changes
+from driver import FAILED
 from jobs import JSON, PENDING, require
 
 PREFIX = "team."
 RECIPIENTS = [PREFIX + letter for letter in "abc"]
 NAMES = [*RECIPIENTS, *(PREFIX + letter for letter in "wxyz")]
 STEPS = 40
+# The refusal of a new name that would skip jobs.
+SKIPPING = r"the new queue (\S+) would continue the removed queue (\S+), which had a wider filter"
 
 # Each queue with its recipients.
 Layout = dict[str, list[str]]
@@ -83,14 +89,27 @@ class Team:
         for name in self.queues:
             self.run_jobs(name, self.random.choice([1, 3, 20]), ["ack"] * 8 + ["nack", "release"])
 
-    def create(self, name: str, recipients: list[str]) -> None:
-        """Does what a worker does when it starts."""
+    def create(self, name: str, recipients: list[str]) -> bool:
+        """Does what a worker does when it starts. Returns False if the queue would skip jobs."""
         if name not in self.queues:
             new = set(recipients) - set(self.removed.get(name, []))
             self.with_second_reader |= set(filter(self.readers, new))
         elif "draining" not in self.queues[name]:
-            return
-        self.driver.call("PUT", f"/consumers/{name}", settings_for(recipients), also=409)
+            return True
+        is_new = name not in self.queues
+        response = self.driver.call("PUT", f"/consumers/{name}", settings_for(recipients), also=422 if is_new else 409)
+        if self.driver.status == 422:
+            self.check_refusal(response["detail"], {name: recipients})
+        return self.driver.status != 422
+
+    def check_refusal(self, error: str, layout: Layout) -> str:
+        """Returns the name of the refused queue."""
+        refusals = re.findall(SKIPPING, error)
+        require(refusals, "status", error)
+        [(name, removed)] = refusals
+        was_wider = any(set(each.get(removed, [])) - set(layout[name]) for each in self.files)
+        require(was_wider and self.handled, "refusal", f"{name} would skip no job of a wider queue: {error}")
+        return str(name)
 
     def start_worker(self) -> None:
         """Any version that was ever deployed can start."""
@@ -140,7 +159,7 @@ class Team:
         self.files.append(self.draw_layout())
         for name, recipients in self.files[-1].items():
             self.refresh()
-            self.create(name, recipients)
+            is_plain &= self.create(name, recipients)
         self.refresh()
         if is_plain and not self.with_second_reader and not self.driver.model.policy:
             after = self.count_jobs()
@@ -158,7 +177,13 @@ class Team:
     def apply(self, layout: Layout, *options: str) -> None:
         queues = {name: settings_for(recipients) for name, recipients in layout.items()}
         file = {"queues": queues, "removed": {"queues": [name for name in NAMES if name not in layout]}}
-        self.driver.command("apply", "-f", "-", *options, file=file, may_fail="--force" not in options)
+        while True:
+            status, _, errors = self.driver.command("apply", "-f", "-", *options, file=file, may_fail=True)
+            if status == 0 or "--force" not in options:
+                break
+            name = self.check_refusal(errors, layout)
+            self.driver.call("PUT", f"/consumers/{name}", queues[name] | {"after": 1})
+            self.with_second_reader |= set(layout[name])
         self.files.append(layout)
 
     def change(self) -> None:
@@ -179,7 +204,34 @@ class Team:
             self.driver.call("DELETE", f"/consumers/{name}")
 
 
+def follow_another_reader(driver: Changes) -> None:
+    """Removes a tap that had no worker, or an audit queue that had one, and creates a recipient's first queue."""
+    name, is_tap = "first.jobs", driver.random.random() < 0.5
+    stored = driver.call("POST", "/messages", [{"sender": "a", "recipient": name, "content": ""}] * 3)
+    reader: JSON = {"recipientPrefix": "first.", "removeHandled": "1h", "after": "latest" if is_tap else 0}
+    driver.call("PUT", "/consumers/first.reader", reader)
+    if not is_tap:
+        driver.call("POST", "/consumers/first.reader/ack", {"through": stored[-1]["id"]})
+    driver.call("DELETE", "/consumers/first.reader")
+    driver.call("PUT", f"/consumers/{name}", settings_for([name]), also=422)
+    require((driver.status == 422) != is_tap, "refusal", f"{name} gets {driver.status} after {reader}")
+    driver.call("PUT", f"/consumers/{name}", settings_for([name]) | {"after": 1})
+    require(driver.call("GET", f"/consumers/{name}")["unread"] == len(stored), "loss", f"{reader} hides jobs")
+    driver.call("DELETE", f"/consumers/{name}")
+
+
+def omit_the_filter(driver: Changes, queue: str) -> None:
+    statuses = [driver.command("queue", "set", "unknown", "--attempts=5", may_fail=True)[0]]
+    statuses.append(driver.command("apply", "-f", "-", file={"queues": {"unknown": {}}}, may_fail=True)[0])
+    driver.call("PATCH", f"/consumers/{queue}", dict.fromkeys(["recipient", "recipients", "recipientPrefix"]), also=422)
+    require([*statuses, driver.status] == [1, 1, 422], "filter", "a queue gets everybody's messages")
+
+
 def change_queues_freely(driver: Changes) -> None:
+    # A policy could remove the jobs while they have no queue.
+    if not driver.model.policy:
+        follow_another_reader(driver)
+    omit_the_filter(driver, FAILED)
     team = Team(driver)
     team.apply(team.draw_layout())
     weights = {team.send: 5, team.work: 6, team.start_worker: 5, team.remove: 3, team.change: 3}

@@ -188,8 +188,9 @@ def test_an_ordered_group_does_not_overlap_if_its_new_queue_waits(node: Node, is
     old = send(node, "sms", 3, group="g")
     if is_paused:
         queue(node, "create", "sms", "--to", "unused", "--paused", "true")
-    errors = apply(node, {"all": {"recipient": "mail", "ordered": True}, "sms": {"ordered": True}})
-    assert "run no worker of sms" in errors
+    split: JSON = {"all": {"recipient": "mail", "ordered": True}, "sms": {"ordered": True}}
+    errors = apply(node, split, *([] if is_paused else ["--force"]))
+    assert ("run no worker of sms" if is_paused else "can overtake the backlog of all") in errors
     new = send(node, "sms", 3, group="g")
     if is_paused:
         assert work(node, "sms") == []

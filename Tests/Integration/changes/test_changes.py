@@ -73,7 +73,7 @@ def test_a_replaced_queue_drains_and_retention_spares_its_jobs(sandbox: Sandbox,
     settings = {"recipient": "x", "keep": True, "removeHandled": cleanup, "ordered": True}
     apply(node, {"old": settings})
     old = send(node, "x")
-    assert "can overlap" in apply(node, {"new": settings}, "--prune")
+    assert "can overtake" in apply(node, {"new": settings}, "--prune", "--force")
     node.call("PUT", "/consumers/old", settings)
     patch = {"method": "PATCH", "path": "/consumers/old", "body": {"attempts": 2}}
     node.call("POST", "/changes", {"changes": [patch]})

@@ -146,17 +146,17 @@ def test_a_merge_by_hand_takes_each_backlog_with_groups(node: Node, name: str) -
 
 
 def test_a_split_by_hand_gives_each_retry_to_the_queue_of_its_recipient(node: Node) -> None:
-    create(node, "all", recipients=["a", "b"])
+    create(node, "all", recipients=["a", "b", "c"])
     retries = {recipient: send(node, recipient) for recipient in "ab"}
     assert len(lease(node, "all")) == sum(map(len, retries.values()))
-    assert send(node, "a") + send(node, "b") == work_once(node, "all")
+    assert send(node, "c") == work_once(node, "all")
     queue(node, "remove", "all")
     for recipient in "ab":
         create(node, recipient, recipient=recipient)
         assert work(node, recipient) == retries[recipient]
     for recipient in "ab":
         queue(node, "remove", recipient)
-    create(node, "all", recipients=["a", "b"])
+    create(node, "all", recipients=["a", "b", "c"])
     assert work(node, "all") == []
 
 
@@ -257,6 +257,9 @@ def test_repeated_splits_and_merges_run_each_job_once(node: Node) -> None:
     sent: list[int] = []
     handled: list[int] = []
     for cycle in range(5):
+        # A split is refused while a job that it would skip is stored.
+        for id in handled[-len(parts) - 1 :]:
+            node.call("DELETE", f"/messages/{id}")
         for kind, priority in itertools.product(parts, [1, 4, 7]):
             sent += send(node, "e", 1, priority=priority, attributes={"k": kind})
         for layout in parts, {"all": {"recipient": "e"}}:

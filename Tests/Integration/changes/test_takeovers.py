@@ -56,7 +56,8 @@ def test_too_many_takeovers_are_refused_and_pass_in_parts(node: Node) -> None:
     shops = [f"shop.{number}" for number in range(120)]
     others = [f"other.{number}" for number in range(280)]
     create(node, "all", recipientPrefix="shop.")
-    backlog = send(node, shops[-1])[1:]
+    send(node, "shop.closed", 1)
+    backlog = send(node, shops[-1])
     finish_one(node, "all")
     remove(node, "all")
     file: JSON = {name: {} for name in shops + others}
@@ -148,14 +149,13 @@ def test_a_queue_with_a_chosen_start_says_where_it_starts(node: Node, name: str,
 
 
 @pytest.mark.parametrize("command", ["create", "apply"])
-@pytest.mark.parametrize("removed", ["tap", "audit", "narrower"])
+@pytest.mark.parametrize("removed", ["idle", "narrower"])
 def test_a_new_queue_says_which_stored_jobs_it_skips(
     sandbox: Sandbox, capfd: pytest.CaptureFixture[str], command: str, removed: str
 ) -> None:
     [node] = sandbox.cluster(1)
     settings: JSON = {
-        "tap": {"recipient": "mail", "after": "latest"},
-        "audit": {"recipientPrefix": "m"},
+        "idle": {"recipient": "mail", "after": "latest"},
         "narrower": {"recipient": "mail", "sender": "shop"},
     }
     stored = send(node, "mail", 10)
@@ -213,9 +213,6 @@ def test_a_worker_learns_which_queue_is_missing(node: Node) -> None:
 @pytest.mark.parametrize("second", ["b", "all"])
 def test_the_example_of_a_split(node: Node, second: str) -> None:
     create(node, "all", recipients=["a", "b"])
-    send(node, "a")
-    finish_one(node, "all", "nack", dead=True)
-    finish_one(node, "all")
     retry = send(node, "b", 1)
     assert len(lease(node, "all")) == 1
     unread = send(node, "a", 1)
@@ -223,7 +220,17 @@ def test_the_example_of_a_split(node: Node, second: str) -> None:
     create(node, "a", recipient="a")
     create(node, second, recipients=["b"] if second == "b" else ["a", "b"])
     assert (retry + send(node, "b", 1), unread) == (work(node, second), work(node, "a"))
-    assert (dead_count(node, "a"), dead_count(node, second)) == (0, int(second == "all"))
+
+
+def test_the_dead_letters_of_a_split_stay_with_the_removed_queue(node: Node) -> None:
+    create(node, "all", recipients=["a", "b"])
+    send(node, "b", 1)
+    finish_one(node, "all", "nack", dead=True)
+    remove(node, "all")
+    create(node, "a", recipient="a")
+    assert node.request("PUT", "/consumers/b", json={"recipient": "b", "removeHandled": "1d"}).status_code == 422
+    create(node, "all", recipients=["a", "b"])
+    assert (dead_count(node, "a"), dead_count(node, "all")) == (0, 1)
 
 
 def test_the_example_of_a_merge(node: Node) -> None:

@@ -30,6 +30,13 @@ struct SetupGuard {
             if plan.needsCount { try refuse("Let the queues finish their backlogs, or make fewer changes at a time.") }
             for step in plan.removals { try await requireNoBacklog(for: step) }
         }
+        if preview.notices.contains(where: { $0.name == SetupPreview.Notice.orderedBacklog }) {
+            try refuse(
+                "Let the backlog drain, and apply again. If the senders can't stop, pause the receiving queue first, "
+                    + "and resume it when the other one has finished its jobs.",
+                because: "could run a group's jobs out of order"
+            )
+        }
     }
 
     /// Setting a limit separately accepts its loss, but unlike `--force`, it leaves the other checks on.
@@ -52,9 +59,9 @@ struct SetupGuard {
             + "If that is refused too, move it past those jobs with tandem queue seek NAME \(position)."
     }
 
-    func refuse(_ remedy: String) throws {
+    func refuse(_ remedy: String, because risk: String = "could lose or repeat messages") throws {
         guard !isForced else { return }
-        let summary = "the file could lose or repeat messages, so nothing was changed."
+        let summary = "the file \(risk), so nothing was changed."
         throw CommandFailure(
             status: .refused,
             message: "\(summary)\n\(remedy)\nTo accept the consequences instead, add --force."

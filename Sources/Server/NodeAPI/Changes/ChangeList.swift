@@ -28,6 +28,8 @@ package struct ChangeList: Sendable {
     package let positioned: Set<ExactText>
     /// The draining queues that the list changes without making them receive again.
     package let stillDraining: Set<ExactText>
+    /// The position in the list of each request that creates a queue.
+    private let creations: [(name: ExactText, position: Int)]
     private let resources: Set<Resource>
     private let retentionIndex: UInt64
 
@@ -45,6 +47,7 @@ package struct ChangeList: Sendable {
         requests = rehearsal.requests
         directives = rehearsal.directives
         let puts = changes.filter { $0.kind == .consumer && $0.method == "PUT" && snapshot[$0.name] == nil }
+        creations = puts.map { ($0.name, $0.position) }
         positioned = Set(try puts.filter { try $0.fields.object("body")?["after"] != nil }.map(\.name))
         let patches = changes.filter { $0.kind == .consumer && $0.isPatch && snapshot[$0.name]?.isDraining == true }
         stillDraining = Set(try patches.filter { try !$0.endsDraining() }.map(\.name))
@@ -52,6 +55,29 @@ package struct ChangeList: Sendable {
     }
 
     package func mentions(queue name: ExactText) -> Bool { resources.contains(Resource(kind: .consumer, name: name)) }
+
+    /// Refuses a new queue that would skip jobs because of a removed one with a wider filter.
+    ///
+    /// - Parameter cutOver: the queues that begin at a cutover, and so get no stored jobs in any case.
+    package func requireNoSkippedJobs(
+        in after: ConsumerSnapshot,
+        except cutOver: Set<ExactText>,
+        _ step: ConsumerAttempt
+    )
+        async throws
+    {
+        let exempt = cutOver.union(difference.queues.filter(\.hasChosenStart).map(\.name))
+        let before = difference.before.consumers
+        for (name, position) in creations where !exempt.contains(name) {
+            guard let settings = after[name]?.settings else { continue }
+            do {
+                try await SkippedJobs.refuse(forNew: name, with: settings, in: before, step) { after }
+            } catch var problem as Problem {
+                problem.members.position = position
+                throw problem
+            }
+        }
+    }
 
     private static func verify(_ changes: [ListedChange], _ expectation: Expectation) throws -> Set<Resource> {
         var resources: Set<Resource> = []

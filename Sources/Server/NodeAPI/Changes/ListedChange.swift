@@ -8,7 +8,7 @@ struct ListedChange {
     let route: String
     let name: ExactText
     let fields: JSONFields
-    private let position: Int
+    let position: Int
 
     static func all(in body: JSONFields, limit: Int, isAtomic: Bool) throws -> [ListedChange] {
         let names = ["method", "path", "body", "expected"]

@@ -51,6 +51,12 @@ struct ConsumerHandler: RouteHandler {
                     try await createDraining(name, body, change, step) { update(step, nil) }
                 }
             }
+            if body.mayContinueRemovedQueue {
+                return step.runAsync {
+                    try await requireNoSkippedJobs(name, body, change, step)
+                    update(step, nil)
+                }
+            }
             guard body.mayChangeFilter else { return update(step, nil) }
             step.runAsync { update(step, try await countSkipped(by: change, of: name, step)) }
         }
@@ -85,6 +91,21 @@ struct ConsumerHandler: RouteHandler {
         }
         let created = try await step.caller.consumer(name, in: step.snapshot())
         step.respond { .resource(isNew: true) { $0.add(created, for: step.caller) }.stored(copies: done.copies) }
+    }
+
+    private func requireNoSkippedJobs(
+        _ name: ExactText,
+        _ body: SettingsChange,
+        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
+        _ step: ConsumerAttempt
+    ) async throws {
+        let before = try await step.snapshotOnPrimary()
+        try await SkippedJobs.refuse(forNew: name, with: body.applied(to: nil), in: before, step) {
+            // The rehearsal checks the caller's scopes, before the error can depend on stored messages.
+            let dispatcher = ConsumerDispatcher.rehearsing(on: before, for: step)
+            try dispatcher.rehearse([.request(step.access.updateRequest(for: name, start: body.start, change).untyped)])
+            return ConsumerSnapshot(dispatcher.state, log: before.log)
+        }
     }
 
     /// Returns nil if the change leaves the filter as it is.

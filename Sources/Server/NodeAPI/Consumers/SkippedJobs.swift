@@ -6,7 +6,7 @@ import TandemMessageQueries
 import TandemNode
 
 /// The stored jobs that a new queue does not get, because it continues removed queues with other names. That is right
-/// after a rename, but not after a tap or an audit queue, and only the operator can tell those apart.
+/// after a rename or a split, but not after an audit queue, and only the operator can tell those apart.
 package struct SkippedJobs {
     package let predecessors: [ExactText]
     private let name: ExactText
@@ -45,14 +45,41 @@ package struct SkippedJobs {
         return needsTwoSeeks ? "\(seek) latest, and then \(seek) 0" : "\(seek) 0"
     }
 
+    /// Refuses a new name that would skip jobs because of a removed queue with a wider filter.
+    ///
+    /// - Parameter rehearsal: returns the consumers after the creation.
+    static func refuse(
+        forNew name: ExactText,
+        with settings: ConsumerSettings,
+        in before: ConsumerSnapshot,
+        _ step: ConsumerAttempt,
+        rehearsal: () throws -> ConsumerSnapshot
+    ) async throws {
+        guard let wider = before.state.widerQueue(continuedBy: name, with: settings) else { return }
+        let reader = BacklogReader(replica: step.replica, snapshot: try rehearsal())
+        guard let queue = reader.snapshot[name],
+            let skipped = try await SkippedJobs(of: queue, createdAfter: before.log.applied, reader)
+        else { return }
+        let removed = step.caller.mayUse(name: wider) ? "the removed queue \(wider.text)" : "a removed queue"
+        let sentences = [
+            "is needed, because the new queue \(name.text) would continue \(removed), which had a wider filter",
+            "It then \(skipped.summary)",
+            "To run them all, create it with after set to 1, or add --after 1 to tandem queue create",
+            "To split the removed queue instead, create it again with its former settings",
+            "Then apply a file that has the new queues, and lists that one under removed",
+        ]
+        throw Problem.invalidField("after", sentences.joined(separator: ". "))
+    }
+
     private static func countSkipped(by queue: Consumer, _ reader: BacklogReader) async throws -> Int? {
         guard let route = queue.route else { return 0 }
         guard reader.snapshot.lanes(of: queue).cursors.count <= BacklogReader.lanesCountedMax else { return nil }
         var query = reader.query(for: queue, after: 0)
         query.filter = route
         do {
-            let stored = try await reader.count(query)
+            // In this order, a message that expires between the two counts is not taken for a skipped one.
             let backlog = try await reader.countUnread(of: queue).backlog
+            let stored = try await reader.count(query)
             let isExact = stored.stoppedAt == nil && stored.count < Backlog.unreadMax && !backlog.isLowerBound
             return isExact ? max(0, stored.count - backlog.unread - queue.counts.total) : nil
         } catch is ReadFailure {

@@ -20,7 +20,7 @@ struct ChangesHandler: RouteHandler {
             let body = try messages.fields(of: call, ["changes"], example: ChangeList.example)
             let list = try ChangeList(body, isAtomic: true, snapshot, step)
             let plan = try await CutoverPlan(list, step)
-            let transaction = try plan.rehearsedTransaction()
+            let transaction = try await plan.rehearsedTransaction()
             let done = try await step.commit(.setup(transaction)) { error in
                 guard error == .outdatedRead else { throw Problem(error) }
                 guard attempt < Self.attemptsMax else {

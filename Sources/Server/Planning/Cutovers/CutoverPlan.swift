@@ -2,6 +2,7 @@ import TandemAPI
 import TandemBroker
 import TandemConsumers
 import TandemHTTPAPI
+import TandemMessageQueries
 import TandemNodeAPI
 
 /// Turns a list of changes into the steps of one transaction, in which every move is a cutover.
@@ -11,7 +12,7 @@ struct CutoverPlan {
     private var drained: [Consumer] = []
     /// The removed queues that a cutover brings back.
     private var restored: [ExactText: Consumer] = [:]
-    private var cutOver: Set<ExactText> = []
+    private(set) var cutOver: Set<ExactText> = []
     private var cutovers: [SetupTransaction.Step] = []
     private var others: [SetupTransaction.Step] = []
     private let list: ChangeList
@@ -84,8 +85,8 @@ struct CutoverPlan {
     }
 
     /// Throws if the replica would refuse the transaction. Finding that out takes long, and must not delay heartbeats.
-    func rehearsedTransaction() throws -> SetupTransaction {
-        _ = try rehearse()
+    func rehearsedTransaction() async throws -> SetupTransaction {
+        try await list.requireNoSkippedJobs(in: rehearse(), except: cutOver, step)
         var transaction = list.transaction(of: steps, drained: drained)
         transaction.isRehearsed = true
         return transaction
@@ -123,7 +124,9 @@ struct CutoverPlan {
         return SetupDifference(before: list.difference.before, after: after, queues: queues)
     }
 
-    var notices: [SetupPreview.Notice] { noticesOfMoves + incompleteRollbacks + unusableNames }
+    func notices() async throws -> [SetupPreview.Notice] {
+        noticesOfMoves + (try await noticesOfOrder()) + incompleteRollbacks + unusableNames
+    }
 
     /// The new names of renamed queues, if no queue gets the jobs that are sent to those names.
     private var unusableNames: [SetupPreview.Notice] {
@@ -165,20 +168,51 @@ struct CutoverPlan {
         let workers =
             "The jobs that are already stored stay in \(sources), so keep those workers running until they are done. "
             + "Later jobs need the workers of \(destinations)."
-        let hasOrder = list.difference.queues.contains { queue in
-            cutOver.contains(queue.name)
-                && [queue.old, queue.new].contains { $0?.settings.ordered == true || $0?.settings.collapse == true }
-        }
-        let overlap =
-            "An ordered group can overlap: its later jobs may start before \(sources) finishes the earlier ones. "
-            + "To prevent that, run no worker of \(destinations) until then."
-        var notices = [SetupPreview.Notice("cutover", workers)]
-        if hasOrder { notices.append(.init("ordered-overlap", overlap)) }
+        let notices = [SetupPreview.Notice("cutover", workers)]
         let paused = moves.sources.filter { snapshot[$0]?.settings.paused == true }.sorted()
         guard !paused.isEmpty else { return notices }
         let pause = "The pause of \(SetupNotices.text(of: paused)) holds back the stored jobs, but not the later ones."
         return notices + [.init("paused-source", pause)]
     }
+
+    /// A new queue does not wait for the jobs that stay in the old one, unless it is paused.
+    private func noticesOfOrder() async throws -> [SetupPreview.Notice] {
+        let hasOrder = list.difference.queues.contains { queue in
+            cutOver.contains(queue.name) && [queue.old, queue.new].contains { $0?.settings.ordersGroups == true }
+        }
+        guard hasOrder, !moves.sources.isEmpty else { return [] }
+        let isHeld = moves.destinations.allSatisfy { list.difference.after.consumers[$0]?.settings.paused == true }
+        var busy: [ExactText] = []
+        for source in moves.sources.sorted().compactMap({ snapshot[$0] }) where source.settings.ordersGroups {
+            if !isHeld, try await mayHaveJobsToRun(source) { busy.append(source.name) }
+        }
+        let destinations = SetupNotices.text(of: moves.destinations.sorted())
+        guard busy.isEmpty else {
+            let detail =
+                "A group's later jobs in \(destinations) can overtake the backlog of \(SetupNotices.text(of: busy))."
+            return [.init(SetupPreview.Notice.orderedBacklog, detail)]
+        }
+        let sources = SetupNotices.text(of: moves.sources.sorted())
+        let overlap =
+            "An ordered group can overlap: its later jobs may start before \(sources) finishes the earlier ones. "
+            + "To prevent that, run no worker of \(destinations) until then."
+        return [.init("ordered-overlap", overlap)]
+    }
+
+    private func mayHaveJobsToRun(_ queue: Consumer) async throws -> Bool {
+        guard queue.counts.leased == 0 else { return true }
+        let reader = BacklogReader(replica: step.replica, snapshot: snapshot)
+        do {
+            return try await !reader.countUnread(of: queue).backlog.isEmpty
+        } catch is ReadFailure {
+            return true
+        }
+    }
+}
+
+extension ConsumerSettings {
+    /// Whether a group's later job must not run before an earlier one.
+    fileprivate var ordersGroups: Bool { ordered || collapse }
 }
 
 extension QueueChange {

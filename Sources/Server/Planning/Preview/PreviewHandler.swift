@@ -17,11 +17,13 @@ struct PreviewHandler: RouteHandler {
             try await watch.run(on: forgotten, staying: plan?.idleDraining ?? [])
             if watch.hasWaited { (list, plan) = try await rehearse(call, step) }
             let difference = try (plan?.difference() ?? list.difference).withTakeovers
+            try await list.requireNoSkippedJobs(in: difference.after.consumers, except: plan?.cutOver ?? [], step)
             let risks = SetupNotices(difference: difference, caller: call.caller).all()
             var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()
             let routes = try await RouteNotices(difference: difference, step: step).all()
-            preview.notices = (plan?.notices ?? list.notices) + risks + preview.notices + routes + watch.notices
+            let listed = try await plan?.notices() ?? list.notices
+            preview.notices = listed + risks + preview.notices + routes + watch.notices
             preview.lastMessage = difference.before.consumers.log.lastMessage
             return .json(preview)
         }

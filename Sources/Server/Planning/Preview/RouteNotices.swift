@@ -64,9 +64,13 @@ struct RouteNotices {
         guard old == nil || queue.route != old?.route else { return [] }
         // A removed queue keeps its route if no filter can express what is left of it.
         let hasTakenOver = isCreated && !queue.periods.isEmpty
-        return difference.before.consumers.state.removedQueues(overlapping: queue.settings.filter).filter { removed in
+        let before = difference.before.consumers.state
+        return before.removedQueues(overlapping: queue.settings.filter).filter { removed in
             let later = after.state.removedQueue(ended: removed.ended)
-            if hasTakenOver, let route = queue.route, removed.consumer.route?.overlaps(route) == true { return true }
+            let mayBePredecessor = hasTakenOver && !before.isUnusedTap(removed)
+            if mayBePredecessor, let route = queue.route, removed.consumer.route?.overlaps(route) == true {
+                return true
+            }
             return removed.consumer.created == queue.created || later?.consumer.route != removed.consumer.route
         }
     }
