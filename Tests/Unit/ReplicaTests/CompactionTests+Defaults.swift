@@ -1,6 +1,8 @@
 import TandemBroker
 import TandemConsumers
+import TandemFormat
 import TandemRaft
+import TandemStorage
 import TestSelection
 import XCTest
 

@@ -1,5 +1,7 @@
 import TandemBroker
 import TandemConsumers
+import TandemFormat
+import TandemStorage
 import XCTest
 
 @testable import TandemReplica
