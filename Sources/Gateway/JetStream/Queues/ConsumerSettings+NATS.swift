@@ -40,7 +40,7 @@ extension ConsumerSettings {
 
     /// The recipient that replaces a cluster's list of dead letters; nil if the name does not allow one.
     func defaultDeadTo(of name: ExactText) -> ExactText? {
-        let dead = ExactText("\(name.text).dead")
+        let dead = ExactText(name.text + GatewayLayout.deadLetterSuffix)
         return dead != recipient && Draft.partyViolation(dead.text) == nil ? dead : nil
     }
 

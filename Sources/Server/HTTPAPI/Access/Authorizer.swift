@@ -42,10 +42,13 @@ package final class Authorizer: Sendable {
         credentials.secret?.retiring.flatMap { oldSecretUsers.notice(about: $0.fingerprint, now: uptime) }
     }
 
-    /// - Parameter isScarce: whether the cluster is running out of what an allowance protects.
+    /// - Parameters:
+    ///   - reservedSuffix: see `TokenVerifier`.
+    ///   - isScarce: whether the cluster is running out of what an allowance protects.
     package init?(
         configuration: APIConfiguration,
         authority: any TokenAuthority,
+        reservedSuffix: String? = nil,
         isScarce: @escaping @Sendable (Quota) -> Bool = { _ in true }
     ) {
         let credentials = configuration.server.credentials
@@ -62,6 +65,7 @@ package final class Authorizer: Sendable {
         unverifiedMemory = MemoryShare(limit: configuration.server.memory.limit / 16)
         verifier = TokenVerifier(
             providers: credentials.providers,
+            reservedSuffix: reservedSuffix,
             secret: { credentials.secret },
             attach: { ledger.account(for: $0) }
         )

@@ -71,6 +71,10 @@ package enum Caller: Sendable {
         if let prefix, !scope.isInside(prefix) {
             return .scopeMissing(scope, hint: " It can use only names that start with \(prefix.text).")
         }
+        if let owner = token?.claims.ownerScope(for: scope), !has(owner) {
+            let hint = " On a gateway, that recipient has a queue's dead letters, and also requires \(owner)."
+            return .scopeMissing(scope, hint: hint)
+        }
         guard token?.claims.isFromApplication == true, let detail = refusalOfOthers(scope) else {
             return .scopeMissing(scope)
         }

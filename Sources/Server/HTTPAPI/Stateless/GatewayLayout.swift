@@ -2,6 +2,8 @@ import TandemSecurity
 
 /// Where gateways store a message, and how much space they allow. `tandem migrate` predicts both.
 package enum GatewayLayout {
+    /// Without `deadTo`, a queue's dead letters go to its name with this suffix.
+    package static let deadLetterSuffix: String = ".dead"
     /// The rest of a server is for the stream of attempts, and for writes of other gateways that are not measured yet.
     package static let usablePercent: Int = 95
     /// The part of a limit from which gateways remove handled jobs early.

@@ -18,7 +18,11 @@ package final class StatelessGateway: Sendable {
         credentials = configuration.server.credentials
         self.logger = logger
         let origins = OriginPolicy(allowed: configuration.corsOrigins)
-        let authorizer = Authorizer(configuration: configuration, authority: engine)
+        let authorizer = Authorizer(
+            configuration: configuration,
+            authority: engine,
+            reservedSuffix: GatewayLayout.deadLetterSuffix
+        )
         let messages = MessageHandler(
             configuration: configuration,
             log: engine,

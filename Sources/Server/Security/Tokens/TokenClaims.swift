@@ -29,6 +29,8 @@ package struct TokenClaims: Equatable, Sendable {
     package var quotas: [Quota: Int] = [:]
     /// The start of every name that the token can use, from `tandem_prefix`. The signing key depends on it.
     package var prefix: ExactText?
+    /// A recipient with this suffix belongs to the name before it. The verifier sets this, and no payload can.
+    var reservedSuffix: String?
 
     /// How far an issuer's clock may be ahead of the cluster's.
     static let clockSkew: UInt64 = 30
@@ -58,7 +60,15 @@ package struct TokenClaims: Equatable, Sendable {
     /// A confined token never has a scope for all names, so a check for those can't let it out of its prefix.
     package func grants(_ scope: Scope) -> Bool {
         if let prefix, !scope.isInside(prefix) { return false }
-        return scopes.contains { $0.includes(scope) }
+        return scopes.contains { $0.includes(scope) } && ownerScope(for: scope).map(grants) != false
+    }
+
+    /// The scope that the token needs besides `scope`, because its recipient has the reserved suffix.
+    package func ownerScope(for scope: Scope) -> Scope? {
+        guard let suffix = reservedSuffix?.utf8, case .read(let name?) = scope.readOnly else { return nil }
+        let bytes = name.text.utf8
+        guard bytes.count > suffix.count, bytes.suffix(suffix.count).elementsEqual(suffix) else { return nil }
+        return .read(ExactText(String(decoding: bytes.dropLast(suffix.count), as: UTF8.self)))
     }
 
     package var limitsRecipients: Bool { recipients != nil || sendRules != nil }

@@ -50,20 +50,24 @@ package final class TokenVerifier: Sendable {
     private let providers: [IdentityProvider]
     private let attach: (@Sendable (VerifiedToken) -> (any AnyObject & Sendable)?)?
     private let cacheBytesMax: Int
+    private let reservedSuffix: String?
     private let cache = Mutex(Cache())
 
     /// - Parameters:
+    ///   - reservedSuffix: a token can read a recipient with this suffix only if it can also read the name before it.
     ///   - secret: returns the current secret.
     ///   - attach: returns a value to cache with a valid token, so that its requests need no lookup of their own.
     package init(
         cacheBytesMax: Int = 4 << 20,
         providers: [IdentityProvider] = [],
+        reservedSuffix: String? = nil,
         secret: @escaping @Sendable () -> Secret?,
         attach: (@Sendable (VerifiedToken) -> (any AnyObject & Sendable)?)? = nil
     ) {
         self.attach = attach
         self.providers = providers
         self.cacheBytesMax = cacheBytesMax
+        self.reservedSuffix = reservedSuffix
         self.secret = secret
     }
 
@@ -80,7 +84,9 @@ package final class TokenVerifier: Sendable {
         }
         let signed = try JWT.verify(text, secret: secret(), providers: providers)
         try recheck(signed, now: now)
-        let token = VerifiedToken(signed.claims, signer: signed.signer, attachment: attach?(signed))
+        var claims = signed.claims
+        claims.reservedSuffix = reservedSuffix
+        let token = VerifiedToken(claims, signer: signed.signer, attachment: attach?(signed))
         token.isRetiring.store(signed.isRetiring.load(ordering: .relaxed), ordering: .relaxed)
         cache.withLock { cache in
             // Clear a full cache. Tokens that are still in use are cached again on their next request.
