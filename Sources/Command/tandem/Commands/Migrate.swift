@@ -56,10 +56,15 @@ struct Migrate: AsyncParsableCommand {
         let record = try await MigrationRecord(of: source, in: target)
         try await record.requireAbsent()
         let plan = try await MigrationPlan(from: source, to: target, status, isSecretRotated: secretRotated)
-        var obstacles = plan.obstacles
-        if let revocations = plan.revocationObstacle { obstacles.append(revocations) }
-        try Self.print(plan.queues.map(\.summary) + obstacles.map { "Can't move: \($0)" })
-        let (size, forecast) = try await Migration.measure(plan, from: source, on: status)
+        let found = plan.obstacles + [plan.revocationObstacle].compactMap { $0 }
+        try Self.print(plan.queues.map(\.summary) + found.map { "Can't move: \($0)" })
+        let (size, forecast, repeats) = try await Migration.measure(plan, from: source, on: status)
+        if repeats > 0 {
+            let obstacle =
+                "the record that \(repeats) jobs are handled, so they would run again. Queues that share a recipient "
+                + "must first finish their jobs."
+            try Self.print(["Can't move: \(obstacle)"])
+        }
         try Self.print(forecast.map { "Forecast: \($0)" } + MigrationPlan.notes.map { "Note: \($0)" })
         try Self.print([size.summary] + size.shortages.map { "Doesn't fit: \($0)" })
         guard size.shortages.isEmpty else {
@@ -70,7 +75,7 @@ struct Migrate: AsyncParsableCommand {
             let message = "nothing was copied. Rotate the secret, and confirm that with --secret-rotated."
             throw CommandFailure(status: .refused, message: message)
         }
-        guard plan.obstacles.isEmpty || force else {
+        guard plan.obstacles.isEmpty && repeats == 0 || force else {
             let message = "nothing was copied. Remove or change what can't move, or leave it behind with --force."
             throw CommandFailure(status: .refused, message: message)
         }

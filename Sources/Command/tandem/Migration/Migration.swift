@@ -82,9 +82,9 @@ struct Migration {
 
     /// Reads the cluster as a real migration does, but only counts the copies.
     ///
-    /// - Returns: their size, and what the real migration will report.
+    /// - Returns: their size, what the real migration will report, and how many handled jobs it would run again.
     static func measure(_ plan: MigrationPlan, from source: TandemClient, on gateway: GatewayStatus) async throws
-        -> (size: MigrationSize, forecast: [String])
+        -> (size: MigrationSize, forecast: [String], repeats: Int)
     {
         let size = Mutex(MigrationSize(on: gateway, at: Timestamp(Date())))
         var trial = Migration(plan: plan, source: source) { batch in
@@ -96,7 +96,7 @@ struct Migration {
         for (queue, start) in zip(plan.queues, trial.starts) where queue.refusal == nil {
             if let loss = queue.expectedLoss(skippingCopies: start.after > 0) { trial.note(loss, of: queue) }
         }
-        return (size.withLock { $0 }, trial.report)
+        return (size.withLock { $0 }, trial.report, trial.counts[.repeats] ?? 0)
     }
 
     mutating func copyMessages() async throws {

@@ -40,7 +40,7 @@ struct MigrationPlan {
         if !movesSchedules {
             let count = try await source.scheduledMessages().reduce(0) { count, _ in count + 1 }
             if count > 0 {
-                obstacles.append("\(count) scheduled messages, which require streams of NATS 2.12 or newer")
+                obstacles.append("\(count) scheduled messages, which require a gateway's --upgrade-streams")
             }
         }
         let setup = try await ClusterSetup(reading: source)
@@ -82,7 +82,7 @@ struct MigrationPlan {
         obstacles.append(
             "the positions of readers. The cluster's IDs reach \(latest), and the gateway uses such IDs too, so a "
                 + "reader that resumes would skip messages. Delete the empty streams, and start the gateways with "
-                + "--ids-above \(suggestion), on NATS 2.12 or newer."
+                + "--ids-above \(suggestion)."
         )
     }
 
