@@ -277,8 +277,8 @@ need_nats_server() {
         return 0
     fi
     hash nats-server 2>/dev/null || need_packages nats-server
-    hash nats-server 2>/dev/null || fail 'nats-server is not on the PATH. Install version 2.10.27 or newer.'
-    say "Using this system's $(nats-server --version). Batches and deliver require 2.12." >&2
+    hash nats-server 2>/dev/null || fail 'nats-server is not on the PATH. Install version 2.12.3 or newer.'
+    say "Using this system's $(nats-server --version). Gateways require 2.12.3." >&2
 }
 
 need_python() { python3 -c 'import ensurepip' 2>/dev/null || need_packages python3-venv; }

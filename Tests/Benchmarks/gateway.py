@@ -33,7 +33,9 @@ class Gateway(Nats):
     def start(self) -> None:
         super().start()
         options = [f"--listen={self.http.removeprefix('http://')}", f"--nats={self.url}", f"--partitions={PARTITIONS}"]
-        self.run("gateway", f"{Tandem.binary}-gateway", *options, "--log-level=warning")
+        self.run(
+            "gateway", f"{Tandem.binary}-gateway", *options, f"--server-size={self.store_bytes}", "--log-level=warning"
+        )
         self.wait(lambda: (ask(f"{self.http}/status") or {}).get("problems") == [])
 
     def largest_share(self) -> float:

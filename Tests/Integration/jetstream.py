@@ -9,18 +9,22 @@ import subprocess
 import urllib.parse
 
 import nats
-import pytest
 from harness import CLOSE, ROOT, TANDEM, TIMEOUT, Node, kill, recipe, wait_for_http, wait_until
 
 GATEWAY = f"{TANDEM}-gateway"
 REPLICAS_MAX = 5
+ADMIN_PASSWORD = "admin"
+# An option on the command line takes precedence.
+AMPLE_SPACE = {"TANDEM_SERVER_SIZE": "100GiB"}
 
 
 def documented_accounts(limits: str = "") -> str:
+    """The manual's accounts. Connections without a password get the gateways' user."""
     settings = recipe(
-        "Configure NATS", {"jetstream: enabled": f"jetstream {{ {limits} }}"} if limits else {}, name="gateway"
+        "Configure NATS", {"jetstream: enabled": f"jetstream {{ {limits} }}"} if limits else {}, 1, name="gateway"
     )
-    return settings[settings.index("accounts") : settings.index("cluster")]
+    passwords = f"GATEWAY_PASSWORD: tandem, ADMIN_PASSWORD: {ADMIN_PASSWORD}, no_auth_user: tandem\n"
+    return passwords + settings[settings.index("accounts") : settings.index("cluster")]
 
 
 def documented_ids_above() -> str:
@@ -30,7 +34,7 @@ def documented_ids_above() -> str:
 
 class Gateway(Node):
     def launch(self):
-        self.process = self.sandbox.start(self.program, *self.flags)
+        self.process = self.sandbox.start(self.program, *self.flags, env=AMPLE_SPACE)
 
     def wait_for_leaders(self):
         wait_for_http(f"http://{self.address}/readyz")
@@ -73,7 +77,7 @@ class Nats:
         self.retry(f"$JS.API.STREAM.CREATE.{name}", {"name": name, "placement": {"tags": [name]}})
 
     def launch(self, name):
-        # With several threads, a race at startup can leave NATS 2.10.27 unable to send Raft messages.
+        # One thread for each server leaves the processors to the gateways and the test.
         self.processes[name] = self.sandbox.start(self.program, "--config", f"{name}.conf", env={"GOMAXPROCS": "1"})
 
     def wait_for_all(self):
@@ -103,16 +107,11 @@ class Nats:
         return gateway
 
     def gateway_for_move(self, *flags, partitions=4):
-        ids = [documented_ids_above()] if self.version >= (2, 12) else []
-        return self.ready_gateway(*self.flags(partitions=partitions), *ids, "--hold=20s", *flags)
-
-    @property
-    def move_flags(self) -> list[str]:
-        """An older NATS can't keep its IDs apart from a cluster's, so a move must accept that."""
-        return [] if self.version >= (2, 12) else ["--force"]
+        return self.ready_gateway(*self.flags(partitions=partitions), documented_ids_above(), "--hold=20s", *flags)
 
     def start_gateway(self, *flags):
-        return self.sandbox.start(GATEWAY, f"--listen=127.0.0.1:{self.sandbox.port()}", *flags, stderr=subprocess.PIPE)
+        listen = f"--listen=127.0.0.1:{self.sandbox.port()}"
+        return self.sandbox.start(GATEWAY, listen, *flags, env=AMPLE_SPACE, stderr=subprocess.PIPE)
 
     def failure(self, *flags, status=1):
         """The output of a gateway that must refuse to run."""
@@ -149,10 +148,6 @@ class Nats:
     def version(self) -> tuple[int, ...]:
         return tuple(map(int, re.findall(r"\d+", self.sandbox.run(self.program, "--version"))[:3]))
 
-    def require(self, *version: int) -> None:
-        if self.version < version:
-            pytest.skip(f"it requires NATS {'.'.join(map(str, version))}")
-
 
 class Queue:
     """A consumer whose calls go to the gateways in turn."""
@@ -186,12 +181,10 @@ class Queue:
         return [next(self.gateways).call("POST", "/messages", message).json()["id"] for message in messages]
 
     def send_many(self, contents: list[str], **fields: object) -> None:
-        """Sends a batch, or single messages if NATS has no batches."""
         messages = [{"sender": "alice", "recipient": self.name, "content": content} | fields for content in contents]
-        gateway = next(self.gateways)
-        for body in [messages] if gateway.status()["partitions"][0]["batches"] else messages:
-            response = gateway.request("POST", "/messages", json=body, headers=CLOSE | {"Prefer": "return=minimal"})
-            assert response.ok, response.text
+        headers = CLOSE | {"Prefer": "return=minimal"}
+        response = next(self.gateways).request("POST", "/messages", json=messages, headers=headers)
+        assert response.ok, response.text
 
     def lease(self, wait="0s", **body):
         return self.post(f"lease?wait={wait}", **body)["deliveries"]

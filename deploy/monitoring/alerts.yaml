@@ -432,16 +432,6 @@ groups:
           runbook_url: docs/operate/alerts.md#tandempartitionfilling
         #| The partition is 85% full, or a gateway has removed its handled jobs early in the last hour.
 
-      - alert: TandemServerSizeMissing
-        expr: count by (job, instance) (tandem_partition_bytes unless tandem_partition_max_bytes)
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The gateway {{ $labels.instance }} can fill a NATS server"
-          description: Set --server-size to the max_file_store of the smallest NATS server.
-          runbook_url: docs/operate/alerts.md#tandemserversizemissing
-        #| Without it, the gateway can't tell when a server is full, and a full server stops its partitions.
-
       - alert: TandemPartitionDeletesJobs
         expr: max by (job, stream) (tandem_partition_deletes_jobs) == 1
         for: 5m

@@ -79,7 +79,7 @@ extension JetStreamLog {
         scanner.scan(query, of: mailbox, from: streams[mailbox.partition.number], completion: completion)
     }
 
-    /// Finds the position of a time by binary search, because NATS 2.9 can't get a message by time.
+    /// Finds the position of a time by binary search, whose reads notice a file that NATS can't load.
     package func place(
         before moment: Timestamp,
         through index: UInt64,

@@ -18,7 +18,6 @@ package final class JetStreamLog: ExternalEngine {
     let blockers = RemovalBlockers()
     /// The start of each stream when its removal mark was last seen. A purge of the stream changes it.
     let markedStarts = Mutex([Partition: UInt64]())
-    private let versions: ServerVersions
     let hold: Duration
     let requestTimeout: Duration
     let logger: Logger
@@ -42,7 +41,6 @@ package final class JetStreamLog: ExternalEngine {
             StreamReader(Partition(number: $0), of: partitions, client: client, largeReplies: largeReplies, hold: hold)
         }
         space = StorageSpace(client: client, partitions: streams.map(\.partition), serverBytes: settings.serverBytes)
-        versions = ServerVersions(client: client)
         scanner = MailboxScanner(logger: logger)
         feeds = MailboxFeeds(client: client, streams: streams, scanner: scanner)
     }
@@ -55,10 +53,7 @@ package final class JetStreamLog: ExternalEngine {
     ///   - completion: called once the streams are ready, and for each error that retrying can't resolve.
     package func start(upgradingStreams: Bool, idsAbove: UInt64?, completion: @escaping @Sendable (SetupError?) -> Void)
     {
-        let connectionChanged: @Sendable () -> Void = { [self] in
-            feeds.checkAll()
-            versions.connectionChanged()
-        }
+        let connectionChanged: @Sendable () -> Void = { [self] in feeds.checkAll() }
         client.start(observer: NATSClient.Observer(connectionChanged: connectionChanged, fail: completion))
         let count = streams.count
         StreamSetup(client: client, partitions: count, upgrades: upgradingStreams, idsAbove: idsAbove, logger: logger) {
@@ -97,7 +92,6 @@ package final class JetStreamLog: ExternalEngine {
         requests.notify(queue: .global()) { [self] in
             space.endMeasurement(streams: streams.map(\.latestInfo))
             done()
-            versions.refresh(streams.compactMap(\.knownInfo))
             for stream in streams where stream.knownInfo != nil { renewMark(in: stream) }
             // The streams take turns, because a comparison transfers two messages of any size.
             for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
@@ -125,7 +119,7 @@ package final class JetStreamLog: ExternalEngine {
 
     private var warnings: [String] {
         let infos = streams.compactMap(\.knownInfo)
-        let keepsExpired = infos.contains { $0.config.isUpgradable && $0.config.allowMsgTtl != true }
+        let keepsExpired = infos.contains { $0.config.allowMsgTtl != true }
         let limited = infos.filter(\.deletesJobs).map(\.config.name).joined(separator: ", ")
         let limitWarning =
             "The limits of \(limited) delete unhandled jobs, even with keep. Remove max_age, max_bytes and max_msgs."
@@ -134,7 +128,7 @@ package final class JetStreamLog: ExternalEngine {
             limited.isEmpty ? nil : limitWarning,
             keepsExpired ? "Expired messages keep their space. Start one gateway with --upgrade-streams." : nil,
         ]
-        let general: [String] = versions.warnings(infos) + setup.compactMap { $0 } + space.warnings
+        let general: [String] = ServerVersions.warnings(infos) + setup.compactMap { $0 } + space.warnings
         return general + blockingJobs(in: streams.filter { !isFull($0) })
             + infos.filter { ($0.state.numDeleted ?? 0) > 0 && !$0.hasRemovalMark }.map {
                 "Messages were deleted from the middle of \($0.config.name). Readers skip them without a gap report."

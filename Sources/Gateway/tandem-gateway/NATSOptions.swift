@@ -24,19 +24,23 @@ struct NATSOptions: ParsableArguments {
     )
     var partitions: Int
 
+    // NATS tells the size only to its system account, and a full server stops leases too.
     @Option(
-        """
-        The max_file_store of the smallest NATS server, such as 100GiB. Each partition gets an equal share of its \
-        servers, and refuses senders before it exceeds that. Use the same size on all gateways.
-        """,
-        default: "unlimited"
+        help: ArgumentHelp(
+            """
+            The max_file_store of the smallest NATS server, such as 100GiB. Each partition gets an equal share of its \
+            servers, and refuses senders before it exceeds that. Use the same size on all gateways.
+            """,
+            valueName: "size"
+        ),
+        transform: ByteCount.init(parsing:)
     )
-    var serverSize: ByteCount?
+    var serverSize: ByteCount
 
     @Option(
         """
         Create the streams so that all IDs are greater than this. Before tandem migrate, set it above the cluster's \
-        IDs, so that a reader with one of them gets a gap instead of skipping messages. Requires NATS 2.12.
+        IDs, so that a reader with one of them gets a gap instead of skipping messages.
         """,
         valueName: "id"
     )
@@ -69,10 +73,9 @@ struct NATSOptions: ParsableArguments {
     private static let idsAboveMax: UInt64 = 1 << 52
 
     var settings: NATSSettings {
-        var settings = NATSSettings(urls: nats)
+        var settings = NATSSettings(urls: nats, serverBytes: serverSize.bytes)
         (settings.credentialsFile, settings.authoritiesFile) = (natsCreds, natsCa)
         if let natsCert, let natsKey { settings.clientCertificate = (natsCert, natsKey) }
-        settings.serverBytes = serverSize?.bytes
         return settings
     }
 
@@ -90,7 +93,7 @@ struct NATSOptions: ParsableArguments {
         guard (1...JetStreamLog.partitionsMax).contains(partitions) else {
             throw ValidationError("--partitions must be from 1 to \(JetStreamLog.partitionsMax).")
         }
-        if let serverSize, serverSize.bytes < 1 << 20 {
+        if serverSize.bytes < 1 << 20 {
             throw ValidationError("--server-size must be at least 1MiB. Add a unit, as in 100GiB.")
         }
         if let idsAbove, !(1...Self.idsAboveMax).contains(idsAbove) {

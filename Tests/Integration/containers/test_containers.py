@@ -172,6 +172,6 @@ def test_the_image_runs_a_gateway(podman):
     if "tandem-gateway" not in podman("run", "--rm", "--entrypoint=ls", *image, "/usr/bin").split():
         pytest.skip("the image was built from a program without tandem-gateway beside it")
     options = ["--detach", "--publish=127.0.0.1:12345:12345", "--entrypoint=tandem-gateway"]
-    podman("run", *options, *image, "--insecure", "--nats=127.0.0.1:4222", "--partitions=1")
+    podman("run", *options, *image, "--insecure", "--nats=127.0.0.1:4222", "--partitions=1", "--server-size=1GiB")
     wait_for_http("http://localhost:12345/livez")
     assert requests.get("http://localhost:12345/status", timeout=TIMEOUT).json()["connected"] is False

@@ -27,7 +27,6 @@ def delete(servers, message):
 @pytest.mark.parametrize("is_restarted", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
     servers = Nats(sandbox)
-    servers.require(2, 10)
     gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
     began = datetime.now(UTC) - timedelta(minutes=1)
     first, second = send(gateway, "bob", "first"), send(gateway, "bob", "second")
@@ -50,9 +49,32 @@ def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
 
 
 @pytest.mark.ci
+@pytest.mark.parametrize("has_polled", [False, True])
+def test_a_leader_that_cannot_open_a_later_file_gives_503(sandbox, has_polled):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
+    begin_next_file(gateway)
+    path = f"/messages?recipient=bob&after={send(gateway, 'bob', 'first')}"
+    other = send(gateway, "carol", "other")
+    if has_polled:
+        assert gateway.get(path).json()["messages"] == []
+    # The reader's position, Bob's message and the end are in three files.
+    for recipient in ["carol"] * 9 + ["bob"] + ["carol"] * 9:
+        send(gateway, recipient, "x" * 900_000 if recipient == "carol" else "second")
+    for name in servers.addresses:
+        servers.restart(name)
+    wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
+    # This loads the file at the reader's position.
+    wait_until("a read", lambda: status(gateway, f"/messages/{other}") == 200)
+    with out_of_files(servers, leader_of(gateway)):
+        response = gateway.request("GET", path)
+    assert response.status_code == 503 and "limit of open files" in response.text, response.text
+    assert [each["content"] for each in gateway.get(path).json()["messages"]] == ["second"]
+
+
+@pytest.mark.ci
 def test_a_last_nack_keeps_a_job_that_the_leader_cannot_read(sandbox):
     servers = Nats(sandbox)
-    servers.require(2, 10)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
     queue = Queue([gateway], "jobs")
     queue.create(attempts=1, lease="1h", deadTo=queue.dead_to)

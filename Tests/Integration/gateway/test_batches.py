@@ -1,4 +1,4 @@
-"""Batches and schedules, which need NATS 2.12."""
+"""Batches and schedules."""
 
 import collections
 import contextlib
@@ -18,7 +18,6 @@ from jetstream import Nats, Queue
 def servers(tmp_path_factory):
     with Sandbox(tmp_path_factory.mktemp("batches")) as sandbox:
         servers = Nats(sandbox)
-        servers.require(2, 12)
         yield servers
 
 
@@ -82,7 +81,6 @@ def test_the_command_sends_lines_for_many_recipients(sandbox, gateway):
 
 def test_schedules_are_delivered_once_and_leave_no_gap(sandbox):
     servers = Nats(sandbox)
-    servers.require(2, 12)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
     first = post(gateway, "bob", "abc", key="key", deliver="2s", attributes={"kind": "late"})
     assert first.status_code == 202 and gateway.contents("bob") == []
@@ -102,26 +100,25 @@ def test_schedules_are_delivered_once_and_leave_no_gap(sandbox):
     assert post(gateway, "bob", ["x" * 2000, "small"]).status_code == 413
 
 
-def test_streams_of_an_older_server_refuse_both_until_they_are_upgraded(sandbox):
+def test_an_older_server_is_refused_and_its_streams_can_be_upgraded(sandbox):
     servers = Nats(sandbox, launch=False)
-    servers.require(2, 12)
-    servers.program = os.environ.get("OLDEST_NATS_SERVER") or pytest.skip("there is no older NATS")
+    servers.program = os.environ.get("OLD_NATS_SERVER") or pytest.skip("there is no older NATS")
     for name in servers.addresses:
         servers.launch(name)
     flags = servers.flags(partitions=1)
+    stream = {"name": "TANDEM_0", "description": "Tandem partition 0 of 1", "subjects": ["tandem.0.*"]}
+    servers.retry(
+        "$JS.API.STREAM.CREATE.TANDEM_0", stream | {"num_replicas": 3, "allow_direct": True, "max_msgs": 1000}
+    )
+    servers.retry("tandem.0.Ym9i", {"sender": "alice", "recipient": "bob", "content": "a"})
+    assert "before 2.12.3" in servers.failure(*flags)
+    servers.program = "nats-server"
+    for name in servers.addresses:
+        servers.restart(name)
+    servers.wait_for_all()
     gateway = servers.ready_gateway(*flags)
-    servers.configure(max_msgs=1000)
-    assert post(gateway, "bob", "a").ok
-    assert "run NATS 2.12 or newer" in servers.failure(*flags, "--upgrade-streams")
-    for program in (servers.program, "nats-server"):
-        if servers.program != program:
-            servers.program = program
-            for name in servers.addresses:
-                servers.restart(name)
-            gateway.restart()
-            gateway.wait_for_leaders()
-        assert_refused(post(gateway, "bob", "xy"), "--upgrade-streams")
-        assert_refused(post(gateway, "bob", "z", deliver="1ms"), "deliver")
+    assert_refused(post(gateway, "bob", "xy"), "--upgrade-streams")
+    assert_refused(post(gateway, "bob", "z", deliver="1ms"), "deliver")
     servers.ready_gateway(*flags, "--upgrade-streams")
     assert post(gateway, "bob", "bc").ok and post(gateway, "bob", "d", deliver="1ms").ok
     assert gateway.wait_for(4, "bob") == list("abcd")
@@ -130,7 +127,6 @@ def test_streams_of_an_older_server_refuse_both_until_they_are_upgraded(sandbox)
 
 def test_batches_stay_whole_and_schedules_arrive_while_leaders_are_killed(sandbox, report):
     servers = Nats(sandbox, sync=True)
-    servers.require(2, 12)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
     queue = Queue([gateway], "bob")
     queue.create(lease="1h")

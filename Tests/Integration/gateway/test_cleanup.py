@@ -19,7 +19,6 @@ def account(limits):
 
 def start(sandbox, settings=""):
     servers = Nats(sandbox, settings=settings)
-    servers.require(2, 10)
     gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
     # Handled jobs stay at least as long as their keys.
     servers.configure(duplicate_window=SECOND)

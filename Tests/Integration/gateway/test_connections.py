@@ -7,7 +7,7 @@ import time
 
 import pytest
 from harness import TIMEOUT, wait_until
-from jetstream import GATEWAY, Gateway, Nats
+from jetstream import AMPLE_SPACE, GATEWAY, Gateway, Nats
 from nats_faults import Relay
 
 TLS = "tls { cert_file: nats.pem, key_file: nats.key, timeout: 20 }"
@@ -17,7 +17,7 @@ class LoggingGateway(Gateway):
     def launch(self):
         self.log = self.sandbox.directory / "gateway.log"
         with self.log.open("w") as log:
-            self.process = self.sandbox.start(self.program, *self.flags, stderr=log)
+            self.process = self.sandbox.start(self.program, *self.flags, env=AMPLE_SPACE, stderr=log)
 
     def wait_for_log(self, text):
         wait_until(text, lambda: text in self.log.read_text() or self.process.poll() is not None)

@@ -92,8 +92,6 @@ class Traffic:
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
 def test_nothing_is_lost_duplicated_or_reordered(sandbox, report, fault):
     servers = Nats(sandbox)
-    # In NATS 2.9, the replicas of a stream diverge when a frozen leader resumes.
-    servers.require(2, 10 if fault == signal.SIGSTOP else 9)
     gateways = [servers.ready_gateway(), servers.ready_gateway()]
     traffic = Traffic(gateways)
     sandbox.callback(traffic.stopped.set)

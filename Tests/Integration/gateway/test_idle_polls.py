@@ -46,7 +46,7 @@ def is_background(request, end):
 
 
 @pytest.mark.ci
-def test_idle_polls_near_the_end_take_three_requests_and_read_no_history(sandbox):
+def test_idle_polls_near_the_end_take_few_requests_and_read_no_history(sandbox):
     servers, relay, gateway = start(sandbox)
     writer = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
     cases = {name: [f"{name}{number}" for number in range(3)] for name in ("many", "large", "few", "last", "deleted")}
@@ -59,7 +59,7 @@ def test_idle_polls_near_the_end_take_three_requests_and_read_no_history(sandbox
         position, *later = [send(writer, "carol", content) for content in ["position", *ends[case]]]
         for message in later if case == "deleted" else []:
             delete(servers, message)
-        for name in names * 3:
+        for number, name in enumerate(names * 3):
             relay.take_requests()
             assert contents(gateway, name, position) == []
             # A comparison of the replicas can still be at the previous end.
@@ -68,7 +68,8 @@ def test_idle_polls_near_the_end_take_three_requests_and_read_no_history(sandbox
                 for each in relay.take_requests()
                 if not any(is_background(each, end) for end in (position - 256, position, later[-1]))
             ]
-            assert 1 <= len(requests) <= 3, (case, requests)
+            # A mailbox's first poll also probes the files after its position.
+            assert 1 <= len(requests) <= (9 if number < len(names) else 1), (case, requests)
             for request in requests:
                 is_after_position = request.get("seq", 0) > position // 256
                 is_last_of_stream = request == {"last_by_subj": "tandem.0.*"} and case == "deleted"

@@ -51,7 +51,6 @@ def migrate(sandbox, node, gateway, *flags):
 
 def test_the_documented_move_takes_every_job(sandbox, report):
     servers = Nats(sandbox)
-    servers.require(2, 12)
     [node], gateway = sandbox.cluster(1), servers.gateway_for_move()
     cluster = node.request("GET", "/status", headers={"Tandem-Cluster": "?"}).headers["Tandem-Cluster"]
     assert gateway.request("GET", "/messages?recipient=bob", headers={"Tandem-Cluster": cluster}).status_code == 421
@@ -122,7 +121,7 @@ def test_what_cannot_move_is_named_before_anything_is_copied(sandbox):
     node.call("PUT", "/retention", {"maxAge": "7d"})
     output, status = migrate(sandbox, node, gateway)
     obstacles = [line for line in output.splitlines() if line.startswith("Can't move")]
-    names = ["ordered", "report", "retention"] + ["1 scheduled", "positions"] * (servers.version < (2, 12))
+    names = ["ordered", "report", "retention"]
     assert status == 1 and len(obstacles) == len(names) and all(name in str(obstacles) for name in names), output
     assert "Forecast: The queue ahead has neither keep" in output and "Forecast: Copied without their group" in output
     assert gateway.contents("orders") == [] and gateway.get("/consumers").json()["consumers"] == []
@@ -157,8 +156,7 @@ def test_the_dry_run_names_what_the_settings_do_not_show(sandbox):
     assert status == 1 and len(obstacles) == len(causes) and all(cause in str(obstacles) for cause in causes), output
     for change in ("too many attributes: 1", "scheduled or recurring: 1", "Idempotency keys"):
         assert change in output, output
-    cause = "start below --ids-above" if servers.version >= (2, 12) else "requires NATS 2.12"
-    assert cause in servers.failure(*servers.flags(), "--ids-above=1000000000")
+    assert "start below --ids-above" in servers.failure(*servers.flags(), "--ids-above=1000000000")
     assert "must be from 1" in servers.failure(*servers.flags(), f"--ids-above={2**53}", status=2)
     for path in ("/", "/123456789012/amazon"):
         assert "Point SQS clients at" in gateway.request("POST", path, **creation).json()["message"]
@@ -190,7 +188,6 @@ def test_ids_above_names_the_stream_limit_that_stops_it(sandbox):
 
 def test_a_restored_cluster_moves_with_the_suggested_ids(sandbox):
     low = Nats(sandbox, name="low")
-    low.require(2, 12)
     [lost] = sandbox.cluster(1)
     lost.send("before")
     sandbox.run(TANDEM, "backup", f"--url={lost.url}", "tandem.backup")
@@ -243,7 +240,7 @@ def test_a_killed_migration_can_be_repeated_without_a_second_copy(sandbox, repor
     servers = Nats(sandbox)
     [node], gateway = sandbox.cluster(1), servers.gateway_for_move(partitions=1)
     # Without batches, the copying is slow enough to interrupt.
-    servers.configure(**({"allow_atomic": False} if servers.version >= (2, 12) else {}))
+    servers.configure(allow_atomic=False)
     wait_until("single messages", lambda: not gateway.status()["partitions"][0]["batches"])
     contents = [str(number) for number in range(400)]
     Queue([node], "jobs").create()
@@ -254,7 +251,7 @@ def test_a_killed_migration_can_be_repeated_without_a_second_copy(sandbox, repor
         return servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["state"]["messages"] >= count
 
     for point in (0, 1, 200, 500, 801):
-        process = sandbox.start(TANDEM, "migrate", f"--url={node.url}", f"--gateway={gateway.url}", *servers.move_flags)
+        process = sandbox.start(TANDEM, "migrate", f"--url={node.url}", f"--gateway={gateway.url}")
         wait_until(f"{point} copies", partial(has_stored, point))
         kill(process)
         output, status = migrate(sandbox, node, gateway, "--force")
@@ -264,7 +261,7 @@ def test_a_killed_migration_can_be_repeated_without_a_second_copy(sandbox, repor
         assert copies == [contents, contents] if status == 0 else "already" in output, output
         servers.request("$JS.API.STREAM.PURGE.TANDEM_0", None)
         gateway.request("DELETE", "/consumers/jobs")
-    output, status = migrate(sandbox, node, gateway, *servers.move_flags)
+    output, status = migrate(sandbox, node, gateway)
     assert status == 0 and drain(Queue([gateway], "jobs"), len(contents)) == contents, output
 
 
@@ -283,7 +280,7 @@ def test_a_move_that_does_not_fit_is_refused_with_the_size_that_it_needs(sandbox
     [size] = re.findall(r"--server-size to at least (\d+)MiB", output)
     assert f"max_file_store is at least {size}MiB" in migrate(sandbox, node, servers.ready_gateway(), "--dry-run")[0]
     large = servers.ready_gateway(*servers.flags(), f"--server-size={size}MiB", "--hold=20s")
-    output, status = migrate(sandbox, node, large, *servers.move_flags)
+    output, status = migrate(sandbox, node, large)
     assert status == 0 and Queue([large], "jobs").show()["unread"] == len(contents), output
 
     def fullest_share():
@@ -300,7 +297,7 @@ def test_a_dry_run_finds_the_other_limits_of_nats(sandbox):
     node.send(*["x" * 150_000] * 7)
     send(node, "later", ["later"], deliver="2h")
     output, status = migrate(sandbox, node, gateway, "--dry-run")
-    settings = ["max_file to", "max_payload", "max_bytes", "max_msgs"] + ["max_age"] * (servers.version >= (2, 12))
+    settings = ["max_file to", "max_payload", "max_bytes", "max_msgs", "max_age"]
     assert status == 1 and all(setting in output for setting in settings), output
     for name in ("first", "second"):
         Queue([node], name).create()
@@ -311,7 +308,6 @@ def test_a_dry_run_finds_the_other_limits_of_nats(sandbox):
 
 def test_a_move_sizes_its_batches_as_json(sandbox):
     servers = Nats(sandbox)
-    servers.require(2, 12)
     [node], gateway = sandbox.cluster(1), servers.gateway_for_move(partitions=1)
     # JSON needs six bytes for each of these characters.
     for _ in range(2):

@@ -113,7 +113,6 @@ def assert_old_position_is_a_gap(gateway, position):
 @pytest.mark.ci
 def test_a_secured_chat_continues_after_the_documented_move(sandbox):
     secret, servers = Secret(sandbox), Nats(sandbox)
-    servers.require(2, 12)
     gateway = servers.gateway(*servers.flags(), documented_ids_above(), f"--secret={secret.path}", "--hold=20s")
     [node] = sandbox.cluster(1, f"--secret={secret.path}")
     for server in (node, gateway):
@@ -158,7 +157,6 @@ def test_a_secured_chat_continues_after_the_documented_move(sandbox):
 @pytest.mark.ci
 def test_the_recipe_loses_no_reordered_unmarked_or_forwarded_message(sandbox):
     servers = Nats(sandbox)
-    servers.require(2, 12)
     [node], gateway = sandbox.cluster(1), servers.gateway_for_move(partitions=1)
     chat = types.ModuleType("chat")
     exec(recipe("Chats at scale", {}, name="chats-at-scale"), chat.__dict__)

@@ -17,7 +17,6 @@ exec(recipe("Chats at scale", {}, name="chats-at-scale"), chat.__dict__)
 @pytest.fixture
 def servers(sandbox):
     servers = Nats(sandbox)
-    servers.require(2, 12)
     return servers
 
 

@@ -85,7 +85,6 @@ def test_later_jobs_leave_space_for_the_one_that_holds_back_the_cleanup(sandbox)
 
 def test_an_expired_result_frees_its_space_without_a_gap(sandbox):
     servers, gateway = start(sandbox)
-    servers.require(2, 12)
     assert "no storage limit" in str(gateway.status()["warnings"])
     wait_until("the short key window", lambda: gateway.status()["partitions"][0].get("keyWindowSeconds") == 1)
     client = Tandem(gateway.url)
@@ -124,7 +123,6 @@ def test_the_task_example_runs_and_its_queue_has_dead_letters(sandbox):
 
 def test_a_delayed_job_runs_although_its_result_cannot_be_found(sandbox):
     servers, gateway = start(sandbox)
-    servers.require(2, 12)
     queue = Tandem(gateway.url).queue("jobs")
     queue.create()
     job = queue.enqueue("late", delay=1, result=True)

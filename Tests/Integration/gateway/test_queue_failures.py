@@ -69,7 +69,6 @@ def send(gateways, jobs, is_running):
 @pytest.mark.timeout(1500)
 def test_no_job_is_lost_or_dead_without_having_run(sandbox, report):
     servers = Nats(sandbox, sync=True)
-    servers.require(2, 10)
     gateways = [servers.ready_gateway(*servers.flags(partitions=1)) for _ in range(2)]
     # The cleanup runs through the kills too.
     servers.configure(duplicate_window=10**10)

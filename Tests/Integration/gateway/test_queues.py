@@ -203,7 +203,6 @@ def test_a_made_up_lease_is_lost_and_reveals_no_other_message(gateways, queue):
 
 
 def test_an_ack_of_a_delivery_that_nats_does_not_know_is_reported_as_lost(servers, queue):
-    servers.require(2, 10)
     queue.create()
     [number] = queue.send("job")
     response = queue.request("POST", "/ack", {"leases": [f"{number}-100001"]})

@@ -185,7 +185,6 @@ def recover(load):
 @pytest.mark.timeout(300 * ROUNDS)
 def test_each_message_reaches_each_reader_once_and_each_job_ends(sandbox, report):
     servers = SplittableNats(sandbox)
-    servers.require(2, 10)
     gateways = [servers.gateway_beside(name, "--hold=500ms") for name in servers.addresses]
     load = Workload(sandbox, gateways)
     old, jobs = create_queue(gateways, "old", "1h"), create_queue(gateways, "jobs", "2s")

@@ -1,7 +1,9 @@
 """What an operator does to the streams gives right results or a clear error, and never a wrong list."""
 
+import shutil
+
 import pytest
-from harness import wait_until
+from harness import TIMEOUT, wait_until
 from jetstream import Nats
 
 BOB = "tandem.0.Ym9i"
@@ -77,24 +79,24 @@ def test_a_stream_is_refused_while_it_has_an_unsafe_setting(servers, gateway, se
     assert gateway.contents("bob") == ["before", "after"]
 
 
-def test_diverged_replicas_are_reported_and_never_mixed(servers, gateway):
-    if servers.version[:2] != (2, 10):
-        pytest.skip("the steps make the replicas diverge in NATS 2.10")
+def test_diverged_replicas_are_reported_and_never_mixed(sandbox, servers, gateway):
     assert post(gateway, "m1").ok
-    [partition] = gateway.status()["partitions"]
-    servers.configure(discard="new", max_msgs=1)
-    for content in ("rejected", "rejected too"):
-        overflow(servers, content)
-    servers.configure(discard="old", max_msgs=-1)
     wait_until("the followers", lambda: followers_are_current(servers))
-    servers.restart(min(set(partition["replicas"]) - {partition["leader"]}))
-    wait_until("the restart", lambda: followers_are_current(servers))
-    contents = [f"m{number}" for number in range(1, 8)]
-    for content in contents[1:]:
-        wait_until("the send", lambda content=content: post(gateway, content).ok)
-    assert [gateway.contents("bob") for _ in range(20)] == [contents] * 20
+    [partition] = gateway.status()["partitions"]
+    # A follower gets the files of a stream with another message.
+    other = Nats(sandbox, size=1, name="other")
+    other.retry("$JS.API.STREAM.CREATE.TANDEM_0", {"name": "TANDEM_0", "subjects": [BOB]})
+    other.request(BOB, {"sender": "alice", "recipient": "bob", "content": "other"})
+    follower = min(set(partition["replicas"]) - {partition["leader"]})
+    for process in (other.processes["other-0"], servers.processes[follower]):
+        process.terminate()
+        process.wait(TIMEOUT)
+    source, target = (sandbox.directory / name / "jetstream/$G/streams/TANDEM_0/msgs" for name in ("other-0", follower))
+    shutil.rmtree(target)
+    shutil.copytree(source, target)
+    servers.launch(follower)
     wait_until("the report", lambda: "diverged" in str(gateway.status()["problems"]))
-    assert gateway.contents("bob") == contents
+    assert [gateway.contents("bob") for _ in range(20)] == [["m1"]] * 20
 
     servers.request("$JS.API.STREAM.LEADER.STEPDOWN.TANDEM_0", None)
     wait_until("the refusal", lambda: "diverged" in gateway.request("GET", "/messages?recipient=bob").text)
@@ -107,7 +109,7 @@ def test_a_key_of_a_rejected_send_names_its_remedy_and_works_again(servers, gate
     servers.configure(discard="old", max_msgs=-1)
     gateway.wait_for_leaders()
     retry = post(gateway, "second", key="key")
-    # NATS 2.9 does not remember the key of a rejected message.
+    # NATS may remember the key of a rejected message.
     if not retry.ok:
         assert retry.status_code == 504 and "duplicate_window" in retry.text, retry.text
         servers.configure(duplicate_window=10**9)
@@ -115,8 +117,7 @@ def test_a_key_of_a_rejected_send_names_its_remedy_and_works_again(servers, gate
     assert gateway.contents("bob") == ["first", "second"]
 
 
-def test_an_old_server_and_deleted_messages_are_reported(servers, gateway):
-    assert ("NATS 2.9" in str(gateway.status()["warnings"])) == (servers.version < (2, 10))
+def test_deleted_messages_are_reported(servers, gateway):
     for content in "abc":
         assert post(gateway, content).ok
     servers.request("$JS.API.STREAM.MSG.DELETE.TANDEM_0", {"seq": 2})

@@ -20,8 +20,6 @@ def assert_replayed(gateway, key, body, original):
 @pytest.mark.parametrize("count", [1, 3])
 def test_a_write_that_filled_its_partition_is_replayed(sandbox, count):
     servers, gateway = deploy(sandbox, 3, 24)
-    if count > 1:
-        servers.require(2, 12)
     # A partition has space for one such write, but not for two.
     message = {"sender": "a", "recipient": "jobs", "content": "x" * (400_000 // count)}
     body = [message] * count if count > 1 else message
@@ -37,10 +35,7 @@ def test_a_write_that_filled_its_partition_is_replayed(sandbox, count):
     small = message | {"content": "small"}
     assert post(gateway, "new", small).status_code == 201
     assert len(gateway.contents("jobs")) == count + 1
-    if servers.version >= (2, 12):
-        assert_replayed(gateway, "stored", body, original)
-    else:
-        assert "may still have been stored" in post(gateway, "stored", body).text
+    assert_replayed(gateway, "stored", body, original)
 
 
 def test_a_write_that_has_expired_is_replayed(sandbox):

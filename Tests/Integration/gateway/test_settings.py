@@ -18,7 +18,7 @@ def test_apply_after_a_migration_keeps_the_attempts(sandbox: Sandbox) -> None:
     setup = "queues: {jobs: {recipient: jobs, attempts: 3}, usual: {recipient: usual}}"
     apply = [TANDEM, "apply", "-f", sandbox.write("tandem.yaml", setup)]
     sandbox.run(*apply, f"--url={node.url}")
-    sandbox.run(TANDEM, "migrate", f"--url={node.url}", f"--gateway={gateway.url}", *servers.move_flags)
+    sandbox.run(TANDEM, "migrate", f"--url={node.url}", f"--gateway={gateway.url}")
     output = sandbox.run(*apply, f"--url={gateway.url}")
     queues = gateway.get("/consumers").json()["consumers"]
     assert [(each["attempts"], each.get("deadTo")) for each in queues] == [(3, "jobs.dead"), (10, "usual.dead")]

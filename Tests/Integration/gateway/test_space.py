@@ -8,7 +8,7 @@ import sys
 
 import pytest
 from harness import ROOT, Sandbox, kill, recipe, wait_until
-from jetstream import Gateway, Nats, Queue, documented_accounts
+from jetstream import ADMIN_PASSWORD, GATEWAY, Gateway, Nats, Queue, documented_accounts
 from tandem_client import Tandem
 from test_cleanup import handle, start
 
@@ -37,14 +37,13 @@ def fill(gateway: Gateway, recipient: str) -> int:
 def administer(servers: Nats, heading: str, replacements: dict[str, str]) -> None:
     """Sends the request of the manual's command."""
     subject, body = shlex.split(recipe(heading, replacements, name="gateway"))[-2:]
-    servers.retry(subject, json.loads(body), user="admin", password="CHANGE-ME")
+    servers.retry(subject, json.loads(body), user="admin", password=ADMIN_PASSWORD)
 
 
 @pytest.mark.ci
 def test_a_busy_queue_stops_only_the_senders_of_its_partition(sandbox: Sandbox) -> None:
-    servers, gateway = deploy(sandbox, 5, 8)
+    _, gateway = deploy(sandbox, 5, 8)
     assert not gateway.status()["warnings"]
-    assert "--server-size" in str(servers.ready_gateway(*servers.flags(partitions=8)).status()["warnings"])
     busy, other = Queue([gateway], "busy"), Tandem(gateway.url).queue("other")
     busy.create()
     other.create()
@@ -67,12 +66,11 @@ def test_a_busy_queue_stops_only_the_senders_of_its_partition(sandbox: Sandbox) 
     assert all(partition["available"] for partition in gateway.status()["partitions"])
 
 
-def test_an_account_limit_does_not_replace_the_size_of_the_servers(sandbox: Sandbox) -> None:
-    servers = Nats(sandbox, 3, documented_accounts("max_file: 1GB"), store_bytes=STORE_BYTES)
-    gateway = servers.ready_gateway()
-    assert "--server-size" in str(gateway.status()["warnings"])
-    metrics = gateway.get("/metrics").text
-    assert "\ntandem_partition_bytes{" in metrics and "\ntandem_partition_max_bytes{" not in metrics
+@pytest.mark.ci
+def test_a_gateway_requires_the_size_of_the_servers(sandbox: Sandbox) -> None:
+    flags = [f"--listen=127.0.0.1:{sandbox.port()}", f"--nats=127.0.0.1:{sandbox.port()}", "--partitions=1"]
+    status, errors = sandbox.attempt(GATEWAY, *flags)
+    assert status == 2 and "--server-size" in errors and "max_file_store" in errors
 
 
 def test_new_servers_enlarge_the_partitions(sandbox: Sandbox) -> None:
@@ -114,10 +112,6 @@ def test_a_replaced_server_no_longer_counts(sandbox: Sandbox) -> None:
     administer(servers, "Replace a server", {})
     wait_until("the new replica", lambda: "nats-4" in gateway.status()["partitions"][0].get("replicas", []))
     wait_until("its copy", lambda: gateway.status()["partitions"][0].get("lagging") == [])
-    if servers.version < (2, 15):
-        for name in ("nats-0", "nats-1"):
-            servers.restart(name)
-            servers.retry("$JS.API.INFO", None)
     wait_until("its usage", lambda: counted_copies() >= 3)
     assert counted_copies() == 3
     wait_until("a send", lambda: send(gateway, "other") == 201)
@@ -160,7 +154,6 @@ tandem_client.Tandem("{gateway.url}").queue("large").work(lambda job: [job.attem
 
 def test_jobs_that_wait_for_space_are_reported_and_resume(sandbox: Sandbox) -> None:
     servers, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
-    servers.require(2, 12)
     wait_until("the short key window", lambda: gateway.status()["partitions"][0].get("keyWindowSeconds") == 1)
     queue = Tandem(gateway.url).queue("jobs")
     queue.create()
@@ -179,7 +172,6 @@ def test_jobs_that_wait_for_space_are_reported_and_resume(sandbox: Sandbox) -> N
 @pytest.mark.parametrize("count, fields", [(1, {}), (3, {}), (1, {"deliver": "1s"})])
 def test_expired_messages_free_their_space(sandbox: Sandbox, count: int, fields: dict[str, str]) -> None:
     servers, gateway = start(sandbox)
-    servers.require(2, 12)
     wait_until("the short key window", lambda: gateway.status()["partitions"][0].get("keyWindowSeconds") == 1)
     queue = Queue([gateway], "jobs")
     queue.create(lease="1h")
@@ -190,20 +182,3 @@ def test_expired_messages_free_their_space(sandbox: Sandbox, count: int, fields:
     queue.post("nack", leases=[job["lease"]], dead=True)
     assert handle(queue, 5) == ["kept"] and not queue.show()["gap"]
     wait_until("an empty queue", queue.is_empty)
-
-
-@pytest.mark.ci
-def test_without_a_server_size_results_can_use_the_whole_account(sandbox: Sandbox) -> None:
-    _, gateway = start(sandbox, documented_accounts("max_file: 6MB"))
-    queue = Queue([gateway], "jobs")
-    queue.create(lease="1h")
-    queue.send("oldest")
-    recipient = f"jobs.results.{queue.lease(wait='20s')[0]['message']['id']}"
-    fill(gateway, "ballast")
-    result = {"sender": "jobs", "recipient": recipient, "content": {"value": "y" * 5000}, "expires": "1d"}
-
-    def is_account_full() -> bool:
-        assert gateway.request("POST", "/messages", json=result).status_code in (201, 507)
-        return bool(gateway.status()["partitions"][0]["bytes"] > 0.99 * (2 << 20))
-
-    wait_until("a full account", is_account_full)

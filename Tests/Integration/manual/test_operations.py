@@ -202,7 +202,7 @@ def test_gateway_service_starts_while_nats_is_down(sandbox: Sandbox) -> None:
         pytest.skip("tandem-gateway was not built")
     path, own = f"@tandem-test-{os.getpid()}", free_address(sandbox)
     manager = service_manager(sandbox, path)
-    flags = [f"--listen={own}", f"--nats={free_address(sandbox)}", "--partitions=1"]
+    flags = [f"--listen={own}", f"--nats={free_address(sandbox)}", "--partitions=1", "--server-size=1GiB"]
     sandbox.start(GATEWAY, *flags, env={"NOTIFY_SOCKET": path})
     assert manager.recv(100) == b"READY=1\n"
     assert sandbox.attempt(TANDEM, "status", "--check", f"--url={own}")[0] == 75

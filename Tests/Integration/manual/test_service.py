@@ -21,7 +21,7 @@ def command(request: pytest.FixtureRequest, sandbox: Sandbox) -> list[str]:
         return [TANDEM, "serve", *RELAXED]
     if not os.path.exists(f"{TANDEM}-gateway"):
         pytest.skip("tandem-gateway was not built")
-    return [f"{TANDEM}-gateway", f"--nats=127.0.0.1:{sandbox.port()}", "--partitions=1"]
+    return [f"{TANDEM}-gateway", f"--nats=127.0.0.1:{sandbox.port()}", "--partitions=1", "--server-size=1GiB"]
 
 
 def start_logged(

@@ -545,19 +545,6 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",severity="warning",stream="TANDEM_0"}', value: 1 }
 
-  - name: TandemServerSizeMissing
-    interval: 1m
-    input_series:
-      - { series: 'tandem_partition_bytes{job="tandem",instance="a",stream="TANDEM_0"}', values: 0x9 }
-      - { series: 'tandem_partition_bytes{job="tandem",instance="b",stream="TANDEM_0"}', values: 0x9 }
-      - { series: 'tandem_partition_max_bytes{job="tandem",instance="b",stream="TANDEM_0"}', values: 1000x9 }
-    alert_rule_test: [{ alertname: TandemServerSizeMissing, eval_time: 4m, exp_alerts: [] }]
-    promql_expr_test:
-      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemServerSizeMissing",alertstate="firing"})
-        eval_time: 5m
-        exp_samples:
-          - { labels: '{job="tandem",severity="warning",instance="a"}', value: 1 }
-
   - name: TandemPartitionDeletesJobs
     interval: 1m
     input_series:

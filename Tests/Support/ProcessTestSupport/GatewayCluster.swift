@@ -25,7 +25,7 @@ package final class GatewayCluster: Sendable {
         var commands = addresses[..<2].map { address in
             // On a busy machine, NATS takes long to elect leaders.
             [program, "--listen", address, "--nats", servers.joined(separator: ",")]
-                + ["--partitions", "4", "--hold", "20s"] + flags
+                + ["--partitions", "4", "--server-size", "100GiB", "--hold", "20s"] + flags
         }
         for (number, (server, route)) in zip(servers, routes).enumerated() {
             let settings = """
@@ -37,7 +37,7 @@ package final class GatewayCluster: Sendable {
             try Data(settings.utf8).write(to: file)
             // Debian installs NATS outside the PATH of ordinary users.
             let path = "PATH=\(ProcessInfo.processInfo.environment["PATH"] ?? ""):/usr/sbin"
-            // With several threads, a race at startup can leave NATS 2.10.27 unable to send Raft messages.
+            // One thread for each server leaves the processors to the gateways and the tests.
             commands.append(["env", "GOMAXPROCS=1", path, "nats-server", "-c", file.path])
         }
         processes = try await commands.enumerated().asyncMap { [directory] number, command in

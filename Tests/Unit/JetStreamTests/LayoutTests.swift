@@ -35,7 +35,10 @@ final class LayoutTests: XCTestCase {
     }
 
     func testErrorMessagesHideCredentials() {
-        let settings = NATSSettings(urls: ["nats://user:p@ss@a:1", "tls://token@b:2", "nats://c:3"])
+        let settings = NATSSettings(
+            urls: ["nats://user:p@ss@a:1", "tls://token@b:2", "nats://c:3"],
+            serverBytes: 1 << 30
+        )
         XCTAssertEqual(settings.servers, "a:1, b:2, nats://c:3")
     }
 }

@@ -54,7 +54,7 @@ final class StreamStateTests: XCTestCase {
     }
 
     func testATallyEndsWithAnotherCountALimitOrAnAnnouncement() throws {
-        let tally = QuietMailboxes.Tally(count: 2, last: 30, watched: 10)
+        let tally = QuietMailboxes.Tally(count: 2, last: 30, watched: 10, in: try info())
         XCTAssertTrue(tally.isCurrent(count: 2, in: try info(first: 10)))
         XCTAssertFalse(tally.isCurrent(count: 3, in: try info(first: 10)))
         XCTAssertFalse(tally.isCurrent(count: 2, in: try info(first: 11)))
@@ -81,5 +81,25 @@ final class StreamStateTests: XCTestCase {
         XCTAssertEqual([1, 84, 85, 100, 200].map(state(messages: 100).isNearEnd), [false, false, true, true, true])
         XCTAssertTrue(state(messages: 16).isNearEnd(1))
         XCTAssertFalse(state(messages: 0).isNearEnd(100))
+    }
+
+    func testProbesCoverTheWayToTheEndAndAreShared() throws {
+        let short = try info(last: 100).state
+        XCTAssertEqual([101, 100, 90].map(short.probePositions), [[], [100], [90, 92, 96, 100]])
+        let long = try info(last: 100_000).state
+        XCTAssertEqual(long.probePositions(from: 1000), [1000] + (1...24).map { $0 * 4096 } + [100_000])
+        XCTAssertEqual(long.probePositions(from: 1000).dropFirst(), long.probePositions(from: 2000).dropFirst())
+    }
+
+    func testOldServersAreRefused() throws {
+        var config = try info().config
+        for version in [nil, "2.11.9", "2.12.2", "2.12.2-RC.3"] {
+            config.metadata = version.map { ["_nats.ver": $0] }
+            XCTAssertThrowsError(try ServerVersions.requireSupported(by: config))
+        }
+        for version in ["2.12.3", "2.12.10", "2.14.0-dev", "3.0.0"] {
+            config.metadata = ["_nats.ver": version]
+            XCTAssertNoThrow(try ServerVersions.requireSupported(by: config))
+        }
     }
 }

@@ -7,9 +7,12 @@ package struct NATSSettings: Sendable {
     package var authoritiesFile: String?
     package var clientCertificate: (chain: String, key: String)?
     /// The `max_file_store` of the smallest server. NATS tells it only to its system account.
-    package var serverBytes: Int?
+    package var serverBytes: Int
 
-    package init(urls: [String]) { self.urls = urls }
+    package init(urls: [String], serverBytes: Int) {
+        self.urls = urls
+        self.serverBytes = serverBytes
+    }
 
     var usesTLS: Bool { authoritiesFile != nil || clientCertificate != nil || urls.contains { $0.hasPrefix("tls://") } }
 

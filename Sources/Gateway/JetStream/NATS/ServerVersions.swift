@@ -1,53 +1,30 @@
-import Synchronization
-import TandemThreads
+/// The versions of NATS that a gateway accepts, and those that the tests cover.
+enum ServerVersions {
+    /// Older servers silently skip a file that they fail to load, so readers would miss its messages.
+    private static let oldest: [Int] = [2, 12, 3]
+    /// `docs/operate/gateway.md` names the same one.
+    private static let tested: String = "2.15.1"
 
-/// Warns about versions of NATS that the tests do not cover.
-final class ServerVersions: Sendable {
-    private struct Reply: Decodable {
-        struct Server: Decodable {
-            let name: String
-            let ver: String
-        }
-
-        let server: Server
+    /// - Parameter config: a stream's settings, as its leader has sent them.
+    static func requireSupported(by config: StreamConfiguration) throws(SetupError) {
+        let numbers = (config.serverVersion ?? "").split { !$0.isNumber }.compactMap { Int($0) }
+        guard numbers.lexicographicallyPrecedes(oldest) else { return }
+        let required = oldest.map(String.init).joined(separator: ".")
+        throw SetupError(
+            "the leader of \(config.name) runs a NATS before \(required), which can skip messages: upgrade every NATS "
+                + "server"
+        )
     }
 
-    /// `docs/operate/gateway.md` names the same ones.
-    static let tested: [String] = ["2.10.27", "2.15.1"]
-
-    private let client: NATSClient
-    private let connected = Mutex<(isAsked: Bool, server: Reply.Server?)>((false, nil))
-
-    init(client: NATSClient) { self.client = client }
-
-    func connectionChanged() { connected.withLock { $0 = (false, nil) } }
-
-    /// Replies of NATS 2.10 lack its exact version, which only the connected server tells on request.
-    func refresh(_ infos: [StreamInfo]) {
-        guard infos.contains(where: { !$0.isFromOldServer && $0.version == nil }),
-            !connected.withLock({ exchange(&$0.isAsked, with: true) })
-        else { return }
-        client.request("$SYS.REQ.USER.INFO", until: .now + StreamReader.replyTimeout) { [self] result in
-            let server = (try? result.get()).flatMap { Reply(apiJSON: $0.data) }?.server
-            connected.withLock { $0.server = server }
-        }
-    }
-
-    func warnings(_ infos: [StreamInfo]) -> [String] {
+    static func warnings(_ infos: [StreamInfo]) -> [String] {
         var servers: [String: Set<String>] = [:]
         for info in infos {
-            if let version = info.version { servers[version, default: []].insert(info.leader) }
+            guard let version = info.config.serverVersion, version != tested else { continue }
+            servers[version, default: []].insert(info.leader)
         }
-        if let server = connected.withLock({ $0.server }) { servers[server.ver, default: []].insert(server.name) }
-        return servers.filter { !Self.tested.contains($0.key) }.sorted { $0.key < $1.key }.map { version, names in
-            let risk = version == "2.9" ? " Its replicas can diverge, and it can't sync each write." : ""
-            return "NATS \(version) runs on \(names.sorted().joined(separator: ", ")).\(risk) "
-                + "The gateway is tested with \(Self.tested.joined(separator: " and ")) only."
+        return servers.sorted { $0.key < $1.key }.map { version, names in
+            "NATS \(version) runs on \(names.sorted().joined(separator: ", ")). "
+                + "The gateway is tested with \(tested) only."
         }
     }
-}
-
-extension StreamInfo {
-    /// The leader's version; nil for NATS 2.10.
-    fileprivate var version: String? { isFromOldServer ? "2.9" : config.metadata?["_nats.ver"] }
 }

@@ -5,7 +5,7 @@ import TandemThreads
 /// Tells attempts from deliveries. NATS counts every delivery, also one that is released or that reaches no worker.
 ///
 /// A stream of its own has up to two records for a job: its latest release, and the delivery with which a worker got
-/// its last attempt. Only the second lets an expired lease make the job dead. A job that succeeds at once has neither.
+/// its last attempt. Only the second lets an expired lease make the job dead. Most jobs have neither.
 struct AttemptLog: Sendable {
     struct Record: Codable, Sendable {
         /// The `count` of the delivery.

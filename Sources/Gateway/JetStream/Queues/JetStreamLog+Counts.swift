@@ -11,7 +11,7 @@ extension JetStreamLog {
         let used = streams.filter { ($0.knownInfo?.state.consumerCount ?? 0) > 0 }
         // A partition that does not respond has no series, and must not hide those of the others.
         let lists = try? await used.concurrentMap { stream async throws(Problem) -> [ConsumerInfo] in
-            (try? await directory.consumers(in: stream.partition)) ?? []
+            (try? await directory.consumers(in: stream.partition).existing) ?? []
         }
         let queues: [Queue] = (lists ?? []).joined().compactMap { Queue($0, partitions: streams.count) }
         let dead = await deadLetterCounts(of: queues)

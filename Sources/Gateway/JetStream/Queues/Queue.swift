@@ -46,17 +46,15 @@ struct Queue: Sendable {
 
     private static let simpleBytes: Set<UInt8> = Set("abcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
 
+    /// Whether the queue was removed, and NATS keeps its consumer only for a successor.
+    var isRemoved: Bool { info.config.isRemoved }
+
     /// How long NATS leases a job, unless a gateway sets another time for it.
     var ackWait: Duration { .nanoseconds(info.config.ackWait ?? 0) }
 
     /// NATS stores every lease and retry relative to `ack_wait`, so a new value would move them all. It can change only
     /// while there are none, and none can be added.
     var mayChangeAckWait: Bool { settings.paused && info.numAckPending == 0 }
-
-    /// How many new jobs could be leased when NATS was asked.
-    var availableJobs: Int {
-        min(Int(clamping: info.numPending), settings.maxLeased - Int(clamping: info.numAckPending))
-    }
 
     func isVisible(to caller: Caller) -> Bool { caller.mayUse(name: name) && caller.mayView(settings.filter) }
 
@@ -115,8 +113,22 @@ struct ConsumerConfiguration: Codable, Sendable {
     var backoff: [Int64]?
     var headersOnly: Bool?
     var inactiveThreshold: Int64?
+    var metadata: [String: String]?
 
     private static let descriptionBytesMax = 4096
+    private static let removalKey: String = "tandem.removed"
+    /// A cluster remembers a removed queue for as long.
+    private static let removedLifetime: Duration = .seconds(30 * 86400)
+
+    var isRemoved: Bool { metadata?[Self.removalKey] != nil }
+
+    /// The same consumer, hidden from users. NATS deletes it after `removedLifetime`.
+    var markedAsRemoved: ConsumerConfiguration {
+        var config = self
+        config.metadata = [Self.removalKey: "true"]
+        config.inactiveThreshold = Self.removedLifetime.wholeNanoseconds
+        return config
+    }
 
     /// - Parameter start: the first sequence number to deliver.
     init(_ name: ExactText, _ settings: ConsumerSettings, mailbox: Mailbox, start: UInt64?) throws(Problem) {

@@ -26,10 +26,6 @@ extension QueueBroker {
     private static let nextExpiry: Duration = .milliseconds(10)
     /// A long poll is a series of pulls, so that it notices a new leader, changed settings and a shutdown.
     private static let waitingExpiry: Duration = .seconds(1)
-    /// NATS 2.9 drops a pull without a reply if it expires while jobs are available, and the gateway then waits for
-    /// `Puller.grace`. Its count of a large backlog, which each lookup triggers, outlasts a short expiry.
-    private static let backlogExpiry: Duration = .milliseconds(500)
-    private static let largeBacklog: Int = 1000
     /// A batch that is likely to be larger needs a permit.
     private static let largeBatchBytes: UInt64 = 256 << 10
 
@@ -89,8 +85,6 @@ extension QueueBroker {
         let count = isThrottled ? 1 : count
         let release =
             expiry > Self.briefExpiry ? nil : try await permit(for: count, of: stream)
-        let isSlowToPull = stream.knownInfo?.isFromOldServer == true && queue.availableJobs >= Self.largeBacklog
-        let expiry = isSlowToPull ? max(expiry, Self.backlogExpiry) : expiry
         let onLate: Puller.LateHandler = { [self] item in Task { await releaseLate(item, of: queue) } }
         var (items, end) = await puller.pull(count, from: queue, expiry: expiry, onLate: onLate)
         if items.isEmpty, end == .tooLarge {
@@ -117,7 +111,7 @@ extension QueueBroker {
             // A lease request has no leases to report as lost, so it starts again.
             do { try await send(.redeliver(after: duration), for: deliveries, of: queue) } catch { return .interrupted }
         }
-        recordLastAttempts(among: batch.repeated, of: queue)
+        recordLastAttempts(among: batch.granted, of: queue)
         return .jobs(batch.jobs)
     }
 
@@ -135,7 +129,7 @@ extension QueueBroker {
         let leases = await log.jobsWithoutSpace(among: batch.jobs, in: queue.name)
         guard !leases.isEmpty else { return false }
         batch.jobs.removeAll { leases.contains($0.lease) }
-        batch.repeated.removeAll { leases.contains($0.delivery.lease(in: queue.mailbox.partition)) }
+        batch.granted.removeAll { leases.contains($0.delivery.lease(in: queue.mailbox.partition)) }
         await attempt("release jobs whose results may not fit", on: queue) { () throws(Problem) in
             try await release(Array(leases), of: queue, delay: PullThrottle.releaseDelay)
         }
@@ -171,8 +165,8 @@ private struct Batch: Sendable {
     var void: [Delivery] = []
     /// Jobs whose last attempt has ended without an ack.
     var dead: [AttemptLog.Attempt] = []
-    /// The jobs that NATS has delivered before.
-    var repeated: [AttemptLog.Attempt] = []
+    /// The attempts of `jobs`.
+    var granted: [AttemptLog.Attempt] = []
 
     init(_ items: [Puller.Item], of queue: Queue, leasedFor duration: Duration, attemptLog: AttemptLog) async {
         let logger = attemptLog.log.logger
@@ -208,7 +202,7 @@ private struct Batch: Sendable {
                 dead.append(attempt)
                 continue
             }
-            if delivery.count > 1 { repeated.append(attempt) }
+            granted.append(attempt)
             let lease = delivery.lease(in: partition)
             jobs.append(LeasedMessage(lease: lease, attempt: attempt.number, until: until, message: message))
         }

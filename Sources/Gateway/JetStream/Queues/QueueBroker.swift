@@ -74,8 +74,7 @@ final class QueueBroker: Sendable {
         }
     }
 
-    /// Up to 2.10, NATS delivers a message before it replicates that fact. A new leader ignores acks for deliveries
-    /// that it does not know, so the worker must learn that repeating them is useless.
+    /// NATS ignores acks for deliveries that it does not know, so the worker must learn that repeating them is useless.
     private func requireKnown(_ deliveries: [Delivery], to queue: Queue) async throws(Problem) {
         let current: Queue?
         // Without an answer, the caller keeps trying, and reports its own failure.

@@ -51,7 +51,7 @@ struct QueueCleaner {
     private mutating func cleanNextPartition() async {
         let now = MonotonicInstant.now
         let candidates = log.streams.filter { stream in
-            guard let info = stream.knownInfo, !info.isFromOldServer, stream.divergence == nil else { return false }
+            guard let info = stream.knownInfo, stream.divergence == nil else { return false }
             return info.state.messages > 0 && info.state.consumerCount != 0 && due[stream.partition] ?? now <= now
         }
         guard let stream = candidates.randomElement() else { return }
@@ -62,7 +62,11 @@ struct QueueCleaner {
 
     private mutating func clean(_ stream: StreamReader) async throws(Problem) {
         let partition = stream.partition
-        let consumers = try await directory.consumers(in: partition)
+        let (consumers, removed) = try await directory.consumers(in: partition)
+        // Otherwise, /status would warn that the limits delete their jobs.
+        if stream.knownInfo?.config.hasLimits == true {
+            for queue in removed { try await directory.delete(queue) }
+        }
         let queues = consumers.compactMap { Queue($0, partitions: log.streams.count) }
         let cleaning = Dictionary(grouping: queues.filter { $0.settings.removeHandled != nil }, by: \.mailbox)
         let previous = waits.removeValue(forKey: partition) ?? [:]

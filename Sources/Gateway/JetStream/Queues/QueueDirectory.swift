@@ -1,5 +1,6 @@
 import Synchronization
 import TandemBroker
+import TandemConsumers
 import TandemHTTPAPI
 import TandemThreads
 
@@ -25,7 +26,6 @@ final class QueueDirectory: Sendable {
     private struct Creation: Encodable {
         let streamName: String
         let config: ConsumerConfiguration
-        /// NATS 2.9 ignores it, and creates or updates.
         let action: String
     }
 
@@ -87,6 +87,14 @@ final class QueueDirectory: Sendable {
     }
 
     func find(_ name: ExactText, in partition: Partition) async throws(Problem) -> Queue? {
+        try await stored(name, in: partition).flatMap { $0.isRemoved ? nil : $0 }
+    }
+
+    func findRemoved(_ name: ExactText, in partition: Partition) async throws(Problem) -> Queue? {
+        try await stored(name, in: partition).flatMap { $0.isRemoved ? $0 : nil }
+    }
+
+    private func stored(_ name: ExactText, in partition: Partition) async throws(Problem) -> Queue? {
         let address = Queue.address(of: name, in: partition)
         let info: ConsumerInfo? = try await call("INFO.\(address)") { reply, data in
             if reply.error?.errCode == Self.consumerNotFound { return .some(nil) }
@@ -106,13 +114,19 @@ final class QueueDirectory: Sendable {
     /// All consumers, sorted by name.
     func all() async throws(Problem) -> [Queue] {
         let queues = try await inEachPartition { [self] partition throws(Problem) in
-            try await consumers(in: partition).compactMap { Queue($0, partitions: log.streams.count) }
+            try await consumers(in: partition).existing.compactMap { Queue($0, partitions: log.streams.count) }
         }
         return queues.sorted { $0.name < $1.name }
     }
 
-    /// All NATS consumers of a stream, including those of other applications.
-    func consumers(in partition: Partition) async throws(Problem) -> [ConsumerInfo] {
+    /// The NATS consumers of a stream. The existing ones include those of other applications.
+    func consumers(in partition: Partition) async throws(Problem) -> (existing: [ConsumerInfo], removed: [Queue]) {
+        let infos = try await list(partition)
+        let removed = infos.filter(\.config.isRemoved).compactMap { Queue($0, partitions: log.streams.count) }
+        return (infos.filter { !$0.config.isRemoved }, removed)
+    }
+
+    private func list(_ partition: Partition) async throws(Problem) -> [ConsumerInfo] {
         var infos: [ConsumerInfo] = []
         while true {
             // Pages overlap, because a removal between two pages would hide another consumer.
@@ -129,19 +143,21 @@ final class QueueDirectory: Sendable {
         }
     }
 
-    /// Creates or updates a consumer.
-    func store(_ config: ConsumerConfiguration, as name: ExactText, in partition: Partition, isNew: Bool)
+    /// Creates a queue.
+    ///
+    /// - Parameter isRestored: whether it reuses the NATS consumer of a removed queue.
+    func create(_ config: ConsumerConfiguration, as name: ExactText, in partition: Partition, isRestored: Bool)
         async throws(Problem) -> Queue
     {
-        defer { forget(name) }
-        let creation = Creation(streamName: partition.stream, config: config, action: isNew ? "create" : "update")
-        guard let body = try? creation.apiJSON() else { preconditionFailure("the settings are plain values") }
-        let operation = "DURABLE.CREATE.\(Queue.address(of: name, in: partition))"
-        let queue = try await call(operation, body, isChange: true) { [log] reply, data throws(Problem) in
-            if let error = reply.error, error.errCode != Self.clusterUnavailable { throw Self.problem(for: error) }
-            return ConsumerInfo(apiJSON: data).flatMap { Queue($0, partitions: log.streams.count) }
+        let queue: Queue
+        do throws(Problem) {
+            queue = try await store(config, as: name, in: partition, isNew: !isRestored)
+        } catch {
+            // A removed queue must not use up `max_consumers`.
+            guard error.type == .stateFull, let oldest = try await oldestRemoved(in: partition) else { throw error }
+            try await delete(oldest)
+            queue = try await store(config, as: name, in: partition, isNew: !isRestored)
         }
-        guard isNew else { return queue }
         // NATS keeps names unique only within a stream. Of two concurrent creations, at least one sees the other.
         let rival: Queue?
         do { rival = try await find(name, outside: partition) } catch { throw Self.unconfirmed }
@@ -150,7 +166,36 @@ final class QueueDirectory: Sendable {
         throw Problem(.consumerDiffers, "The consumer was created for another recipient at the same time. Check it.")
     }
 
+    private func oldestRemoved(in partition: Partition) async throws(Problem) -> Queue? {
+        try await consumers(in: partition).removed.min { $0.info.created < $1.info.created }
+    }
+
+    func update(_ queue: Queue, to config: ConsumerConfiguration) async throws(Problem) -> Queue {
+        try await store(config, as: queue.name, in: queue.mailbox.partition, isNew: false)
+    }
+
+    private func store(_ config: ConsumerConfiguration, as name: ExactText, in partition: Partition, isNew: Bool)
+        async throws(Problem) -> Queue
+    {
+        defer { forget(name) }
+        let creation = Creation(streamName: partition.stream, config: config, action: isNew ? "create" : "update")
+        guard let body = try? creation.apiJSON() else { preconditionFailure("the settings are plain values") }
+        let operation = "DURABLE.CREATE.\(Queue.address(of: name, in: partition))"
+        return try await call(operation, body, isChange: true) { [log] reply, data throws(Problem) in
+            if let error = reply.error, error.errCode != Self.clusterUnavailable { throw Self.problem(for: error) }
+            return ConsumerInfo(apiJSON: data).flatMap { Queue($0, partitions: log.streams.count) }
+        }
+    }
+
+    /// Removes a queue. If it has `removeHandled`, its NATS consumer stays, because only that knows the handled jobs.
     func remove(_ queue: Queue) async throws(Problem) {
+        let hasDelivered = (queue.info.delivered.consumerSeq ?? 0) > 0
+        guard queue.settings.removeHandled != nil, hasDelivered else { return try await delete(queue) }
+        _ = try await update(queue, to: queue.info.config.markedAsRemoved)
+    }
+
+    /// Deletes the NATS consumer.
+    func delete(_ queue: Queue) async throws(Problem) {
         defer { forget(queue.name) }
         _ = try await call("DELETE.\(queue.address)", isChange: true) { reply, _ in
             reply.success == true || reply.error?.errCode == Self.consumerNotFound ? true : nil

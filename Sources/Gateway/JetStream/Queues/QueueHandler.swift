@@ -97,17 +97,31 @@ final class QueueHandler: Sendable {
                 let detail = "The consumer exists for the recipient \(recipient), which can't change on NATS."
                 throw Problem(.consumerDiffers, detail + " Create another consumer.")
             }
-            let mailbox = Mailbox(of: settings.recipient?.text ?? "", partitions: log.streams.count)
-            let first =
-                current == nil
-                ? try await sequence(after: start, in: mailbox.partition) : current?.info.config.optStartSeq
-            try await checkRetention(of: settings, replacing: current?.settings, in: mailbox, start: first ?? 1)
-            var config = try ConsumerConfiguration(name, settings, mailbox: mailbox, start: first)
-            if let current, !current.mayChangeAckWait { config.ackWait = current.info.config.ackWait }
-            let queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
+            let queue = try await store(settings, as: name, replacing: current, start: start)
             let dead = await log.deadLetterCounts(of: [queue])[name]
             return .json(text: .object { add(queue, dead: dead, to: &$0) }, status: current == nil ? .created : .ok)
         }
+    }
+
+    private func store(
+        _ settings: ConsumerSettings,
+        as name: ExactText,
+        replacing current: Queue?,
+        start: ConsumerOperation.Position
+    ) async throws(Problem) -> Queue {
+        let mailbox = Mailbox(of: settings.recipient?.text ?? "", partitions: log.streams.count)
+        let removed = current == nil ? try await directory.findRemoved(name, in: mailbox.partition) : nil
+        // As on a cluster, a queue with removeHandled continues a removed one, unless it has a start of its own.
+        let continues = settings.removeHandled != nil && start == .after(0) && removed?.mailbox == mailbox
+        let earlier = continues ? removed : current
+        let first =
+            earlier == nil ? try await sequence(after: start, in: mailbox.partition) : earlier?.info.config.optStartSeq
+        try await checkRetention(of: settings, replacing: current?.settings, in: mailbox, start: first ?? 1)
+        var config = try ConsumerConfiguration(name, settings, mailbox: mailbox, start: first)
+        if let earlier, !earlier.mayChangeAckWait { config.ackWait = earlier.info.config.ackWait }
+        if let current { return try await directory.update(current, to: config) }
+        if let removed, !continues { try await directory.delete(removed) }
+        return try await directory.create(config, as: name, in: mailbox.partition, isRestored: continues)
     }
 
     private func sequence(after start: ConsumerOperation.Position, in partition: Partition) async throws(Problem)
@@ -148,7 +162,6 @@ final class QueueHandler: Sendable {
             throw refusal("with max_age, max_bytes or max_msgs", advice)
         }
         guard addsCleanup else { return }
-        if info.isFromOldServer { throw refusal("before NATS 2.10", "Upgrade NATS.") }
         guard start > 1, let oldest = try await stream.message(1, orNextOf: mailbox.subject) else { return }
         if oldest.sequence < start {
             let advice = "NATS would also remove those messages. Create the consumer without after."

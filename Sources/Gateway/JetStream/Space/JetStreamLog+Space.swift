@@ -19,9 +19,7 @@ extension JetStreamLog {
             let job = try await streams[partition.number].message(partition.sequence(through: result.job))
             let isSmall = publication.messages[0].data.count <= (job?.data.count ?? 0) + Self.resultAllowanceBytes
             if try await oldestOpenJob(in: queue) == result.job {
-                // Without `--server-size`, the account holds as many results as with version 0.5.0.
-                let mayUseAll = isSmall || space.size(of: partition) == nil
-                return try space.admit(publication, as: mayUseAll ? .oldestOutcome : .oldestLargeResult)
+                return try space.admit(publication, as: isSmall ? .oldestOutcome : .oldestLargeResult)
             }
             guard isSmall else { throw error }
             try space.admit(publication, as: .smallResult)

@@ -3,7 +3,7 @@ import TandemHTTPAPI
 /// Decides whether a write fits into its partition, the partition's servers and the account.
 ///
 /// NATS can't enforce a partition's size. With `max_bytes`, it deletes the oldest messages unless the stream has
-/// `discard: new`, which it does not allow together with schedules, and which makes the replicas of 2.10 diverge.
+/// `discard: new`, which it does not allow together with schedules.
 struct SpaceBudget {
     /// The raw value is the percentage of a limit up to which there is space for it.
     enum Purpose: Int {
@@ -63,7 +63,7 @@ struct SpaceBudget {
     private var poolsOfPartition: [[Int]]
 
     /// - Parameter placements: one for each partition, and nil if it has never responded.
-    init(placements: [Placement?], serverBytes: Int?, account: Account?) {
+    init(placements: [Placement?], serverBytes: Int, account: Account?) {
         poolsOfPartition = placements.map { _ in [] }
         func bytes(of numbers: [Int]) -> Int { numbers.reduce(0) { $0 + (placements[$1]?.bytes ?? 0) } }
         let all = Array(placements.indices)
@@ -72,7 +72,6 @@ struct SpaceBudget {
             let used = max(account.bytes, bytes(of: all) * account.replicas)
             add(Pool(scope: .account, limit: account.limit, bytes: used, copies: account.replicas), for: all)
         }
-        guard let serverBytes else { return }
         let usable = serverBytes / 100 * GatewayLayout.usablePercent
         var sizes = placements.map { _ in usable }
         for server in Set(placements.flatMap { $0?.servers ?? [] }).sorted() {

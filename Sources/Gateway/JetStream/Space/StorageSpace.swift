@@ -20,18 +20,21 @@ final class StorageSpace: Sendable {
     private static let outcomeRefusal: String =
         "NATS has no space for the job's result or dead letter. Retry until stored results expire or handled jobs are "
         + "removed, or add space. /status names the limit."
+    private static let unknownAccount: String =
+        "NATS has not reported the account's storage, so none of it is reserved for accepted jobs. "
+        + "Check that its user may publish to \(AccountUsage.operation)."
 
     private let account: AccountUsage
     private let partitions: [Partition]
-    private let serverBytes: Int?
+    private let serverBytes: Int
     private let state: Mutex<State>
 
-    init(client: NATSClient, partitions: [Partition], serverBytes: Int?) {
+    init(client: NATSClient, partitions: [Partition], serverBytes: Int) {
         account = AccountUsage(client: client)
         self.partitions = partitions
         self.serverBytes = serverBytes
-        let unlimited = SpaceBudget(placements: partitions.map { _ in nil }, serverBytes: nil, account: nil)
-        state = Mutex(State(budget: unlimited))
+        let unmeasured = SpaceBudget(placements: partitions.map { _ in nil }, serverBytes: serverBytes, account: nil)
+        state = Mutex(State(budget: unmeasured))
     }
 
     /// Counts the publication as stored, or throws if it does not fit.
@@ -102,11 +105,10 @@ final class StorageSpace: Sendable {
             info.map { SpaceBudget.Placement(bytes: Int(clamping: $0.state.bytes), servers: $0.servers) }
         }
         let budget = SpaceBudget(placements: placements, serverBytes: serverBytes, account: usage)
-        let warnings = setupWarnings(hasAccountLimit: usage != nil)
         state.withLock { state in
             state.budget = budget
             for (partition, bytes) in state.admittedBytes { state.budget.use(bytes, in: partition) }
-            state.setupWarnings = warnings
+            state.setupWarnings = account.isKnown ? [] : [Self.unknownAccount]
         }
     }
 
@@ -126,19 +128,6 @@ final class StorageSpace: Sendable {
         let filling = partitions.filter(isFilling).map(\.stream).joined(separator: ", ")
         guard !filling.isEmpty else { return setup }
         return setup + ["Handled jobs are removed early in \(filling). Add space, or shorten removeHandled."]
-    }
-
-    private func setupWarnings(hasAccountLimit: Bool) -> [String] {
-        let unknownAccount =
-            "NATS has not reported the account's storage, so none of it is reserved for accepted jobs. "
-            + "Check that its user may publish to \(AccountUsage.operation)."
-        let warnings = account.isKnown ? [] : [unknownAccount]
-        guard serverBytes == nil else { return warnings }
-        // NATS accepts an account limit that exceeds its servers, and tells only the system account their sizes.
-        let isUnlimited = account.isKnown && !hasAccountLimit
-        let cause = isUnlimited ? "The account has no storage limit" : "A server may fill up before the account"
-        let remedy = "Set --server-size to its max_file_store."
-        return warnings + ["\(cause), and a full NATS server stops its partitions. \(remedy)"]
     }
 
     private static func explanation(of shortage: SpaceBudget.Scope) -> String {

@@ -17,9 +17,6 @@ struct Partition: Hashable, Sendable {
     /// A subject in the stream that belongs to no recipient, because base64url has no `@`.
     func ownSubject(_ name: String) -> String { "tandem.\(number).@\(name)" }
 
-    /// A filter with a wildcard that matches the same messages of the stream as `subject`.
-    func wildcard(for subject: String) -> String { "tandem.*.\(subject.trimmingPrefix("tandem.\(number)."))" }
-
     /// The subject of the message that `JetStreamLog.markRemovals` stores.
     var removalMark: String { ownSubject("removals") }
 

@@ -1,12 +1,11 @@
 import Synchronization
 import TandemBroker
 
-/// Remembers the mailboxes for which each idle poll would read a costly message: their own last one, or that of a
-/// probe. While the number of their messages stays the same, they have no later one.
+/// Remembers the mailboxes in which a poll has found nothing. While the number of their messages stays the same, they
+/// have no later one, and NATS need not load a file to show that.
 ///
 /// A removal can offset a new message. `isCurrent` notices that if a limit of the stream removed it, and an
-/// announcement of the new message discards the tally. A poll without `wait` subscribes to no announcements, so it can
-/// skip new messages in a file that NATS can't load, if equally many were removed since the previous poll.
+/// announcement of the new message discards the tally. Near the end of the stream, any removal calls for new probes.
 final class QuietMailboxes: Sendable {
     struct Tally {
         let count: UInt64
@@ -14,6 +13,16 @@ final class QuietMailboxes: Sendable {
         let last: UInt64
         /// The tally ends when the start of the stream passes this sequence number.
         let watched: UInt64
+        private let absentMessages: UInt64
+
+        /// - Parameter info: the reply that had the count.
+        init(count: UInt64, last: UInt64, watched: UInt64, in info: StreamInfo) {
+            (self.count, self.last, self.watched) = (count, last, watched)
+            absentMessages = info.state.absentMessages
+        }
+
+        /// Whether no message of any recipient was removed since the count.
+        func hasNoRemovals(in info: StreamInfo) -> Bool { info.state.absentMessages == absentMessages }
 
         func isCurrent(count: UInt64, in info: StreamInfo) -> Bool {
             count == self.count && info.state.firstSeq <= watched
@@ -83,4 +92,9 @@ final class QuietMailboxes: Sendable {
             if case .cheap? = state.take(subject) { state.add(.cheap, for: subject) }
         }
     }
+}
+
+extension StreamInfo.State {
+    /// It grows with each deletion, and with nothing else.
+    fileprivate var absentMessages: UInt64 { lastSeq - min(messages, lastSeq) }
 }

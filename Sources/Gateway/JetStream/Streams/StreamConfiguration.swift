@@ -29,7 +29,7 @@ struct StreamConfiguration: Codable, Sendable {
     var allowAtomic: Bool?
     var allowMsgSchedules: Bool?
     var allowMsgTtl: Bool?
-    /// Since 2.11, NATS adds its version to replies.
+    /// NATS adds its version to replies.
     var metadata: [String: String]?
 
     /// NATS counts nanoseconds in 64 bits, which a much later expiry would overflow.
@@ -54,8 +54,8 @@ struct StreamConfiguration: Codable, Sendable {
     var keyWindow: Duration { duplicateWindow.map(Duration.nanoseconds) ?? .seconds(120) }
     var hasBatchesAndSchedules: Bool { allowAtomic == true && allowMsgSchedules == true }
     var isUpgraded: Bool { hasBatchesAndSchedules && allowMsgTtl == true }
-    /// Whether the server that sent these settings runs NATS 2.12 or newer.
-    var isUpgradable: Bool { metadata?["_nats.level"].flatMap { Int($0) } ?? 0 >= 2 }
+    /// The version of the server that sent these settings; nil if it is too old to tell.
+    var serverVersion: String? { metadata?["_nats.ver"] }
 
     init(_ partition: Partition, of count: Int) {
         name = partition.stream
@@ -71,6 +71,7 @@ struct StreamConfiguration: Codable, Sendable {
     }
 
     func check(against wanted: Self) throws(SetupError) {
+        try ServerVersions.requireSupported(by: self)
         if description != wanted.description {
             guard let count = description?.wholeMatch(of: /Tandem partition \d+ of (\d+)/)?.1 else {
                 throw SetupError(
@@ -86,7 +87,7 @@ struct StreamConfiguration: Codable, Sendable {
             (subjects == wanted.subjects, "the subject \(wanted.subjects?.first ?? "")"),
             (storage == "file", "file storage"),
             (retention == "limits", "the retention policy limits"), (numReplicas >= 3, "at least 3 replicas"),
-            (allowDirect == true, "allow_direct (NATS 2.9 or newer)"), (noAck != true, "acknowledgements"),
+            (allowDirect == true, "allow_direct"), (noAck != true, "acknowledgements"),
             ((maxMsgsPerSubject ?? 0) <= 0, "no max_msgs_per_subject"),
             (allowRollupHdrs != true || allowMsgSchedules == true, "no allow_rollup_hdrs"),
             (discard != "new", "discard: old, because discard: new makes its replicas diverge"),

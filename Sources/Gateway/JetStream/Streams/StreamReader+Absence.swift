@@ -7,7 +7,6 @@ import TandemThreads
 /// NATS replies "no message found" to every error of its store, such as a lack of file descriptors. These reads report
 /// absence only with evidence: a later message, an earlier last message, or a count, which NATS keeps in memory.
 extension StreamReader {
-    /// With any narrower filter, an older NATS can skip a file that it failed to load.
     static let anySubject: String = ">"
 
     enum Finding {
@@ -125,7 +124,9 @@ extension StreamReader {
         if info.config.hasLimits, count > 1 {
             watched = try await get(.next(from: 1, subject: subject), until: deadline)
         }
-        let tally = watched.map { QuietMailboxes.Tally(count: count, last: last.sequence, watched: $0.sequence) }
+        let tally = watched.map {
+            QuietMailboxes.Tally(count: count, last: last.sequence, watched: $0.sequence, in: info)
+        }
         quietMailboxes.record(tally.map(QuietMailboxes.Entry.counted) ?? uncounted, for: subject)
     }
 
@@ -135,10 +136,8 @@ extension StreamReader {
         if let last = try await get(.last(subject: filter), until: deadline) { return .message(last) }
         let count = try await count(of: subject, until: deadline).count
         guard count > 0 else { return .absent }
-        // After the deletion of a subject's last message, NATS 2.10 finds the one before it only with a wildcard.
-        let wildcard = partition.wildcard(for: filter)
-        if let last = try await get(.last(subject: wildcard), until: deadline) { return .message(last) }
-        // If that one is in an earlier file, even the wildcard can fail. Reading all counted messages finds it.
+        // After the deletion of a subject's last message, NATS can fail to find one in an earlier file. Reading all
+        // counted messages finds it.
         var last = try await get(.next(from: 1, subject: subject), until: deadline)
         for _ in 1..<count {
             guard let previous = last, .now < deadline else { return .unreadable }

@@ -7,21 +7,12 @@ import TandemThreads
 ///
 /// NATS reports a file that it can't load as "no message found", so the gateway checks that reply. Further from the
 /// end, `confirmNone` does so by reading the mailbox's last message, which can make NATS load an old file. That is too
-/// costly for every idle poll. Within about 16 MiB of the end, a poll instead reads the next message of any recipient
-/// (a *probe*), and then asks for its own mailbox again.
-///
-/// A probe only shows that NATS can load the file at the reader's position. If NATS can't load a later one, the reader
-/// skips the messages in it without a gap.
+/// costly for every idle poll. Within about 16 MiB of the end, a poll instead reads messages of any recipient between
+/// its position and the end (*probes*), so that NATS loads those files, and then asks for its own mailbox again.
+/// Later polls only compare the number of the mailbox's messages.
 extension StreamReader {
-    /// What a read of the stream's next message has found.
-    enum Probe {
-        case nothing
-        case smallMessage
-        case largeMessage
-    }
-
-    /// For how long polls share a probe that has found a large message. NATS keeps its file in memory for longer.
-    private static let largeProbeLifetime: DispatchTimeInterval = .seconds(1)
+    /// For how long polls share a probe that has found a message. NATS keeps its file in memory for longer.
+    private static let probeLifetime: DispatchTimeInterval = .seconds(1)
 
     func isNearEnd(_ sequence: UInt64) -> Bool { latestInfo?.state.isNearEnd(sequence) ?? false }
 
@@ -33,70 +24,86 @@ extension StreamReader {
     /// Gets the subject's first message from this sequence number on.
     func messageNearEnd(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>) {
         retry(completion) { [self] deadline throws(ReadFailure) in
-            var renewed = QuietMailboxes.Entry.uncounted(last: sequence - 1)
-            if let entry = quietMailboxes.entry(for: subject), entry.ends(before: sequence) {
-                let (count, info) = try await count(of: subject, until: deadline)
-                // `isCurrent` would repeat the probe for every poll of a stream whose limits keep moving its start.
-                if case .counted(let tally) = entry, tally.count == count {
-                    let next = try await get(.next(from: sequence, subject: subject), until: deadline)
-                    guard let next else { return .absent }
-                    quietMailboxes.discardTally(of: subject)
-                    return .message(next)
-                }
-                quietMailboxes.discardTally(of: subject)
-                renewed = .counted(QuietMailboxes.Tally(count: count, last: sequence - 1, watched: info.state.firstSeq))
+            let (count, info) = try await count(of: subject, until: deadline)
+            guard count > 0 else { return .absent }
+            if case .counted(let tally)? = quietMailboxes.entry(for: subject), tally.last < sequence {
+                if count == tally.count, tally.hasNoRemovals(in: info) { return .absent }
+                // The mailbox's last message is then a recent one.
+                if count > tally.count { return try await findWithProof(from: sequence, of: subject, until: deadline) }
             }
-            let (finding, wasCostly) = try await findAfterProbe(from: sequence, of: subject, until: deadline)
-            if case .absent = finding, wasCostly { quietMailboxes.record(renewed, for: subject) }
+            let finding = try await findAfterProbes(from: sequence, of: subject, in: info, until: deadline)
+            if case .absent = finding {
+                let tally = QuietMailboxes.Tally(
+                    count: count,
+                    last: sequence - 1,
+                    watched: info.state.firstSeq,
+                    in: info
+                )
+                quietMailboxes.record(.counted(tally), for: subject)
+            }
             return finding
         }
     }
 
-    private func findAfterProbe(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
-        async throws(ReadFailure) -> (finding: Finding, wasCostly: Bool)
-    {
-        let probed = await probe(from: sequence, until: deadline)
-        guard probed != .nothing else {
-            // Either the file is unreadable, or the rest of the stream was deleted.
-            let last = try await get(.last(subject: partition.subjects), until: deadline)
-            if let last, last.sequence < sequence { return (.absent, true) }
-            return (try await findWithProof(from: sequence, of: subject, until: deadline), false)
+    private func findAfterProbes(
+        from sequence: UInt64,
+        of subject: String,
+        in info: StreamInfo,
+        until deadline: MonotonicInstant
+    ) async throws(ReadFailure) -> Finding {
+        var loadedThrough: UInt64 = 0
+        for position in info.state.probePositions(from: sequence) where position > loadedThrough {
+            guard let found = await probe(from: position, until: deadline) else {
+                // Either a file is unreadable, or the rest of the stream was deleted.
+                let last = try await get(.last(subject: partition.subjects), until: deadline)
+                if let last, last.sequence < position { break }
+                return try await findWithProof(from: sequence, of: subject, until: deadline)
+            }
+            loadedThrough = found
         }
-        // Only a request that follows the probe counts, because a fault may have ended just before the probe.
-        let next = try await get(.next(from: sequence, subject: subject), until: deadline)
-        return (next.map(Finding.message) ?? .absent, probed == .largeMessage)
+        // Only a request that follows the probes counts, because a fault may have ended just before them.
+        return try await get(.next(from: sequence, subject: subject), until: deadline).map(Finding.message) ?? .absent
     }
 
-    /// Reads the stream's next message. Polls share the request, because idle readers tend to have the same position.
-    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> Probe {
+    /// Reads the stream's next message, and returns its sequence number; nil if NATS returns none.
+    private func probe(from sequence: UInt64, until deadline: MonotonicInstant) async -> UInt64? {
         let request = probes.withLock { requests in
             if let request = requests[sequence] { return request }
-            // Capture nothing after the deadline, for the same reason as in `findAfterProbe`.
-            let request = Task<Probe, Never> { [self] in await sendProbe(from: sequence, until: deadline) }
+            let request = Task<UInt64?, Never> { [self] in await sendProbe(from: sequence, until: deadline) }
             requests[sequence] = request
             return request
         }
         return await request.value
     }
 
-    private func sendProbe(from sequence: UInt64, until deadline: MonotonicInstant) async -> Probe {
-        // NATS 2.10 drops a file from memory whenever a search ends at its last message, and would load it each time.
-        let isLast = sequence == latestInfo?.state.lastSeq
-        let selector: Selector = isLast ? .sequence(sequence) : .next(from: sequence, subject: Self.anySubject)
-        let stored = try? await get(selector, until: deadline)
+    private func sendProbe(from sequence: UInt64, until deadline: MonotonicInstant) async -> UInt64? {
+        let stored = try? await get(.next(from: sequence, subject: Self.anySubject), until: deadline)
         let forget: @Sendable () -> Void = { [self] in probes.withLock { $0[sequence] = nil } }
-        guard let stored, stored.data.count >= LargeReplyLimit.largeBytes else {
+        if stored == nil {
             forget()
-            return stored == nil ? .nothing : .smallMessage
+        } else {
+            DispatchQueue.global().asyncAfter(deadline: .now() + Self.probeLifetime) { forget() }
         }
-        DispatchQueue.global().asyncAfter(deadline: .now() + Self.largeProbeLifetime) { forget() }
-        return .largeMessage
+        return stored?.sequence
     }
 }
 
 extension StreamInfo.State {
     /// Two of NATS's files.
     private static let nearBytesMax: UInt64 = 16 << 20
+    /// A file of 8 MiB has more than this many of the largest messages, so probes at this distance miss no file.
+    private static let probeStrideMin: UInt64 = 4
+    private static let probeIntervalsMax: UInt64 = 32
+
+    /// The first and the last sequence number from `sequence` on, and multiples of a power of two between them, so that
+    /// readers at different positions share their probes.
+    func probePositions(from sequence: UInt64) -> [UInt64] {
+        guard sequence <= lastSeq else { return [] }
+        var step = Self.probeStrideMin
+        while (lastSeq - sequence) / step >= Self.probeIntervalsMax { step *= 2 }
+        let between = stride(from: (sequence / step + 1) * step, to: lastSeq, by: Int(step))
+        return [sequence] + between + (sequence < lastSeq ? [lastSeq] : [])
+    }
 
     /// Estimates the distance to the end from the mean size of a message.
     func isNearEnd(_ sequence: UInt64) -> Bool {

@@ -63,7 +63,7 @@ final class StreamReader: Sendable {
     let hold: Duration
     let quietMailboxes = QuietMailboxes()
     /// The requests of `probe` that polls can share, by sequence number.
-    let probes = Mutex<[UInt64: Task<Probe, Never>]>([:])
+    let probes = Mutex<[UInt64: Task<UInt64?, Never>]>([:])
     private let state = Mutex(State())
 
     /// - Parameter hold: for how long a request is retried.

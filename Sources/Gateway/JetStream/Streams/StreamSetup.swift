@@ -31,23 +31,20 @@ struct StreamSetup: Sendable {
 
     /// Too few servers for a stream, or for a first election.
     private static let noPeers: [Int?] = [10005, 10008]
-    /// A new NATS 2.10 cluster sometimes forms without one of its servers, and does not recover by itself.
-    private static let noPeersAdvice: String =
-        "Start at least three NATS servers with JetStream and free storage. If they are running, restart each in turn."
+    private static let noPeersAdvice: String = "Start at least three NATS servers with JetStream and free storage."
 
     /// Sets up the partitions in order, so that a wrong partition count is detected before any of them is created.
     func run() {
         Task {
             do throws(SetupError) {
-                // Its reply also tells whether NATS can enable batches, schedules and TTLs in new partitions.
+                // Its reply tells the version of NATS, so that an old one gets no partition without the features below.
                 let attempts = try await provideAttemptStream()
-                let isNewServer = attempts?.config.isUpgradable == true
-                guard idsAbove == nil || isNewServer else { throw Self.unsafeFirstSequence }
+                if let attempts { try ServerVersions.requireSupported(by: attempts.config) }
                 for number in 0..<partitions {
                     let wanted = StreamConfiguration(Partition(number: number), of: partitions)
                     var new = wanted
                     new.firstSeq = idsAbove.map(Partition.firstSequence(above:))
-                    if isNewServer { (new.allowAtomic, new.allowMsgSchedules, new.allowMsgTtl) = (true, true, true) }
+                    (new.allowAtomic, new.allowMsgSchedules, new.allowMsgTtl) = (true, true, true)
                     // New streams are checked too, because NATS ignores settings that it does not know.
                     let stream = try await provide(new)
                     try stream.config.check(against: wanted)
@@ -60,12 +57,6 @@ struct StreamSetup: Sendable {
             }
         }
     }
-
-    /// See https://github.com/nats-io/nats-server/pull/6753.
-    private static let unsafeFirstSequence = SetupError(
-        "--ids-above requires NATS 2.12 or newer, because older servers can empty such streams when they restart: "
-            + "upgrade NATS, or omit the option"
-    )
 
     private static func lowIDs(in stream: String) -> SetupError {
         SetupError(
@@ -114,10 +105,9 @@ struct StreamSetup: Sendable {
 
     private func upgrade(_ stream: Stream) async throws(SetupError) {
         let name = stream.config.name
-        guard stream.config.isUpgradable,
-            case .object(let members)? = try? JSONScanner.document(stream.reply, membersMax: 32),
+        guard case .object(let members)? = try? JSONScanner.document(stream.reply, membersMax: 32),
             case .object(let config)? = members.first(where: { $0.name == "config" })?.value
-        else { throw SetupError("can't upgrade the stream \(name): run NATS 2.12 or newer, or omit --upgrade-streams") }
+        else { throw SetupError("can't upgrade the stream \(name), because NATS has sent unreadable settings") }
         // Extend the text, so that the operator's settings stay. Of two members with one name, NATS uses the last.
         let features = #","allow_atomic":true,"allow_msg_schedules":true,"allow_msg_ttl":true}"#
         let body: [UInt8] = config.dropLast() + features.utf8

@@ -8,8 +8,7 @@ import TandemThreads
 
 /// `POST /messages`.
 extension JetStreamLog {
-    private static let upgradeAdvice: String =
-        "It requires NATS 2.12 or newer. After upgrading NATS, start one gateway with --upgrade-streams."
+    private static let upgradeAdvice: String = "Start one gateway with --upgrade-streams."
 
     package func append(_ write: MessageWrite) throws(Problem) {
         let drafts = write.drafts
@@ -56,7 +55,7 @@ extension JetStreamLog {
         if publication.isRemovedLater { try await markRemovals(in: stream) }
     }
 
-    /// Checks that the stream can store a batch or a schedule. An older server would ignore their headers.
+    /// Checks that the stream can store a batch or a schedule.
     private func requireSupport(for publication: Publication, in stream: StreamReader) async throws(Problem) {
         let known = stream.knownInfo.flatMap { $0.config.hasBatchesAndSchedules ? $0 : nil }
         let config = if let known { known.config } else { try await stream.info().config }
@@ -119,10 +118,6 @@ extension JetStreamLog {
                 announce(publication, through: last)
                 replay(write, publication, last: last)
             case .absent: write.refuse(refusal)
-            case .unsupported:
-                var refusal = refusal
-                refusal.detail += " Before NATS 2.12, an earlier attempt with this key may still have been stored."
-                write.refuse(refusal)
             case .unanswered:
                 let doubt = "NATS did not confirm whether an earlier attempt was stored. Retry with the same key."
                 write.refuse(Problem(.timedOut, "\(doubt) \(refusal.detail)"))

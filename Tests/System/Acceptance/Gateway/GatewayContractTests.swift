@@ -187,13 +187,7 @@ final class GatewayContractTests: CommandTestCase {
         }
     }
 
-    private func requireBatchesAndSchedules() async throws {
-        let status = try await node.get("/status").text
-        try XCTSkipIf(status.contains(/"batches": ?false/), "unsupported machine: NATS is older than 2.12")
-    }
-
     func testABatchIsStoredOnce() async throws {
-        try await requireBatchesAndSchedules()
         let (batch, key) = ("[\(message("1")),\(message("2")),\(message("3"))]", ["Idempotency-Key": party])
         let first = try await node.expect(201, "POST /messages", batch, headers: key).items
         let again = try await nodes[1].expect(201, "POST /messages", batch, headers: key).items
@@ -205,7 +199,6 @@ final class GatewayContractTests: CommandTestCase {
     }
 
     func testAScheduledJobIsHiddenUntilItIsDue() async throws {
-        try await requireBatchesAndSchedules()
         try await node.expect(201, "PUT /consumers/\(party)", #"{"recipient":"\#(party)","removeHandled":"1d"}"#)
         let late = try await node.expect(202, "POST /messages", message("1", extra: #","deliver":"1h""#))
         try await node.expect(202, "POST /messages", message("2", extra: #","deliver":"1ms""#))
