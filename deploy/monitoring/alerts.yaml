@@ -335,7 +335,7 @@ groups:
           description: Find the queues in `tandem status`. Add workers or disk space, set keep, or raise the limit.
           runbook_url: docs/operate/alerts.md#tandemunhandledmessagesremoved
         #| Send the lost jobs again. To refuse new messages in future instead of removing
-        #| [unhandled ones](retention.md#unhandled-messages), give the rule or the policy `--when-full refuse`.
+        #| [unhandled ones](retention.md#unhandled-messages), change `--when-full` from `drop` to `refuse`.
 
       # These three avoid increase(), which would mistake a node that replays its log for a reset of the counter.
       - alert: TandemQueueDropping
