@@ -63,7 +63,8 @@ class OperationTests: APITestCase {
                 + #"third voter or a witness with tandem serve --join.","name":"no-fault-tolerance"}],"#
                 + #""problems":[{"detail":"Make room.","name":"disk-full"}],"role":"primary","#
                 + #""security":{"generations":[],"mode":"off"},"snapshotIncomplete":false,"state":"leader","#
-                + #""storage":{"bytes":100,"cleaning":false,"damagedEntries":2,"freeBytes":200,"fsyncMsP99":0.5,"#
+                + #""storage":{"bytes":100,"cleaning":false,"damagedEntries":2,"erasedThrough":null,"#
+                + #""freeBytes":200,"fsyncMsP99":0.5,"#
                 + #""liveBytes":null,"oldestIndex":1,"repairedEntries":4,"scrubs":3},"term":3}"#
         )
     }
