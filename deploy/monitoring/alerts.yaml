@@ -286,8 +286,7 @@ groups:
           summary: "The oldest message of {{ $labels.consumer }} has waited for {{ $value | humanizeDuration }}"
           description: Start or add workers. `tandem queue list` shows the backlog.
           runbook_url: docs/operate/alerts.md#tandemqueuestalled
-        #| [Find out what the job waits for](../use/troubleshooting.md#the-job-has-not-started). Unread mailboxes count
-        #| too, so you may want to limit the rule with a selector such as `{consumer=~"jobs-.*"}`.
+        #| [Find out what the job waits for](../use/troubleshooting.md#the-job-has-not-started).
 
       - alert: TandemJobHung
         expr: |

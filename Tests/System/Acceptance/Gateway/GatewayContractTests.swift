@@ -63,7 +63,9 @@ final class GatewayContractTests: CommandTestCase {
             "POST /consumers/{name}/\($0)"
         }
         let settings: [String] = ["GET", "PUT", "PATCH", "DELETE"].map { "\($0) /consumers/{name}" }
-        let others: [String] = ["OPTIONS /readyz", "POST /messages", "POST /messages/batch", "GET /consumers"]
+        let others: [String] = [
+            "OPTIONS /health", "OPTIONS /readyz", "POST /messages", "POST /messages/batch", "GET /consumers",
+        ]
         XCTAssertEqual(Set(served), Set(reads.split(separator: " ").map { "GET \($0)" } + actions + settings + others))
     }
 
