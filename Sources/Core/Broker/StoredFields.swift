@@ -1,7 +1,9 @@
 package import TandemCoding
 
-/// The positions of a message's content and attributes in its payload, so that a scan can test them without decoding.
+/// The positions of a message's fields in its payload, so that a scan can test them without decoding.
 package struct StoredFields {
+    package let sender: Range<Int>
+    package let recipient: Range<Int>
     package let content: Range<Int>
     package private(set) var isJSON = false
     private var attributesStart: Int?
@@ -9,7 +11,7 @@ package struct StoredFields {
     /// Nil if the payload is not a message.
     package init?(_ payload: [UInt8]) throws(ByteCodingError) {
         guard let layout = try MessageLayout(payload) else { return nil }
-        content = layout.content
+        (sender, recipient, content) = (layout.sender, layout.recipient, layout.content)
         var reader = ByteReader(payload[...])
         reader.position = content.upperBound
         while !reader.isAtEnd {

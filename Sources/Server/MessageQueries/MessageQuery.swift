@@ -46,6 +46,9 @@ package struct MessageQuery: Hashable, Sendable {
     /// Whether the page is for a subscriber that is catching up, or for a search. Such reads may not use every reader
     /// thread.
     package var isForFollower = false
+    /// Whether a client's list may have to scan far for a match. Such reads have a thread of their own, so that they
+    /// neither delay other reads nor wait for subscribers.
+    package var isScan = false
     /// Whether to end the page at the last retained message before a gap, so that the next page reports the gap.
     package var endsBeforeGap: Bool = false
     /// Whether the reader continues after `through` with another filter, so that no later page reports this one's gap.
@@ -75,6 +78,11 @@ package struct MessageQuery: Hashable, Sendable {
         self.limit = limit
         self.bytesMax = bytesMax
     }
+
+    /// Whether the query has a condition that the index can look up.
+    package var usesIndex: Bool {
+        filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty || lane?.isPlain == false
+    }
 }
 
 /// One page of messages, in the order that the query requested.
@@ -94,7 +102,7 @@ package struct QueryResult: Sendable {
     package var precedesGap: Bool = false
     /// Whether the search ended before the page was full, and before the end of the query's range.
     package var isCutShort: Bool = false
-    /// The bytes that were read for a query with `contains`.
+    /// The bytes that were searched for a query with `contains`. Messages outside its prefix don't count.
     package var scannedBytes: Int = 0
 
     package init(messages: [Message], more: Bool, scannedThrough: UInt64, forgottenThrough: UInt64? = nil) {

@@ -4,10 +4,11 @@ package import TandemBroker
 package struct PageBuilder: Sendable {
     package let query: MessageQuery
     package let now: Timestamp
-    /// `offer` applies it. A scan can do so first, to avoid copying the payloads that fail.
-    package let payloadFilter: PayloadFilter?
+    private let payloadFilter: PayloadFilter?
     /// See `QueryResult.scannedBytes`.
-    package var scannedBytes = 0
+    package private(set) var scannedBytes = 0
+    /// The number of payloads that `scannedBytes` includes.
+    package private(set) var scannedCount = 0
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
     private var messages: [Message] = []
     private var encoded: [EncodedMessage] = []
@@ -52,6 +53,19 @@ package struct PageBuilder: Sendable {
     private func visibility(of message: Message) -> Visibility {
         let time = query.withExpired ? nil : now
         return Visibility(isDeleted: isDeleted(message.id), expires: message.expires, now: time) { limits?(message) }
+    }
+
+    /// Whether `screen` can reject a payload.
+    package var screensPayloads: Bool { payloadFilter != nil }
+
+    /// Whether `offer` may accept a payload, so that a scan need not copy the others. Counts the payload as scanned,
+    /// unless it is outside the prefix of a search.
+    package mutating func screen(_ payload: [UInt8]) throws -> Bool {
+        guard let payloadFilter else { return true }
+        guard try payloadFilter.isInScope(payload) else { return false }
+        scannedBytes += payload.count
+        scannedCount += 1
+        return try payloadFilter.admits(payload)
     }
 
     /// Adds a matching message. If the page is already full, marks it as done instead.

@@ -1,11 +1,15 @@
 import TandemBroker
 
 /// Tests a query's `contains` and attributes on the stored bytes, so that a scan decodes only the messages that pass.
-package final class PayloadFilter: Sendable {
+final class PayloadFilter: Sendable {
     private let text: ContentMatcher?
     /// Each accepted value with its name, as stored.
     private let attributes: [[UInt8]]
     private let attributeNameCount: Int
+    /// The prefix of a search for a text; empty if it has none.
+    private let prefix: [UInt8]
+    /// The participant whose messages the query selects in addition to those of the prefix.
+    private let participant: [UInt8]?
 
     /// Nil if the query has neither condition.
     init?(_ query: MessageQuery) {
@@ -17,10 +21,22 @@ package final class PayloadFilter: Sendable {
             values.map { StoredFields.encodedAttribute(name: name, value: $0) }
         }
         attributeNameCount = match.count
+        prefix = query.contains == nil ? [] : Array((query.filter.recipientPrefix?.text ?? "").utf8)
+        participant = query.filter.isUnion ? query.filter.participants.first.map { Array($0.text.utf8) } : nil
+    }
+
+    /// False if this is a search with a prefix, and the payload is not one of the messages that it selects by name.
+    func isInScope(_ payload: [UInt8]) throws -> Bool {
+        guard !prefix.isEmpty else { return true }
+        guard let fields = try StoredFields(payload) else { return false }
+        let recipient = payload[fields.recipient]
+        if recipient.starts(with: prefix) { return true }
+        guard let participant else { return false }
+        return recipient.elementsEqual(participant) || payload[fields.sender].elementsEqual(participant)
     }
 
     /// False if the payload is a message that fails a condition.
-    package func admits(_ payload: [UInt8]) throws -> Bool {
+    func admits(_ payload: [UInt8]) throws -> Bool {
         guard let fields = try StoredFields(payload) else { return true }
         // A message has each name once, so every condition is met if the counts agree.
         if attributeNameCount > 0, try fields.countAttributes(among: attributes, in: payload) < attributeNameCount {

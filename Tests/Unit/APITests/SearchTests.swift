@@ -155,6 +155,19 @@ final class SearchTests: SecuredTestCase {
         }
     }
 
+    func testOnlyLongListsByAttributeAloneAreScans() throws {
+        replica.update { $0.status.appliedIndex = 10_000 }
+        let scans: [String: Bool] = [
+            "attribute=a=b": true, "attribute=a=b&order=desc": true, "attribute=a=b&after=9000": false,
+            "attribute=a=b&recipient=bob": false, "attribute=a=b&contains=a": false, "limit=1": false,
+        ]
+        for (parameters, isScan) in scans {
+            replica.update { $0.pageReadings = [] }
+            _ = try get("/messages?\(parameters)", staff(.admin))
+            XCTAssertEqual(queries.first?.isScan, isScan, parameters)
+        }
+    }
+
     func testMistakesNameTheirRemedy() throws {
         let long = String(repeating: "%C3%BC", count: 128)
         XCTAssertEqual(try get("/messages?contains=\(long)", staff(.admin)).outcome, "200")

@@ -197,9 +197,9 @@ final class PayloadFilterTests: XCTestCase {
             for name in pick(upTo: 2) { filter.match[ExactText(name)] = pick(upTo: 6).map { ExactText($0) } }
             var draft = Draft(sender: "sender", recipient: "recipient", content: "a")
             for name in pick(upTo: 6).dropFirst() { draft.attributes[name] = pick(upTo: 1).first }
-            let page = PageBuilder(query: MessageQuery(filter, after: 0, through: 1, limit: 1))
+            var page = PageBuilder(query: MessageQuery(filter, after: 0, through: 1, limit: 1))
             let isMatch = filter.matches(draft.envelope)
-            XCTAssertEqual(try page.payloadFilter?.admits(Command.unstampedPayload(of: draft)), isMatch)
+            XCTAssertEqual(try page.screen(Command.unstampedPayload(of: draft)), isMatch)
             if isMatch { matchCount += 1 }
         }
         XCTAssertGreaterThan(matchCount, 50)

@@ -92,11 +92,13 @@ final class SearchCostTests: XCTestCase {
     private func scannedBytes(_ steps: [QueryResult]) -> Int { steps.reduce(0) { $0 + $1.scannedBytes } }
 
     /// How many system calls of this thread have read from a file.
-    private func readCount() throws -> Int {
+    private func readCount() throws -> Int { try ioCounter("syscr") }
+
+    private func ioCounter(_ name: String) throws -> Int {
         let file = try FileHandle(forReadingFrom: URL(filePath: "/proc/thread-self/io"))
         let lines = String(decoding: try XCTUnwrap(file.readToEnd()), as: UTF8.self).split(separator: "\n")
-        let line = try XCTUnwrap(lines.first { $0.hasPrefix("syscr: ") })
-        return try XCTUnwrap(Int(line.dropFirst("syscr: ".count)))
+        let line = try XCTUnwrap(lines.first { $0.hasPrefix("\(name): ") })
+        return try XCTUnwrap(Int(line.dropFirst("\(name): ".count)))
     }
 
     private func corruptMessage(with text: String) throws {
@@ -125,14 +127,47 @@ final class SearchCostTests: XCTestCase {
         }
     }
 
-    func testPrefixIsScannedOnlyIfItHasALargeShareOfTheLog() throws {
+    func testPrefixPaysOnlyForItsShareOfTheLog() throws {
         let recipients = (0..<9000).map { $0 % 30 == 0 ? "small/\($0)" : "large/\($0 % 400)" }
         try store(to: recipients)
         for order in MessageQuery.Order.allCases {
             let all = try scannedBytes(search(MessageFilter(), among: recipients, order: order))
-            XCTAssertEqual(try scannedBytes(search(prefix("large/"), among: recipients, order: order)), all)
-            XCTAssertLessThan(try scannedBytes(search(prefix("small/"), among: recipients, order: order)), all / 20)
+            let large = try scannedBytes(search(prefix("large/"), among: recipients, order: order))
+            let small = try scannedBytes(search(prefix("small/"), among: recipients, order: order))
+            XCTAssertEqual(small, all / 30, accuracy: all / 300)
+            XCTAssertEqual(large + small, all, accuracy: all / 1000)
         }
+    }
+
+    func testPrefixWithManyNamesAndManyShortMessagesIsScanned() throws {
+        let recipients = (0..<6000).map { $0 % 2 == 0 ? "tenant/\($0)" : "neighbor" }
+        try store(to: recipients) { $0 == "neighbor" ? 4000 : 10 }
+        for order in MessageQuery.Order.allCases {
+            let steps = try search(prefix("tenant/"), among: recipients, order: order)
+            XCTAssertGreaterThan(steps.count, 1, "a lookup would have found all of its messages in one step")
+            XCTAssertLessThan(scannedBytes(steps), 3000 * 100)
+        }
+    }
+
+    func testPrefixWithManyNamesAndFewMessagesIsLookedUp() throws {
+        let recipients = (0..<1200).map { $0 % 4 == 0 ? "tenant/\($0)" : "neighbor" }
+        try store(to: recipients) { $0 == "neighbor" ? 40_000 : 10 }
+        for order in MessageQuery.Order.allCases {
+            let bytesBefore = try ioCounter("rchar")
+            XCTAssertEqual(try search(prefix("tenant/"), among: recipients, order: order).count, 1)
+            XCTAssertLessThan(try ioCounter("rchar") - bytesBefore, 900 * 40_000 / 2)
+        }
+    }
+
+    func testSearchOfAUnionFindsTheParticipantOutsideThePrefix() throws {
+        let recipients = (0..<600).map { $0 % 2 == 0 ? "room/\($0)" : $0 % 3 == 0 ? "alice" : "bob" }
+        try store(to: recipients)
+        var filter = prefix("room/")
+        filter.participants = ["alice"]
+        var query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, limit: 100)
+        query.contains = "word"
+        let found = try replica.reader.page(query).messages.map(\.content)
+        XCTAssertEqual(found, [0, 194, 291, 388, 582].map { "Word \($0)" })
     }
 
     func testSparsePrefixIsLookedUpAmongCarriedMessages() throws {
@@ -146,7 +181,7 @@ final class SearchCostTests: XCTestCase {
         }
     }
 
-    func testBlocksOfACompactionDoNotMakeAPrefixSparse() throws {
+    func testBlocksOfACompactionDoNotCountAsScanned() throws {
         let recipients = (0..<9000).map { $0 % 10 == 1 ? "neighbor" : "large/\($0 % 400)" } + noise
         try store(to: recipients) { $0 == "noise" ? 16_000 : 100 }
         try carryAllButNoise(of: recipients)
@@ -158,7 +193,8 @@ final class SearchCostTests: XCTestCase {
             return try replica.reader.page(query).scannedBytes
         }
         let all = try scannedBytes(of: MessageFilter())
-        XCTAssertEqual(try scannedBytes(of: prefix("large/")), all, accuracy: all / 100, "the prefix is scanned")
+        XCTAssertEqual(try scannedBytes(of: prefix("large/")), all * 9 / 10, accuracy: all / 50)
+        XCTAssertLessThan(all, 1000 * 1000)
     }
 
     func testNearbyCarriedMessagesOfARecipientAreReadTogether() throws {
@@ -184,8 +220,7 @@ final class SearchCostTests: XCTestCase {
         }
     }
 
-    func testCorruptMessageInTheSampleDoesNotFailASearch() throws {
-        // The log is so short that the sample has every message.
+    func testCorruptMessageOutsideAPrefixDoesNotFailASearch() throws {
         let recipients = ["tenant/a", "neighbor", "tenant/b"]
         try store(to: recipients) { $0 == "neighbor" ? 200 : 10 }
         try corruptMessage(with: String(repeating: "x", count: 200))

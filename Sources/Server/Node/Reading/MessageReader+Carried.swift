@@ -18,20 +18,15 @@ extension MessageReader {
         // Keep the progress through blocks without a match, even if a trim interrupts the scan.
         defer { if let checked { page.skip(to: checked) } }
         let (bytesMax, namesMax) = (min(effort.budget.bytesLeft, page.searchBytesLeft), effort.namesMax)
-        let stop = try visitCarried(
-            ids,
-            page.query,
-            in: snapshot,
-            payloadFilter: page.payloadFilter,
-            bytesMax: bytesMax,
-            namesMax: namesMax
-        ) { item in
+        let query = page.query
+        let stop = try visitCarried(ids, query, in: snapshot, bytesMax: bytesMax, namesMax: namesMax) { item in
             page.skip(before: item.id)
             _ = try page.offer(item.payload, id: item.id)
             return !page.isDone
-        } didCheck: { id, bytes in
+        } screen: { payload in
+            try page.screen(payload)
+        } didCheck: { id in
             checked = id
-            page.scannedBytes += bytes
         }
         guard !page.isDone else { return .pageEnds }
         page.skip(to: stop ?? (isAscending ? ids.upperBound : ids.lowerBound))
@@ -42,18 +37,19 @@ extension MessageReader {
     ///
     /// - Parameters:
     ///   - skipsPlain: whether the messages of the plain lane may be left out.
-    ///   - didCheck: called with an id once all matching messages up to it were visited, and with the bytes read.
+    ///   - screen: whether a payload may match, which saves decoding the others.
+    ///   - didCheck: called with an id once all matching messages up to it were visited.
     /// - Returns: the last id that was checked, if the budget ran out.
     func visitCarried(
         _ ids: ClosedRange<UInt64>,
         _ query: MessageQuery,
         in snapshot: Snapshot,
         skipsPlain: Bool = false,
-        payloadFilter: PayloadFilter? = nil,
         bytesMax: Int = ScanBudget.bytesMax,
         namesMax: Int = IndexPlan.namesMax,
         visit: (Carry.Item) throws -> Bool,
-        didCheck: (UInt64, Int) -> Void = { _, _ in }
+        screen: ([UInt8]) throws -> Bool = { _ in true },
+        didCheck: (UInt64) -> Void = { _ in }
     ) throws -> UInt64? {
         guard !snapshot.contents.directory.positions(overlapping: ids).isEmpty else { return nil }
         let isAscending = query.order == .ascending
@@ -87,14 +83,13 @@ extension MessageReader {
                 if query.contains != nil, nearby.isEmpty { nearby = reader.nearbyBytes(startOf: unread)[...] }
                 var items = try reader.items(of: slice, bytes: nearby.popFirst())
                 if !isAscending { items.reverse() }
-                for item in items {
-                    if let payloadFilter, try !payloadFilter.admits(item.payload) { continue }
+                for item in items where try screen(item.payload) {
                     guard let envelope = try item.envelope else { continue }
                     guard query.filter.matches(envelope, id: item.id) else { continue }
                     guard query.lane == nil || query.lane == envelope.lane else { continue }
                     guard try visit(item) else { return nil }
                 }
-                didCheck(end(of: slice.ids), slice.bytes.count)
+                didCheck(end(of: slice.ids))
                 // A small read costs as much as a log entry does in a scan.
                 bytes += max(slice.bytes.count, ScanBudget.bytesMax / ScanBudget.entriesMax)
                 if bytes >= bytesMax, end(of: slice.ids) != end(of: ids) { return end(of: slice.ids) }
@@ -110,7 +105,7 @@ extension MessageReader {
     }
 
     /// The most slices that one search returns.
-    private static let slicesMax: Int = 1024
+    static let slicesMax: Int = 1024
 
     /// The index's lists of carried messages for the query's lane and names.
     private func lists(of query: MessageQuery, after: UInt64, through: UInt64, namesMax: Int) -> [[ExactText]] {

@@ -45,13 +45,6 @@ struct IndexPlan {
     }
 }
 
-extension MessageQuery {
-    /// Whether the query has a condition that the index can look up.
-    var usesIndex: Bool {
-        filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty || lane?.isPlain == false
-    }
-}
-
 extension MessageReader {
     /// Decides how to search for the messages above the compaction floor. Nil if there is no index.
     func plan(_ query: MessageQuery, above floor: UInt64, namesMax: Int = IndexPlan.namesMax) -> IndexPlan? {

@@ -21,8 +21,9 @@ extension MessageReader {
     private static let scanStep: UInt64 = 1024
     private static let runMax: Int = 256
     static let scanStepBytes = 4 << 20
-    /// How many index matches one page may discard, for example because of `since`, before it ends early.
-    private static let unwantedMax = 5000
+    /// How many index matches one page may discard, for example because of `since`, before it ends early. A search
+    /// for a text looks up as many at a time.
+    static let unwantedMax = 5000
 
     func fill(_ page: inout PageBuilder, from snapshot: Snapshot, with effort: SearchEffort) throws {
         let plan = plan(page.query, above: snapshot.floor, namesMax: effort.namesMax).flatMap { $0.hasLists ? $0 : nil }
@@ -225,18 +226,16 @@ extension MessageReader {
     {
         let first = LogIndex(ids.lowerBound)
         let last = LogIndex(ids.upperBound)
-        guard let payloadFilter = page.payloadFilter else {
+        guard page.screensPayloads else {
             let entries = try log.entries(from: first, through: last, bytesMax: Self.scanStepBytes)
             budget.spend(on: entries)
             return (entries, ids.lowerBound + UInt64(entries.count) - 1)
         }
         var entries: [Entry] = []
-        let bytesBefore = budget.bytesLeft
         let lastRead = try log.scan(first...last, bytesMax: Self.scanStepBytes) { entry in
             budget.spend(onPayloadBytes: entry.payload.count)
-            if entry.holdsCommand, try payloadFilter.admits(entry.payload) { entries.append(entry) }
+            if entry.holdsCommand, try page.screen(entry.payload) { entries.append(entry) }
         }
-        page.scannedBytes += bytesBefore - budget.bytesLeft
         return (entries, lastRead.rawValue)
     }
 

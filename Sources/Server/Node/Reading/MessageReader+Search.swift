@@ -5,49 +5,25 @@ import TandemStorage
 
 // The parts of a page that only a search for a text has. Unlike a list, it reads many messages and keeps few.
 extension MessageReader {
-    private static let sampleCount: UInt64 = 32
-    /// The sample then spans one step of a scan.
-    private static let sampleSpacingMax: UInt64 = 500
-    private static let sampleBytesMax = 64 << 10
-    /// A prefix is sparse if the log has this many times its bytes.
-    private static let sparseRatio = 8
     /// Reading one entry alone costs about as much as passing this many entries or bytes in a scan.
     private static let gapMax = 8
     private static let gapBytesMax = 4096
     /// How many entries are read together, or prefetched.
     private static let groupMax = 256
 
-    /// Whether a scan would mostly read the messages of others, judging by a sample of the page's next ids.
-    func searchesSparsePrefix(_ page: PageBuilder, in snapshot: Snapshot) throws -> Bool {
-        let query = page.query
-        guard page.isSearch, query.filter.recipientPrefix != nil, let remaining = page.remaining else { return false }
-        let count = UInt64(remaining.count)
-        let spacing = max(1, min(count / Self.sampleCount, Self.sampleSpacingMax))
-        // A hash moves each offset, because even steps could coincide with senders that take turns.
-        let offsets = (0..<min(count, Self.sampleCount)).map { (number: UInt64) in
-            let hash = (number + 1) &* 0x9E37_79B9_7F4A_7C15
-            return number * spacing + (hash >> 32) % spacing
-        }
-        let ids = offsets.map { query.order == .ascending ? remaining.lowerBound + $0 : remaining.upperBound - $0 }
-        // A scan would fail at an unreadable entry, but the index passes it unless it belongs to the prefix.
-        guard let sample = try? payloads(of: ids, in: snapshot, bytesMax: Self.sampleBytesMax) else { return true }
-        var ownBytes = 0
-        var allBytes = 0
-        for payload in sample.compactMap(\.payload) {
-            allBytes += payload.count
-            guard let recipient = try Command.envelope(of: payload)?.recipient else { continue }
-            if query.filter.includes(recipient: recipient) { ownBytes += payload.count }
-        }
-        if ownBytes * Self.sparseRatio <= allBytes { return true }
-        // The sample may have missed a few large entries.
-        let logBytes = Self.range(of: ids.prefix(sample.count)).map { bytesToScan(in: $0, of: snapshot) } ?? 0
-        return ownBytes * Self.sparseRatio <= logBytes / Int(spacing)
-    }
-
-    /// The size of these entries, without those that hold blocks, which a scan skips.
-    private func bytesToScan(in range: ClosedRange<LogIndex>, of snapshot: Snapshot) -> Int {
-        let blocks = snapshot.contents.directory.blocks(storedIn: range.lowerBound.rawValue...range.upperBound.rawValue)
-        return blocks.reduce(log.bytes(of: range)) { $0 - Int($1.summary.byteCount) }
+    /// Does one step of a search.
+    ///
+    /// A prefix with many names is scanned first. If that meets few of its messages, one lookup in the index reaches as
+    /// far as many scans, which may repay the cost of opening each name.
+    func search(_ page: inout PageBuilder, in snapshot: Snapshot) throws {
+        guard page.mayRead, let before = page.remaining else { return }
+        try fill(&page, from: snapshot, with: .forText)
+        guard page.query.filter.recipientPrefix != nil, page.mayRead, let rest = page.remaining else { return }
+        let next = page.query.order == .ascending ? rest.lowerBound : rest.upperBound
+        let lookupMax = next <= snapshot.floor ? Self.slicesMax : Self.unwantedMax
+        let scansLeft = rest.count / max(1, before.count - rest.count)
+        let scansReplaced = min(scansLeft, lookupMax / max(1, page.scannedCount))
+        if scansReplaced > 1 { try fill(&page, from: snapshot, with: .forText(replacingScans: scansReplaced)) }
     }
 
     /// Searches the entries with these ids, which are in the page's order. Only their bytes count as scanned.
@@ -67,8 +43,8 @@ extension MessageReader {
                 log.willRead(rest.prefix(Self.groupMax).map { LogIndex($0) })
                 prefetchedEnd = rest.startIndex + Self.groupMax
             }
-            page.scannedBytes += entry.payload.count
-            try take([entry], through: id, into: &page)
+            let isCandidate = try entry.holdsCommand && page.screen(entry.payload)
+            try take(isCandidate ? [entry] : [], through: id, into: &page)
         }
     }
 
@@ -85,19 +61,18 @@ extension MessageReader {
 
     /// Returns false, and leaves the page as it is, if an entry between them is unreadable.
     private func searchTogether(_ ids: ArraySlice<UInt64>, into page: inout PageBuilder) throws -> Bool {
-        guard let range = Self.range(of: ids), let end = ids.last, let filter = page.payloadFilter else { return false }
+        guard let range = Self.range(of: ids), let end = ids.last else { return false }
         let isAscending = page.query.order == .ascending
         var unread = isAscending ? ids.reversed() : Array(ids)
         var candidates: [Entry] = []
-        var bytes = 0
+        var screened = page
         try log.scan(range) { entry in
             guard entry.index.rawValue == unread.last else { return }
             unread.removeLast()
-            bytes += entry.payload.count
-            if entry.holdsCommand, try filter.admits(entry.payload) { candidates.append(entry) }
+            if entry.holdsCommand, try screened.screen(entry.payload) { candidates.append(entry) }
         }
         guard unread.isEmpty else { return false }
-        page.scannedBytes += bytes
+        page = screened
         try take(isAscending ? candidates : candidates.reversed(), through: end, into: &page)
         return true
     }

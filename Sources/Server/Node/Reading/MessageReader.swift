@@ -14,6 +14,8 @@ package final class MessageReader: Sendable {
     let log: SegmentedLog
     let indexer: BackgroundIndexer?
     private let pool: ReaderPool
+    /// See `MessageQuery.isScan`.
+    private let scanPool: ReaderPool
     /// Called when an entry can't be read.
     private let onCorruption: @Sendable () -> Void
     let time: ClusterTime
@@ -45,12 +47,13 @@ package final class MessageReader: Sendable {
         self.log = log
         self.indexer = indexer
         pool = ReaderPool(threads: threadsMax, waitingMax: waitingMax)
+        scanPool = ReaderPool(threads: 1, waitingMax: waitingMax)
     }
 
     /// The time used to check message expiry.
     package var now: Timestamp { time.now }
 
-    /// How many reads are running or waiting for a thread, apart from queued followers.
+    /// How many reads are running or waiting for a thread, apart from scans and queued followers.
     var load: Int { pool.load }
 
     func publish(_ latest: LogContents) { contents.withLock { $0 = latest } }
@@ -122,6 +125,7 @@ package final class MessageReader: Sendable {
         completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
         let body: @Sendable () throws -> QueryResult = { [self] in try page(query) }
+        if query.isScan { return read(in: scanPool, completion, body) }
         // A search for a text does not wait, because its next step continues the scan.
         let mayWait = query.order == .descending && query.contains == nil
         guard mayWait else { return read(forFollower: query.isForFollower, completion, body) }
@@ -131,12 +135,14 @@ package final class MessageReader: Sendable {
         }
     }
 
+    /// - Parameter otherPool: replaces the usual threads.
     func read<Value: Sendable>(
+        in otherPool: ReaderPool? = nil,
         forFollower: Bool = false,
         _ completion: @escaping @Sendable (Result<Value, ReadFailure>) -> Void,
         _ body: @escaping @Sendable () throws -> Value
     ) {
-        let isTaken = pool.run(forFollower: forFollower) { [onCorruption, log] in
+        let isTaken = (otherPool ?? pool).run(forFollower: forFollower) { [onCorruption, log] in
             do {
                 completion(.success(try Self.untilIntact(logStart: { log.summary.base.index }, body)))
             } catch let error as StorageError where error.isCorruption {
@@ -217,9 +223,8 @@ package final class MessageReader: Sendable {
         let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved) ?? false
         page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
-        let isSparse = try searchesSparsePrefix(page, in: snapshot)
-        let attempts = isSparse ? SearchEffort.forTextInSparsePrefix : SearchEffort.attempts(for: query)
-        for effort in attempts where !page.isDone && page.remaining != nil {
+        guard !page.isSearch else { return try search(&page, in: snapshot) }
+        for effort in SearchEffort.attempts(for: query) where !page.isDone && page.remaining != nil {
             try fill(&page, from: snapshot, with: effort)
         }
     }

@@ -7,8 +7,7 @@ struct SearchEffort: Sendable {
     var namesMax = IndexPlan.namesMax
     var budget = ScanBudget()
 
-    /// A search for a text looks up as many names of a sparse prefix as a list does.
-    static let forTextInSparsePrefix = [SearchEffort(namesMax: namesMaxOfLastAttempt, budget: .searchStep)]
+    static let forText = SearchEffort(budget: .searchStep)
     private static let namesMaxOfLastAttempt = 64 * IndexPlan.namesMax
 
     /// A scan is quick if the messages of a prefix are frequent, and the index if its names are few. Neither is known
@@ -21,10 +20,15 @@ struct SearchEffort: Sendable {
         SearchEffort(namesMax: namesMaxOfLastAttempt, budget: ScanBudget(entries: 60_000)),
     ]
     private static let usual = [SearchEffort()]
-    private static let forText = [SearchEffort(budget: .searchStep)]
 
+    /// The attempts of a list.
     static func attempts(for query: MessageQuery) -> [SearchEffort] {
-        guard query.contains == nil else { return forText }
-        return query.filter.recipientPrefix == nil ? usual : forPrefix
+        query.filter.recipientPrefix == nil ? usual : forPrefix
+    }
+
+    /// The effort for a lookup that replaces this many scans of a search for a text. Each scan takes longer than it
+    /// does to look up `IndexPlan.namesMax` names.
+    static func forText(replacingScans count: Int) -> SearchEffort {
+        SearchEffort(namesMax: min(count * IndexPlan.namesMax, namesMaxOfLastAttempt), budget: .searchStep)
     }
 }

@@ -60,6 +60,8 @@ package struct MessageSelection: Hashable, Sendable {
     package static let effectiveWaitMax = Duration.seconds(45)
 
     private static let containsBytesMax = 256
+    /// A range of up to this many ids is scanned in about a millisecond. A long poll usually has a shorter one.
+    private static let briefScanMax: UInt64 = 4000
 
     package var effectiveWait: Duration? { wait.map { min($0, Self.effectiveWaitMax) } }
 
@@ -207,6 +209,8 @@ package struct MessageSelection: Hashable, Sendable {
         query.allowsEncoded = !embedsJSON && previewBytes == nil
         query.contains = contains
         query.isForFollower = contains != nil
+        let isLong = query.through > after + Self.briefScanMax
+        query.isScan = isLong && contains == nil && !filter.match.isEmpty && !query.usesIndex
         query.endsBeforeGap = missesMessages
         query.excess = missesMessages ? .reportedAsGap : .hidden
         return query
