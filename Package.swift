@@ -76,7 +76,7 @@ let package = Package(
             ]
         ),
 
-        library("Sources/Server/MessageQueries", ["TandemBroker"]),
+        library("Sources/Server/MessageQueries", ["CTandemUnistring", "TandemBroker"]),
         library(
             "Sources/Server/MessageIndex",
             ["CTandemIndexVFS", "TandemBroker", "TandemCoding", "TandemLibC", "TandemRaft", "TandemStorage", heap]
@@ -220,6 +220,11 @@ let package = Package(
         cTarget("Sources/System/CGnuTLS", name: "CTandemGnuTLS", links: "gnutls"),
         cTarget("Sources/System/CMicroHTTPD", name: "CTandemMicroHTTPD", links: "microhttpd"),
         cTarget("Sources/System/CCurl", name: "CTandemCurl", links: "curl"),
+        .systemLibrary(
+            name: "CTandemUnistring",
+            path: "Sources/System/CUnistring",
+            providers: [.apt(["libunistring-dev"])]
+        ),
         .systemLibrary(name: "CTandemYAML", path: "Sources/System/CYAML", providers: [.apt(["libyaml-dev"])]),
         .systemLibrary(name: "CTandemZlib", path: "Sources/System/CZlib", providers: [.apt(["zlib1g-dev"])]),
 

@@ -7,6 +7,7 @@ struct SearchTarget: FuzzTarget {
         "\"order\": 17, \"😀\n" + #" [{"order":17,"\ud83d\ude00\n":"\\"}]"#,
         "C:\\new\n" + #"[INFO] C:\new\users \ud83d\u12"#,
         "i\u{307}stanbul οδος\nİstanbul ΟΔΟΣ",
+        "ㅋㅋ müller straße\nㅋㅋㅠ Mu\u{308}ller STRASSE \u{1100}\u{1161} a\u{301}\u{323}\u{301}\u{323}",
     ]
     .map { Array($0.utf8) }
 
@@ -24,8 +25,10 @@ struct SearchTarget: FuzzTarget {
         let isInText = occurs(in: bytes)
         guard let content = String(validating: bytes, as: UTF8.self) else { return }
         let isLiteral = Array(content.lowercased().utf8).contains(Array(text.lowercased().utf8))
-        precondition(isInText || !isLiteral, "the matcher missed a part of the content")
+        // A letter without its accent is no match.
+        let isComposed = content.count == content.unicodeScalars.count
+        precondition(isInText || !isLiteral || !isComposed, "the matcher missed a part of the content")
         precondition(isInText || !isInJSON || bytes.first != UInt8(ascii: "{"), "raw JSON was not decoded")
-        precondition(occurs(in: bytes + text.utf8 + bytes), "the matcher missed the inserted text")
+        precondition(occurs(in: bytes + " \(text) ".utf8 + bytes), "the matcher missed the inserted text")
     }
 }

@@ -14,7 +14,10 @@ struct ScalarReader {
 
     /// Skips ASCII characters other than `wanted`, in either case, eight at a time. It may stop earlier, and never
     /// passes a backslash.
-    @inline(__always) mutating func skipASCII(before wanted: UInt8) {
+    ///
+    /// - Returns: the last character that it has skipped.
+    @inline(__always) mutating func skipASCII(before wanted: UInt8) -> UInt8? {
+        let start = position
         let ones: UInt64 = 0x0101_0101_0101_0101
         let caseBits = ones &* 0x20
         let pattern = (ones &* UInt64(wanted)) | caseBits
@@ -27,10 +30,11 @@ struct ScalarReader {
             let stops = (word | matches | backslashes) & (ones &* 0x80)
             guard stops == 0 else {
                 position &+= stops.trailingZeroBitCount / 8
-                return
+                break
             }
             position &+= 8
         }
+        return position > start ? bytes[position &- 1] : nil
     }
 
     @inline(__always) mutating func next() -> UInt32? {

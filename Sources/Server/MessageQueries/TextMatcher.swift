@@ -1,35 +1,22 @@
-/// Finds a text in a message's content, by comparing lower-cased Unicode scalars.
+/// Finds a text in a message's content, by comparing folded Unicode scalars. See `Folding`.
 ///
-/// It uses the Knuth-Morris-Pratt algorithm, which takes linear time, and it allocates no memory for a content.
+/// It uses the Knuth-Morris-Pratt algorithm, which takes linear time. It allocates memory only for the scalars of a
+/// content that combine or expand.
 final class TextMatcher: Sendable {
+    private let form: Folding.Form
     private let scalars: [UInt32]
     /// For each number of matched scalars, how many of them still match after a mismatch.
     private let fallbacks: [Int]
     /// The first scalar if it is ASCII, and otherwise a rare byte.
     private let firstByte: UInt8
-    private let lowercase = TextMatcher.lowercaseTable
+    /// Searches a content again if its two forms differ.
+    private let separate: TextMatcher?
+    private let folding = Folding.shared
 
-    /// The first scalar of each scalar's lower case, which turns İ into i. `lowercaseMapping` is too slow for a scan.
-    /// Only the first two planes have letters with a case.
-    private static let lowercaseTable: [UInt32] = (0..<0x20000).map { (value: UInt32) in
-        if value == finalSigma { return sigma }
-        guard let properties = Unicode.Scalar(value)?.properties, properties.changesWhenLowercased else { return value }
-        return properties.lowercaseMapping.unicodeScalars.first?.value ?? value
-    }
-    private static let finalSigma: UInt32 = 0x3C2
-    private static let sigma: UInt32 = 0x3C3
-    private static let smallI: UInt32 = 0x69
-    /// It is ignored after i, because the full lower case of İ has it there.
-    private static let combiningDot: UInt32 = 0x307
-
-    init(_ text: [Unicode.Scalar]) {
-        var scalars: [UInt32] = []
-        for scalar in text.map(\.value) {
-            // A dot at the start of the text may follow an i in the content.
-            if scalar == Self.combiningDot, scalars.isEmpty || scalars.last == Self.smallI { continue }
-            scalars.append(Self.lowercased(scalar, by: lowercase))
-        }
-        self.scalars = scalars
+    init(_ text: [Unicode.Scalar], form: Folding.Form = .normalized) {
+        let scalars = Folding.shared.fold(text, to: form)
+        (self.form, self.scalars) = (form, scalars)
+        separate = form == .normalized ? TextMatcher(text, form: .separate) : nil
         firstByte = UInt8(min(scalars.first ?? 0, 0x7F))
         var fallbacks = [0, 0]
         for scalar in scalars.dropFirst() {
@@ -40,20 +27,50 @@ final class TextMatcher: Sendable {
         self.fallbacks = fallbacks
     }
 
-    /// Reads up to the end of the first match, or else to the end of the content.
+    /// Reads to the end of the content, unless it has a match.
     func occurs(in reader: inout ScalarReader) -> Bool {
+        guard !scalars.isEmpty else { return true }
+        var start = reader
+        var formsDiffer = false
         var matched = 0
-        while matched < scalars.count {
-            if matched == 0 { reader.skipASCII(before: firstByte) }
-            guard let scalar = reader.next() else { return false }
-            if scalar == Self.combiningDot, matched > 0, scalars[matched - 1] == Self.smallI { continue }
-            matched = advance(matched, by: Self.lowercased(scalar, by: lowercase))
+        // The last scalar and the state before it, because an accent may follow and change it.
+        var last: (scalar: UInt32, matchedBefore: Int)?
+        while true {
+            if matched == 0, let skipped = reader.skipASCII(before: firstByte) { last = (UInt32(skipped), 0) }
+            guard let scalar = reader.next() else { break }
+            let entry = folding.entry(of: scalar)
+            if matched == scalars.count, entry & Folding.combines == 0 { return true }
+            if entry < Folding.expands {
+                last = (scalar, matched)
+                matched = advance(matched, by: entry)
+                continue
+            }
+            var cluster = [scalar]
+            if entry & Folding.combines != 0, let last {
+                cluster = [last.scalar, scalar]
+                matched = last.matchedBefore
+            }
+            last = nil
+            extend(&cluster, from: &reader)
+            let folded = folding.fold(cluster: cluster)
+            if folded.normalized != folded.separate { formsDiffer = true }
+            for part in form == .normalized ? folded.normalized : folded.separate {
+                matched = advance(matched, by: part)
+                if matched == scalars.count { return true }
+            }
         }
-        return true
+        return matched == scalars.count || (formsDiffer && separate?.occurs(in: &start) == true)
     }
 
-    @inline(__always) private static func lowercased(_ scalar: UInt32, by table: [UInt32]) -> UInt32 {
-        scalar < table.count ? table[Int(scalar)] : scalar
+    /// Reads the further scalars that may combine with a cluster.
+    private func extend(_ cluster: inout [UInt32], from reader: inout ScalarReader) {
+        var count = cluster.count { folding.entry(of: $0) & Folding.combines != 0 }
+        var ahead = reader
+        while count < Folding.combiningMax, let next = ahead.next(), folding.entry(of: next) & Folding.combines != 0 {
+            cluster.append(next)
+            count += 1
+            reader = ahead
+        }
     }
 
     /// The number of matched scalars after one more scalar of the content.

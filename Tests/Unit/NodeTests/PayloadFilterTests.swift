@@ -64,12 +64,15 @@ final class PayloadFilterTests: XCTestCase {
     }
 
     private static func reference(finds wanted: String, in content: String) -> Bool {
-        func folded(_ text: String) -> String {
-            let lower = text.lowercased().unicodeScalars.map { $0 == "ς" ? "σ" : String($0) }.joined()
-            return replacing("(?<=i)\u{307}+", with: "", in: lower)
+        func separate(_ text: String) -> String {
+            let lower = text.precomposedStringWithCanonicalMapping.lowercased().unicodeScalars
+            let folded = lower.map { $0 == "ς" ? "σ" : $0 == "ß" ? "ss" : String($0) }.joined()
+            return replacing("(?<=i)\u{307}+", with: "", in: folded)
         }
-        let isLiteral = has(wanted.lowercased(), in: content.lowercased())
-        let isFolded = has(replacing("^\u{307}+", with: "", in: folded(wanted)), in: folded(content))
+        let forms = [separate, { separate($0).precomposedStringWithCanonicalMapping }]
+        let isFolded = forms.contains { has($0(replacing("^\u{307}+", with: "", in: wanted)), in: $0(content)) }
+        let isComposed = content.utf8.elementsEqual(content.precomposedStringWithCanonicalMapping.utf8)
+        let isLiteral = isComposed && has(wanted.lowercased(), in: content.lowercased())
         XCTAssertTrue(isFolded || !isLiteral, "folding loses \([wanted, content])")
         return isFolded
     }
@@ -166,17 +169,53 @@ final class PayloadFilterTests: XCTestCase {
         XCTAssertFalse(try finds("za", in: "z\u{307}a"))
     }
 
-    func testEveryLetterIsFoundByItsLowerCase() throws {
+    func testEveryLetterIsFoundInBothCases() throws {
         for value in 1...UInt32(0x10FFFF) {
             guard let scalar = Unicode.Scalar(value), scalar.properties.isCased else { continue }
             XCTAssertTrue(try finds(scalar.properties.lowercaseMapping, in: String(scalar)), "\(scalar)")
+            XCTAssertTrue(try finds(String(scalar), in: scalar.properties.uppercaseMapping), "\(scalar)")
         }
     }
 
-    func testAccentsAreNotNormalized() throws {
-        XCTAssertTrue(try finds("müller", in: "Frau MÜLLER"))
-        XCTAssertFalse(try finds("müller", in: "Muller"))
-        XCTAssertFalse(try finds("müller", in: "Mu\u{308}ller"))
+    func testSpellingsOfOneTextFindEachOther() throws {
+        let composed = ["Müller.pdf", "김민준", "がぎぐ", "Tiếng Việt", "éa", "கொடு"]
+        let others = [
+            ["ışık", "Işık", "IŞIK"], ["Straße", "STRASSE", "STRAẞE"], ["can't", "can’t"], ["\"so\"", "„so“", "“so”"],
+            ["17 €", "17\u{A0}€", "17\u{202F}€"], ["ガス", "ｶﾞｽ"], ["file™", "ﬁleTM", "ＦＩＬＥtm"],
+            ["ệ", "e\u{302}\u{323}", "Ê\u{323}"], ["ΐ", "Ϊ\u{301}"],
+        ]
+        for spellings in composed.map({ [$0, $0.decomposedStringWithCanonicalMapping] }) + others {
+            for wanted in spellings {
+                // ASCII is skipped eight bytes at a time, which must not part a letter from its accent.
+                for (content, offset) in spellings.flatMap({ content in (0...9).map { (content, $0) } }) {
+                    let padded = String(repeating: "-", count: offset) + content + (offset % 2 == 0 ? "" : "--------")
+                    XCTAssertTrue(try finds(wanted, in: padded), "\([wanted, padded])")
+                    let source = padded.unicodeScalars.map { escaped($0) }.joined()
+                    XCTAssertTrue(try finds(wanted, inJSON: "\"\(source)\""), "\([wanted, source])")
+                }
+            }
+        }
+    }
+
+    func testAccentsCountInEitherForm() throws {
+        for (wanted, content) in [("cafe", "café"), ("müller", "Muller"), ("김민주", "김민준"), ("か", "が"), ("ê", "ệ")] {
+            for form in [content, content.decomposedStringWithCanonicalMapping] {
+                XCTAssertFalse(try finds(wanted, in: form), form)
+                XCTAssertFalse(try finds(wanted, in: "a longer text with \(form) in its middle"), form)
+            }
+        }
+    }
+
+    func testLettersThatOnlyFoldingJoinsAreFoundApart() throws {
+        for (wanted, content) in [("ㅋㅋ", "ㅋㅋㅠㅠ"), ("ㅠㅠ", "ㅋㅋㅠㅠ"), ("ｽｶ", "ｽｶﾞ"), ("j", "J\u{30C}")] {
+            XCTAssertTrue(try finds(wanted, in: content), "\([wanted, content])")
+        }
+    }
+
+    func testTextIsFoundAfterALongRunOfAccents() throws {
+        let content = "a" + String(repeating: "\u{301}\u{323}", count: 20_000) + "Mu\u{308}ller"
+        XCTAssertTrue(try finds("müller", in: content))
+        XCTAssertFalse(try finds("muller", in: content))
     }
 
     func testLongPartialMatchesResume() throws {

@@ -1,0 +1,122 @@
+import CTandemUnistring
+
+/// Unicode's rule for comparing texts: full case folding, and then NFKC. In addition, the Turkish İ and ı equal i, and
+/// curly quotes equal straight ones.
+///
+/// A text is folded one *cluster* at a time: a scalar with those that may combine with it, such as accents. Most
+/// clusters are a single scalar that folds to a single scalar, which takes one lookup in `table`.
+final class Folding: Sendable {
+    /// What a search compares.
+    enum Form {
+        case normalized
+        /// Like `normalized`, but scalars that combine only after folding stay apart. NFKC joins the end of ㅋㅋ with a
+        /// following ㅠ, for example, although the text visibly has ㅋㅋ.
+        case separate
+    }
+
+    static let shared = Folding()
+
+    /// A longer run of combining scalars is split, because the time to normalize one is not linear.
+    static let combiningMax = 32
+    /// Set in an entry of `table` if the scalar may combine with the previous one.
+    static let combines: UInt32 = 1 << 31
+    /// Set in an entry of `table` if the scalar folds to several. The other bits are then an index into `expansions`.
+    static let expands: UInt32 = 1 << 30
+
+    /// Later planes have no case, decomposition or combining class.
+    private static let tableCount: UInt32 = 0x30000
+    private static let smallI: UInt32 = 0x69
+    /// It is ignored after i, because İ folds to both.
+    private static let combiningDot: UInt32 = 0x307
+    private static let additions: [UInt32: UInt32] = [
+        0x131: smallI, 0x2018: 0x27, 0x2019: 0x27, 0x201A: 0x27, 0x201B: 0x27,
+        0x201C: 0x22, 0x201D: 0x22, 0x201E: 0x22, 0x201F: 0x22,
+    ]
+
+    /// The folded form of each scalar, with the flags above.
+    private let table: [UInt32]
+    private let expansions: [[UInt32]]
+
+    private init() {
+        let isSecond = Self.secondsOfCompositions()
+        func isCombining(_ scalar: UInt32) -> Bool { uc_combining_class(scalar) != 0 || isSecond[Int(scalar)] }
+        var expansions: [[UInt32]] = []
+        table = (0..<Self.tableCount).map { scalar in
+            let folded = Self.fold(scalar)
+            let flag = isCombining(scalar) || isCombining(folded[0]) ? Self.combines : 0
+            guard folded.count > 1 else { return flag | folded[0] }
+            expansions.append(folded)
+            return flag | Self.expands | UInt32(expansions.count - 1)
+        }
+        self.expansions = expansions
+    }
+
+    /// The folded scalar, unless `combines` or `expands` is set.
+    @inline(__always) func entry(of scalar: UInt32) -> UInt32 {
+        scalar < table.count ? table[Int(scalar)] : min(scalar, Self.expands - 1)
+    }
+
+    /// Both forms of a cluster.
+    func fold(cluster: [UInt32]) -> (normalized: [UInt32], separate: [UInt32]) {
+        let composed = cluster.count > 1 ? Self.apply(tandem_compose, to: cluster) : cluster
+        var separate: [UInt32] = []
+        for scalar in composed {
+            let entry = entry(of: scalar) & ~Self.combines
+            if entry & Self.expands != 0 {
+                separate += expansions[Int(entry & ~Self.expands)]
+            } else if entry != Self.combiningDot || separate.last != Self.smallI {
+                separate.append(entry)
+            }
+        }
+        let isNormalized = cluster.count == 1 || separate.count == 1 || separate == composed
+        return (isNormalized ? separate : Self.apply(tandem_compose, to: separate), separate)
+    }
+
+    /// The text of a search in one form.
+    func fold(_ text: [Unicode.Scalar], to form: Form) -> [UInt32] {
+        var result: [UInt32] = []
+        // A dot at the start of the text may follow an i in the content.
+        var rest = text.map(\.value).drop { $0 == Self.combiningDot }
+        while let first = rest.first {
+            let start = entry(of: first) & Self.combines == 0 ? 1 : 0
+            let combining = rest.dropFirst(start).prefix(Self.combiningMax).prefix {
+                entry(of: $0) & Self.combines != 0
+            }
+            let folded = fold(cluster: Array(rest[..<combining.endIndex]))
+            result += form == .normalized ? folded.normalized : folded.separate
+            rest = rest[combining.endIndex...]
+        }
+        return result
+    }
+
+    private static func fold(_ value: UInt32) -> [UInt32] {
+        guard let scalar = Unicode.Scalar(value) else { return [value] }
+        var text = [value]
+        // Swift may know letters that are newer than the system's library.
+        if scalar.properties.changesWhenLowercased {
+            text = scalar.properties.lowercaseMapping.unicodeScalars.map(\.value)
+        }
+        let folded = apply(tandem_fold, to: text).map { additions[$0] ?? $0 }
+        return folded == [smallI, combiningDot] ? [smallI] : folded
+    }
+
+    /// For each scalar, whether it forms a composed one with some previous scalar, as a Korean vowel does.
+    private static func secondsOfCompositions() -> [Bool] {
+        var isSecond = [Bool](repeating: false, count: Int(tableCount))
+        var parts = [UInt32](repeating: 0, count: Int(UC_DECOMPOSITION_MAX_LENGTH))
+        for scalar in 0..<tableCount where uc_canonical_decomposition(scalar, &parts) == 2 {
+            isSecond[Int(parts[1])] = true
+        }
+        return isSecond
+    }
+
+    private static func apply(
+        _ function: (UnsafePointer<UInt32>?, Int, UnsafeMutablePointer<Int>?) -> UnsafeMutablePointer<UInt32>?,
+        to text: [UInt32]
+    ) -> [UInt32] {
+        var count = 0
+        guard let result = function(text, text.count, &count) else { fatalError("out of memory") }
+        defer { free(result) }
+        return Array(UnsafeBufferPointer(start: result, count: count))
+    }
+}
