@@ -35,6 +35,8 @@ class Gap:
     # False for the range of a request that reports no gaps, such as one for the oldest messages.
     is_reported: bool = True
     requested_at: float = field(default=0, repr=False)
+    # Whether the first page of a consumer has `gap`. Further pages need not report the rest.
+    is_flagged: bool = False
 
 
 @dataclass
@@ -155,10 +157,13 @@ class Reader(threading.Thread):
         link = parse_qs(urlsplit(page["next"]).query)
         self.query = {name: values if len(values) > 1 else values[0] for name, values in link.items()}
         end = int(self.query["after"])
-        # Tolerance: a page from the oldest message, a time or a consumer's position, or with `skip_gaps`, reports no
-        # gap, because it does not resume from an ID. These events come first, because they explain what the page omits.
-        if query.get("after") == "0" or query.keys() & {"since", "skip_gaps", "consumer"}:
+        # Tolerance: a page from the oldest message or a time, or with `skip_gaps`, reports no gap, because it does not
+        # resume from an ID. These events come first, because they explain what the page omits.
+        if query.get("after") == "0" or query.keys() & {"since", "skip_gaps"}:
             self.events.put(Gap(int(query.get("after", 0)), end, is_reported=False))
+        if "gap" in page:
+            require("consumer" in query and page["gap"]["through"] <= end, "gap", f"{query} has got {page['gap']}")
+            self.events.put(Gap(0, end, is_reported=False, is_flagged=True))
         if {"consumer", "after"} <= query.keys():
             self.events.put(Jump(int(query["after"]), min((each["id"] for each in page["messages"]), default=end)))
         for fields in page["messages"]:

@@ -111,13 +111,14 @@ class Reading:
         require(delivery.requested_at < gone_at, "return", f"message {id} was deleted or expired before the request")
 
     def report(self, gap: Gap) -> None:
-        if gap.is_reported:
+        if gap.is_reported or gap.is_flagged:
             lost = [m for m in self.model.messages.values() if m.id > gap.after and m.may_be_lost]
             # Tolerance: a gap needs no loss of the reader's own recipients up to the last message that the policy, a
             # rule for a prefix or a removed rule may have removed. The node may know only the rule, and not the
             # recipient.
             is_real = gap.after < self.model.shared_gap or any(self.addresses(m.recipient) for m in lost)
             require(is_real, "gap", f"no limit explains {gap}")
+        if gap.is_reported:
             for previous in self.reported_gaps[-1:]:
                 require(self.may_follow(previous, gap), "gaps", f"{previous} should have included {gap}")
         self.gaps.append(gap)

@@ -14,7 +14,7 @@ import { PREVIEW } from "./message.js"
  * @typedef {{group?: string, reason?: string}} Search
  * @typedef {{view: import("./live.js").LiveView, consumer: import("./consumer.js").Consumer, state: State,
  *   search: Search}} List
- * @typedef {{jobs: Job[], next: string | false | null}} Page
+ * @typedef {{jobs: Job[], next: string | false | null, gap?: {through: number}}} Page
  */
 
 const PAGE_SIZE = 20
@@ -25,7 +25,7 @@ const EMPTY_PAGES_MAX = 20
 export async function loadPage(list) {
   let page = await requestPage(list, list.view.query.after)
   for (let pages = 1; !page.jobs.length && page.next && pages < EMPTY_PAGES_MAX; pages++) {
-    page = await requestPage(list, page.next)
+    page = { ...await requestPage(list, page.next), gap: page.gap }
   }
   return page
 }
@@ -39,7 +39,7 @@ async function requestPage({ view: { signal }, consumer, state, search }, after)
     const page = after?.startsWith("?") ? await json(`/messages${after}`, { signal })
       : await get("/messages", { consumer: consumer.name })
     const jobs = page.messages.map((/** @type {Message} */ message) => ({ message }))
-    return { jobs, next: page.more && new URL(page.next, location.href).search }
+    return { jobs, next: page.more && new URL(page.next, location.href).search, gap: page.gap }
   }
   if (state === "moved") {
     /** @type {{messages: Message[], next: string, more: boolean}} */

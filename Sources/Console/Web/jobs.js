@@ -97,7 +97,7 @@ export async function loadJobs(view, { consumer, failures }, requested) {
 /** @param {List} list @param {Failure[]} failures */
 async function loadList(list, failures) {
   const { view, consumer, state } = list
-  const { jobs, next } = await loadPage(list)
+  const { jobs, next, gap } = await loadPage(list)
   const { none, meaning } = STATES[state]
   const condition = conditionText(list)
   const hasDead = state === "dead" && !condition ? consumer.dead > 0 : isDead(state) && jobs.length > 0
@@ -105,6 +105,7 @@ async function loadList(list, failures) {
   const nothing = view.query.after || next ? empty("Nothing on this page", meaning)
     : condition ? empty("No matching jobs", `There are none ${condition}.`) : empty(none, meaning)
   const content = [
+    gap && h("p", "verdict muted", `Retention may have removed unread messages up to #${gap.through}.`),
     lacksReasons && h("p", "verdict muted", `Only the latest ${count(REASONS_KEPT)} are sure to have a reason.`),
     h("ol", "attempts", ...jobs.map((job) => jobRow(list, job, failures))),
     !jobs.length && nothing,

@@ -51,8 +51,8 @@ package struct MessageQuery: Hashable, Sendable {
     package var isScan = false
     /// Whether to end the page at the last retained message before a gap, so that the next page reports the gap.
     package var endsBeforeGap: Bool = false
-    /// Whether the reader continues after `through` with another filter, so that no later page reports this one's gap.
-    package var endsAtCutover: Bool = false
+    /// Whether the range ends at a cutover or at the client's bound, so that no later page reports this one's gap.
+    package var endsEarly: Bool = false
     package var origin: StreamOrigin?
     /// The prefix to which the reader is confined. Other recipients cause no gap, and don't move the page's position.
     package var readerPrefix: ExactText?
@@ -98,6 +98,8 @@ package struct QueryResult: Sendable {
     package var scannedThrough: UInt64
     /// Set if retention has deleted messages in the query's range: the id of the last deleted one.
     package var forgottenThrough: UInt64?
+    /// The last id after the query's start that a limit may have removed, even if the page ends before it.
+    package var lastLost: UInt64?
     /// Whether the page ends before the last removed message, so that a later page would report a gap.
     package var precedesGap: Bool = false
     /// Whether the search ended before the page was full, and before the end of the query's range.

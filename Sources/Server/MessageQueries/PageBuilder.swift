@@ -26,6 +26,8 @@ package struct PageBuilder: Sendable {
     package var lastRemoved: UInt64 = 0
     /// Whether messages before `lastRemoved` may still be stored.
     package var hasSurvivors: Bool = false
+    /// The last id of the range that has none of the query's messages, if known. See `gapExceedsRange`.
+    package var lastVacant: UInt64?
     /// Applies the limits of retention rules; nil if none concerns the query.
     package var limits: (@Sendable (Message) -> Visibility)?
     /// The last hidden message so far that is reported as a gap.
@@ -141,6 +143,11 @@ package struct PageBuilder: Sendable {
     /// Like `skip(to:)`, but leaves `id` itself unchecked.
     package mutating func skip(before id: UInt64) { skip(to: query.order == .ascending ? id - 1 : id + 1) }
 
+    /// Whether a gap must be reported within the range, although it ends later. It then needs an id that is vacant.
+    package var gapExceedsRange: Bool {
+        query.endsBeforeGap && query.endsEarly && hasSurvivors && query.through < lastRemoved
+    }
+
     /// The greatest id up to `last` that an ascending page does not have.
     private func lastOmitted(through last: UInt64) -> UInt64 {
         var omitted = last
@@ -161,15 +168,16 @@ package struct PageBuilder: Sendable {
         result.isCutShort = result.more && !isFull
         let lastRemoved = max(lastRemoved, lastHidden)
         guard query.after < min(lastRemoved, query.through) else { return result }
+        result.lastLost = lastRemoved
         guard query.order == .ascending else {
             if remaining == nil { result.forgottenThrough = min(lastRemoved, (ids.last ?? .max) - 1) }
             return result
         }
         // Report the gap only after all retained messages within it are read, or the client would skip them.
         var gapEnd = hasSurvivors ? min(lastRemoved, query.through) : lastRemoved
-        if query.endsBeforeGap, query.endsAtCutover, gapEnd < lastRemoved {
-            // All further ids of the period may be surviving messages, which would leave no id for the gap.
-            gapEnd = lastOmitted(through: scannedThrough)
+        if gapExceedsRange {
+            // All further ids of the range may be surviving messages, which would leave no id for the gap.
+            gapEnd = lastVacant ?? lastOmitted(through: scannedThrough)
             guard gapEnd > query.after else { return result }
         }
         guard remaining == nil || scannedThrough >= gapEnd else {

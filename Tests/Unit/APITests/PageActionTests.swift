@@ -39,7 +39,7 @@ final class PageActionTests: XCTestCase {
 
     func testGapIsReportedOnlyToAReaderThatResumes() {
         XCTAssertEqual(action(messages: 1, more: false, removedThrough: 15), .respond)
-        query.excess = .reportedAsGap
+        query.endsBeforeGap = true
         XCTAssertEqual(action(messages: 1, more: false, removedThrough: 15), .reportGap(through: 15))
         XCTAssertEqual(action(messages: 0, more: false, removedThrough: 15, waits: true), .reportGap(through: 15))
     }
@@ -50,7 +50,7 @@ final class PageActionTests: XCTestCase {
         query.bytesMax = size
         XCTAssertEqual(action(messages: 1, size: size, more: false), .respond)
         XCTAssertEqual(action(messages: 2, more: true), .respond)
-        query.excess = .reportedAsGap
+        query.endsBeforeGap = true
         guard case .awaitMemory(let droppedBytes) = action(messages: 1, size: size, more: true, removedThrough: 15)
         else { return XCTFail("the probe did not wait for memory") }
         XCTAssertGreaterThanOrEqual(droppedBytes, size)

@@ -13,7 +13,7 @@ final class PreviewTests: APITestCase {
             XCTAssertTrue(reply.text.contains(#""content":"abcd","#), reply.text)
             XCTAssertTrue(reply.text.contains(#""content":"abc","#), reply.text)
             XCTAssertEqual(reply.text.matches(of: /"contentBytes":\d+/).map { $0.output }, [#""contentBytes":5"#])
-            XCTAssertEqual(reply.header("Link")?.contains("preview=4"), true)
+            XCTAssertTrue((reply.header("Link") ?? reply.text).contains("preview=4"))
         }
     }
 

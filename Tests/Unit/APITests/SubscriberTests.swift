@@ -28,7 +28,7 @@ final class SubscriberTests: APITestCase {
         storeForOthers()
         poll.expire()
         piece.expire()
-        XCTAssertEqual(poll.response?.headers[.link], "</messages?recipient=quiet&after=40&wait=5s>; rel=\"next\"")
+        XCTAssertTrue(poll.text.contains(#""next":"/messages?recipient=quiet&after=40&wait=5s""#), poll.text)
         XCTAssertEqual(piece.response?.headers[.lastEventID], "40")
     }
 

@@ -17,7 +17,9 @@ final class UntilTests: APITestCase {
         let reply = try await ask(.get, target)
         let object = try reply.object()
         let messages = try XCTUnwrap(object["messages"] as? [[String: Any]], "\(target): \(reply.text)")
-        let links = try XCTUnwrap(reply.headers[.link]).matches(of: /<([^>]*)>/).map { String($0.1) }
+        // Only lines have the header on a last page.
+        let lines = try await ask(.get, target, [.accept: "application/x-ndjson"])
+        let links = try XCTUnwrap(lines.headers[.link]).matches(of: /<([^>]*)>/).map { String($0.1) }
         let next = try XCTUnwrap(object["next"] as? String)
         return (messages.compactMap { $0["id"] as? Int }, next, object["more"] as? Bool == true, links)
     }

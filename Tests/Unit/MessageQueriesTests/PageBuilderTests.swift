@@ -85,7 +85,7 @@ final class PageBuilderTests: XCTestCase {
             let survivors = ids.filter { mask >> ($0 - 1) & 1 == 1 }
             for limit in 1...7 {
                 var query = MessageQuery(after: 0, through: ids.upperBound, limit: limit)
-                (query.endsBeforeGap, query.endsAtCutover) = (true, true)
+                (query.endsBeforeGap, query.endsEarly) = (true, true)
                 var received: [UInt64] = []
                 var lastGap: UInt64?
                 for _ in ids where query.after < query.through {

@@ -32,9 +32,11 @@ export async function store(cluster, drafts, options) {
  * @returns {AsyncGenerator<Message, void>}
  */
 export async function* list(cluster, { signal, ...parameters }) {
+  /** @type {{messages: Message[], more: boolean, next: string, gap?: {through: number}}} */
   let page = { messages: [], more: true, next: listPath(parameters) };
   while (page.more) {
     page = await cluster.call({ method: "GET", path: page.next, signal });
+    if (page.gap) console.warn(`Tandem: unread messages up to ID ${page.gap.through} may have been deleted`);
     yield* page.messages;
   }
 }

@@ -11,7 +11,7 @@ from ._errors import TandemError
 from ._queue import AsyncQueue
 from ._settings import Settings
 from ._subscription import KEEP_ALIVE_SECONDS, Callbacks, Subscription
-from ._transport import Transport, target
+from ._transport import Transport, log, target
 from ._values import JSON, Duration, SendOptions, camel_case, message, time_text
 
 if TYPE_CHECKING:
@@ -48,6 +48,8 @@ class Client:
         page: JSON = {"next": target("/messages", _parameters(filters)), "more": True}
         while page["more"]:
             page = await self._transport.call("GET", page["next"])
+            if "gap" in page:
+                log.warning("Unread messages up to %d may be missing: they are no longer kept.", page["gap"]["through"])
             for each in page["messages"]:
                 yield each
 

@@ -7,14 +7,22 @@ struct Listing<Item: Decodable & Sendable>: Decodable, Sendable {
     let items: [Item]
     /// The request for the next page, if there is one.
     let next: Call?
+    /// The ID up to which a consumer may have lost unread messages.
+    var gap: UInt64?
+
+    private struct Gap: Decodable {
+        let through: UInt64
+    }
 
     private enum CodingKeys: CodingKey {
-        case consumers, deliveries, hooks, messages, open, recurring, rules, scheduled, next, more
+        case consumers, deliveries, hooks, messages, open, recurring, rules, scheduled, next, more, gap
     }
 
     init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
-        items = try values.decode([Item].self, forKey: values.allKeys.first { $0 != .next && $0 != .more } ?? .messages)
+        let itemsKey = values.allKeys.first { ![.next, .more, .gap].contains($0) }
+        items = try values.decode([Item].self, forKey: itemsKey ?? .messages)
+        gap = try values.decodeIfPresent(Gap.self, forKey: .gap)?.through
         guard try values.decodeIfPresent(Bool.self, forKey: .more) == true else {
             next = nil
             return
@@ -32,8 +40,11 @@ extension TandemClient {
     /// Returns the first page that has items, or the last page.
     func listing<Item>(_ first: Call) async throws(TandemError) -> Listing<Item> {
         var call = first
+        var gap: UInt64?
         while true {
-            let page: Listing<Item> = try await resultWithMessages(of: call)
+            var page: Listing<Item> = try await resultWithMessages(of: call)
+            gap = page.gap ?? gap
+            page.gap = gap
             guard page.items.isEmpty, var next = page.next else { return page }
             guard next.target != call.target else {
                 throw TandemError(.unavailable, "GET \(call.target): the node is rebuilding its index; retry later")

@@ -40,8 +40,12 @@ extension TandemClient {
 
     /// Returns the first items of a listing. If there are none, waits for up to `wait`.
     func firstItems<Item: Decodable & Sendable>(_ call: Call, wait: Duration) async throws(TandemError) -> [Item] {
-        let fetch: Fetch<[Item]> = { call throws(TandemError) in try await self.listing(call).items }
-        return try await longPoll(call, wait: wait, isFinal: { !$0.isEmpty }, fetch: fetch)
+        try await firstPage(call, wait: wait).items
+    }
+
+    func firstPage<Item>(_ call: Call, wait: Duration) async throws(TandemError) -> Listing<Item> {
+        let fetch: Fetch<Listing<Item>> = { call throws(TandemError) in try await self.listing(call) }
+        return try await longPoll(call, wait: wait, isFinal: { !$0.items.isEmpty }, fetch: fetch)
     }
 
     private func shortPoll<Value>(_ call: Call, in slots: Slots, fetch: Fetch<Value>) async throws(TandemError) -> Value

@@ -1,4 +1,5 @@
 import HTTPTypes
+import Logging
 public import Messaging
 import TandemCoding
 
@@ -143,11 +144,29 @@ public struct TandemConsumer: Sendable {
     // MARK: Mailboxes
 
     /// Returns the next messages without moving the position. If there are none, waits for up to `wait`.
+    ///
+    /// Logs a warning if retention may have removed unread messages. To handle that, use ``unread(limit:wait:onGap:)``.
     public func unread(limit: Int? = nil, wait: Duration = .zero) async throws(TandemError) -> [Message] {
+        try await unread(limit: limit, wait: wait) { id in
+            let metadata: Logger.Metadata = ["tandem.consumer": "\(name)", "tandem.gap.through": "\(id)"]
+            Logger(label: "tandem.mailbox").warning("Retention may have removed unread messages", metadata: metadata)
+        }
+    }
+
+    /// Like ``unread(limit:wait:)``, but calls `onGap` if retention may have removed unread messages up to an ID.
+    ///
+    /// Each call reports the gap until the position has reached that ID.
+    public func unread(
+        limit: Int? = nil,
+        wait: Duration = .zero,
+        onGap: (_ through: UInt64) -> Void
+    ) async throws(TandemError) -> [Message] {
         var call = Call(.get, "/messages", isWrite: false)
         call.query("consumer", name)
         call.query("limit", limit)
-        return try await client.firstItems(call, wait: wait)
+        let page: Listing<Message> = try await client.firstPage(call, wait: wait)
+        if let id = page.gap { onGap(id) }
+        return page.items
     }
 
     /// Acknowledges every message up to an id.

@@ -27,6 +27,7 @@ extension MessageReader {
             }
             result.messages += part.messages
             result.forgottenThrough = result.forgottenThrough ?? part.forgottenThrough
+            result.lastLost = part.lastLost.map { min($0, segment.through) } ?? result.lastLost
             result.precedesGap = part.precedesGap
             let isFull = result.messages.count >= query.limit || result.approximateBytes >= query.bytesMax
             guard part.more || (isFull && !segments.isEmpty) else { continue }
@@ -66,7 +67,7 @@ extension MessageQuery {
         filter.segments(after: after, through: through).map { segment in
             var query = self
             (query.filter, query.after, query.through) = segment
-            query.endsAtCutover = segment.through < through
+            query.endsEarly = endsEarly || segment.through < through
             return query
         }
     }

@@ -223,9 +223,18 @@ package final class MessageReader: Sendable {
         let isPrior = try priorLosses(of: query)?.includesRemovals(through: lastRemoved) ?? false
         page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
+        if page.gapExceedsRange { page.lastVacant = try lastVacantID(for: page, in: snapshot) }
         guard !page.isSearch else { return try search(&page, in: snapshot) }
         for effort in SearchEffort.attempts(for: query) where !page.isDone && page.remaining != nil {
             try fill(&page, from: snapshot, with: effort)
+        }
+    }
+
+    /// Checks only the last few ids of the page's range. Without a result, each page reports a gap of its own.
+    private func lastVacantID(for page: PageBuilder, in snapshot: Snapshot) throws -> UInt64? {
+        let lookup = payloadLookup(in: snapshot)
+        return try stride(from: page.query.through, to: page.query.after, by: -1).prefix(16).first { id in
+            try Message(lookup(id), id: id).map(page.wants) != true
         }
     }
 

@@ -115,7 +115,8 @@ extension ClientHandler {
         read.selection.filter = consumer.filter
         guard !isLink else { return }
         // The link of a draining consumer resumes from an id, so it reports gaps like any other link.
-        if try call.afterNumber() == 0 { read.selection.consumer = name.text }
+        read.selection.startsAtConsumer = try call.afterNumber() == 0
+        read.selection.earlierGap = consumer.gap && consumer.after < position ? position : nil
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
     }
 

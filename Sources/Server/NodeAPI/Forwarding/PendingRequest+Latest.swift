@@ -36,7 +36,7 @@ extension Request {
 }
 
 extension Response {
-    /// The `after` of an empty page's `next` link. With a long filter, only the body has that link.
+    /// The `after` of an empty page's `next` link. In JSON, only the body has that link.
     var positionOfEmptyPage: UInt64? {
         let link = headers[.link] ?? String(decoding: body, as: UTF8.self)
         let parameter = link.split { $0 == "?" || $0 == "&" }.first { $0.hasPrefix("after=") }

@@ -55,7 +55,7 @@ class ReceiveTests: AcceptanceTestCase {
             let object = try reply.object()
             let more = try XCTUnwrap(object["more"] as? Bool)
             let link = try XCTUnwrap(object["next"] as? String)
-            XCTAssertTrue(reply.header("Link")?.contains("rel=\"next\"") == true, reply.header("Link") ?? "no Link")
+            XCTAssertEqual(reply.header("Link")?.contains("rel=\"next\""), more ? true : nil)
             target = more ? link : nil
             XCTAssertLessThanOrEqual(pages, 4)
         }

@@ -121,11 +121,10 @@ final class RoomTests: SecuredClusterTestCase {
             headers["Accept"] = "application/json"
             let page = try await api.send(.get, target, headers: headers, body: [])
             XCTAssertNotNil(try page.object()["next"], page.text)
-            let hasLink = page.header("Link") != nil
-            linked.insert(hasLink)
             headers["Accept"] = "application/x-ndjson"
             let lines = try await api.send(.get, target, headers: headers, body: [])
             XCTAssertEqual(lines.status, lines.header("Link") == nil ? 431 : 200, lines.text)
+            linked.insert(lines.header("Link") != nil)
         }
         XCTAssertEqual(linked, [false, true])
     }

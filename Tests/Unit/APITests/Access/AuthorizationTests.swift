@@ -155,7 +155,8 @@ final class AuthorizationTests: SecuredTestCase {
         }
         XCTAssertEqual(try post("/messages?access_token=\(token)", user("alice")).outcome, "invalid-parameter")
         let list = try get("/messages?recipient=alice&after=1&access_token=\(token)")
-        XCTAssertFalse((list.text + (try XCTUnwrap(list.response?.headers[.link]))).contains("access_token"))
+        XCTAssertTrue(list.text.contains(#""next":"/messages?recipient=alice&after="#), list.text)
+        XCTAssertFalse(list.text.contains("access_token"))
     }
 
     func testIdempotencyKeysAreScopedToIssuerAndSubject() throws {

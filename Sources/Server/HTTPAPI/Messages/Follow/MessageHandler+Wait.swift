@@ -27,9 +27,8 @@ extension MessageHandler {
             switch event {
             case .messages(let batch, _):
                 let list = MessageList(QueryResult(batch, limit: limit), of: selection)
-                let body = follower.encode(batch, count: limit, key: "\(selection.comesAsLines)\(list.next)") {
-                    list.body
-                }
+                let key = "\(selection.comesAsLines)\(list.gap ?? 0)\(list.next)"
+                let body = follower.encode(batch, count: limit, key: key) { list.body }
                 guard let body else { return .pause }
                 exchange.respond(list.response(to: request, consistency, body: body.bytes, holding: body.reservation))
                 return .stop

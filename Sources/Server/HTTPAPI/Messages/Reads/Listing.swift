@@ -51,10 +51,11 @@ struct Listing: Sendable {
                 render: render,
                 readAgain: retry
             )
-        case .reportGap(let last):
-            let detail = "Messages up to \(last) are no longer kept. Resume with after=\(last)."
-            exchange.refuse(.noLongerKept(detail, firstID: max(view.firstID ?? 0, last + 1)))
-        case .awaitMessages: handler.wait(read, after: page, view.consistency)
+        case .reportGap(let last): exchange.refuse(read.selection.problem(ofGapThrough: last, firstID: view.firstID))
+        case .awaitMessages:
+            var read = read
+            read.selection.earlierGap = read.selection.gap(in: page)
+            handler.wait(read, after: page, view.consistency)
         case .awaitMemory(let droppedBytes):
             let size = MessageQuery.usualBytesMax
             handler.awaitMemory(size, afterDropping: droppedBytes, for: exchange, of: caller, readAgain: retry)
@@ -141,7 +142,7 @@ enum PageAction: Equatable {
         let isProbe = query.bytesMax == Self.probeBytes
         if isProbe, page.more, page.approximateBytes >= Self.probeBytes {
             self = .awaitMemory(droppedBytes: page.approximateBytes)
-        } else if let last = page.forgottenThrough, query.excess == .reportedAsGap {
+        } else if let last = page.forgottenThrough, query.endsBeforeGap {
             self = .reportGap(through: last)
         } else if page.more {
             self = page.count < query.limit ? .readOn : .respond

@@ -10,6 +10,8 @@ struct MessageList: Sendable {
     /// The path to the next page.
     let next: String
     private let previous: String?
+    /// The ID up to which a consumer may have lost unread messages.
+    let gap: UInt64?
     private let comesAsLines: Bool
     private let embedsJSON: Bool
     private let previewBytes: Int?
@@ -29,6 +31,7 @@ struct MessageList: Sendable {
         self.page = page
         next = selection.next(after: page)
         previous = next.utf8.count <= Self.linkedTwiceBytesMax ? selection.previous(before: page) : nil
+        gap = selection.gap(in: page)
         comesAsLines = selection.comesAsLines
         embedsJSON = selection.embedsJSON
         previewBytes = selection.previewBytes
@@ -49,7 +52,9 @@ struct MessageList: Sendable {
         headers.append(HTTPField(name: .consistency, value: consistency.fieldValue))
         let link = self.link
         let reservedBytes = Self.otherHeaderBytes + (request.isForwarded ? Self.unforwardedBytes : 0)
-        if link.count + reservedBytes <= request.responseHeaderBytesMax {
+        // Generic clients follow `Link` until a page has none. Lines need it to continue later.
+        let isLast = !page.more && !comesAsLines
+        if !isLast, link.count + reservedBytes <= request.responseHeaderBytesMax {
             headers.append(HTTPField(name: .link, value: String(decoding: link, as: UTF8.self)))
         } else if comesAsLines {
             // Unlike JSON, lines have no other place for `next`.
@@ -92,6 +97,7 @@ struct MessageList: Sendable {
         }
         body.append("],\"next\":")
         body.append(json: next)
+        if let gap { body.append(contentsOf: ",\"gap\":{\"through\":\(gap)}".utf8) }
         body.append(page.more ? ",\"more\":true}" : ",\"more\":false}")
         return body
     }

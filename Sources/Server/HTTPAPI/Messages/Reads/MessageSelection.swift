@@ -40,8 +40,10 @@ package struct MessageSelection: Hashable, Sendable {
     var reportsPositions: Bool
     /// Whether the page has one message on each line.
     var comesAsLines = false
-    /// The consumer at whose position the read starts. It reports any gap.
-    package var consumer: String?
+    /// Whether the read starts at a consumer's position. It can't resume after a 410, so its page reports any gap.
+    package var startsAtConsumer = false
+    /// The end of a gap between the consumer's position and the start of this page.
+    package var earlierGap: UInt64?
     /// The consumer whose filter this is. Links name it, so that they follow changes of its filter.
     package var via: String?
     /// Whether gaps go unreported, because the client began at the oldest message or at a time.
@@ -160,8 +162,21 @@ package struct MessageSelection: Hashable, Sendable {
     /// A search reports no gaps either, because a gap would reveal that a hidden message has the text.
     var missesMessages: Bool {
         guard contains == nil else { return false }
-        guard consumer == nil, !skipsGaps, order != .descending, case .after(let id) = start else { return false }
-        return id > 0
+        guard !startsAtConsumer, !skipsGaps, order != .descending, case .after(let id) = start else { return false }
+        return id > 0 && id < lastID
+    }
+
+    /// The ID up to which the consumer may have lost unread messages. An ack up to it skips none beyond the page.
+    func gap(in page: QueryResult) -> UInt64? {
+        guard startsAtConsumer, order != .descending else { return nil }
+        return page.lastLost.map { min($0, page.scannedThrough) } ?? earlierGap
+    }
+
+    /// The error for a gap. Its advice stays within `before`, which `after` must be below.
+    func problem(ofGapThrough last: UInt64, firstID: UInt64?) -> Problem {
+        let resume = min(last, lastID)
+        let detail = "Messages up to \(resume) are no longer kept. Resume with after=\(resume)."
+        return .noLongerKept(detail, firstID: min(max(firstID ?? 0, last + 1) - 1, lastID) + 1)
     }
 
     private static func conflict(_ parameter: String, _ detail: String) -> Problem {
@@ -212,7 +227,8 @@ package struct MessageSelection: Hashable, Sendable {
         let isLong = query.through > after + Self.briefScanMax
         query.isScan = isLong && contains == nil && !filter.match.isEmpty && !query.usesIndex
         query.endsBeforeGap = missesMessages
-        query.excess = missesMessages ? .reportedAsGap : .hidden
+        query.endsEarly = lastID < view.through
+        query.excess = missesMessages || startsAtConsumer ? .reportedAsGap : .hidden
         return query
     }
 
