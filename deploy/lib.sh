@@ -115,7 +115,8 @@ use_profile() {
 build_requirements=(
     ld=binutils curl=curl gcc=gcc git=git stdio.h=libc6-dev libstdc++.so=g++
     curl/curl.h=libcurl4-gnutls-dev gnutls/gnutls.h=libgnutls28-dev microhttpd.h=libmicrohttpd-dev
-    sqlite3.h=libsqlite3-dev yaml.h=libyaml-dev zlib.h=zlib1g-dev /usr/share/zoneinfo/UTC=tzdata
+    sqlite3.h=libsqlite3-dev unicase.h=libunistring-dev yaml.h=libyaml-dev zlib.h=zlib1g-dev
+    /usr/share/zoneinfo/UTC=tzdata
 )
 build_packages=("${build_requirements[@]#*=}")
 # What deploy/package needs in addition.
