@@ -57,7 +57,7 @@ final class OpenReadTests: APITestCase {
         replica.store("one")
         for remaining in ["0ms", "1500ms"] {
             let poll = try exchange(.get, "/messages?wait=\(remaining)", [.forwardedBy: "w", .clientWait: "20"])
-            XCTAssertEqual(poll.response?.headers[.link], #"</messages?after=1&wait=20s>; rel="next""#)
+            XCTAssertTrue(poll.text.contains(#""next":"/messages?after=1&wait=20s""#), poll.text)
         }
     }
 

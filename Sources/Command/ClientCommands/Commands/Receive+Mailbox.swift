@@ -14,14 +14,17 @@ extension Receive {
                 unacknowledged = nil
                 guard left > 0 else { return }
                 if position == nil { position = try await mailbox.status().after }
+                var hasGap = false
                 let messages = try await mailbox.unread(
                     limit: min(left, Self.pageSize),
-                    wait: .seconds(follow ? 10 : 0)
+                    wait: .seconds(follow ? 10 : 0),
+                    onGap: { _ in hasGap = true }
                 )
                 if follow, messages.isEmpty { continue }
                 let status = try await mailbox.status()
-                // Check for a gap before each ack, because the ack clears the `gap` flag.
                 try Self.check(status)
+                // Check for a gap before each ack, because the ack clears it.
+                if hasGap || status.gap { StandardError.write("tandem: retention may have removed unread messages") }
                 guard !messages.isEmpty else { return }
                 guard status.after == position else {
                     position = status.after
@@ -58,6 +61,5 @@ extension Receive {
                     + "without printing them. Use tandem work, or read with --to."
             )
         }
-        if status.gap { StandardError.write("tandem: retention may have removed unread messages") }
     }
 }
