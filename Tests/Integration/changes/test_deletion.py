@@ -75,6 +75,15 @@ def test_deleting_a_moved_job_deletes_every_copy_of_it(sandbox: Sandbox) -> None
     assert [node.contents(name) for name in ("jobs", "failed", "lost")] == [["c"]] * 3
 
 
+def test_a_copy_is_deleted_after_a_seek_has_replayed_its_job(node: Node) -> None:
+    add_queue(node, "jobs", deadTo="failed")
+    job, _ = send(node, draft("shop", "jobs", "a"), draft("shop", "jobs", "b"))
+    fail_jobs(node, "jobs", "failed")
+    node.call("POST", "/consumers/jobs/seek", {"after": 0})
+    node.call("DELETE", f"/messages/{job}")
+    assert node.contents("failed") == ["b"]
+
+
 def test_deleting_a_job_reaches_its_redriven_message(node: Node) -> None:
     add_queue(node, "jobs", deadTo="failed")
     job, _ = send(node, draft("shop", "jobs", "a"), draft("shop", "jobs", "b"))

@@ -159,9 +159,7 @@ class World:
         settings |= {"recipient": name, "after": "latest", "lease": "1h", "backoff": ["1h"]}
         self.twins.administer("PUT", path, settings)
         senders = [SUPPORT] if name.startswith(self.outsider) else [USER, JOBS]
-        # The copy of a moved job would outlive the job's deletion.
-        fates = [fate for fate in FATES if fate != "dead and deleted" or "deadTo" not in settings]
-        plan = list(itertools.product(fates, senders))
+        plan = list(itertools.product(FATES, senders))
         self.random.shuffle(plan)
         jobs = self.send([self.draft(sender, name, is_secret=is_hidden or "deleted" in fate) for fate, sender in plan])
         self.twins.administer("POST", f"{path}/lease", {"max": len(jobs)})
@@ -171,8 +169,10 @@ class World:
             error = "public" if self.observer.may_read_errors(name) and not is_gone else SECRET
             self.settle(path, job, fate, {"reason": f"failed at {error}", "detail": f"trace of {error}"})
             # The copy of a dead letter must get its ID before the next step does.
-            if fate == "dead" and "deadTo" in settings:
+            if "dead" in fate and "deadTo" in settings:
                 self.twins.wait_for("the move", f"{path}/messages/{job}", lambda got: got.json()["state"] == "moved")
+            if "deleted" in fate:
+                self.twins.administer("DELETE", f"/messages/{job}")
         self.jobs[name] = jobs + self.send([self.draft(sender, name, is_secret=is_hidden) for sender in senders])
 
     def settle(self, path, job, fate, failure):
@@ -181,8 +181,6 @@ class World:
             self.twins.administer("POST", f"{path}/ack", leases)
         if fate == "waiting" or "dead" in fate:
             self.twins.administer("POST", f"{path}/nack", leases | failure | {"dead": "dead" in fate})
-        if "deleted" in fate:
-            self.twins.administer("DELETE", f"/messages/{job}")
 
     def add_schedules(self):
         for sender, recipient in self.pairs():

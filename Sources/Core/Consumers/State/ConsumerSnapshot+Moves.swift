@@ -24,9 +24,8 @@ extension ConsumerSnapshot {
     }
 
     private func mayHaveMoved(_ id: UInt64, from name: ExactText) -> Bool {
-        guard hasMoved(id, from: name) == false else { return true }
-        // A seek makes the consumer forget its moves.
-        return self[name]?.settings.deadTo != nil && state.history.exits.lists[name]?[id] == .moved
+        // A seek can make the consumer forget its moves, but not their number.
+        hasMoved(id, from: name) != false || departures(of: name).moved > state.moved[name]?.count ?? 0
     }
 
     /// The `deadTo` of these consumers, and each earlier one in which copies still wait.
