@@ -31,7 +31,7 @@ extension MessageHandler {
             switch result {
             case .failure(let failure): refuse(exchange, failure)
             case .success(let view) where id > 0 && id <= view.forgottenThrough:
-                exchange.refuse(.removedMessage(id, in: view))
+                exchange.refuse(Self.compacted(lookup, in: view))
             case .success(let view) where id > view.through: exchange.refuse(Self.noSuchMessage(id, view.consistency))
             case .success(let view):
                 read(id, in: view, as: lookup.caller, for: exchange) { [self] in
@@ -39,7 +39,7 @@ extension MessageHandler {
                     if acceptsStale, view.consistency == .prefix { return find(lookup, acceptsStale: false) }
                     let isRemoved = id > 0 && id <= view.compactedThrough
                     exchange.refuse(
-                        isRemoved ? .removedMessage(id, in: view) : Self.noSuchMessage(id, view.consistency)
+                        isRemoved ? Self.compacted(lookup, in: view) : Self.noSuchMessage(id, view.consistency)
                     )
                 }
             }
@@ -98,18 +98,19 @@ extension MessageHandler {
         )
     }
 
+    /// A caller that may not read every message can't be told which ones are removed, because it would learn which
+    /// of the others are stored.
+    private static func compacted(_ lookup: Lookup, in view: LogView) -> Problem {
+        guard lookup.caller.mayRead(to: nil, from: nil) else { return noSuchMessage(lookup.id, view.consistency) }
+        return .noLongerKept("Message \(lookup.id) is no longer kept.", firstID: view.firstID)
+    }
+
     private static func noSuchMessage(_ id: UInt64, _ consistency: ConsistencyReport) -> Problem {
         Problem(
             .noSuchMessage,
             "Message \(id) does not exist.",
             headers: [.consistency: consistency.fieldValue]
         )
-    }
-}
-
-extension Problem {
-    fileprivate static func removedMessage(_ id: UInt64, in view: LogView) -> Problem {
-        .noLongerKept("Message \(id) is no longer kept.", firstID: view.firstID)
     }
 }
 
