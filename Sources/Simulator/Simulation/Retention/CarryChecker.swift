@@ -10,6 +10,7 @@ import TandemRaft
 /// 4. A message stays until a cleanup or a limit allows its removal.
 /// 5. Readers learn of every message that a limit removes.
 /// 6. A lease drops only jobs that have been beyond a limit of their rule.
+/// 7. The policy spares the dead letters that a `keep` consumer has moved to a recipient without a queue.
 struct CarryChecker {
     private let oracle: Oracle
     private var expected = Expectations()
@@ -64,6 +65,12 @@ struct CarryChecker {
                 .gapUnreported
             )
         }
+        promise(
+            "the policy spares a moved dead letter",
+            rule != nil || !awaitsOperator(message),
+            for: id,
+            .removedWrongly
+        )
         let isProtected = owed.values.contains { $0.settings.keep }
         guard isProtected || !mayCleanUp(message, under: rule) else { return }
         let text = isProtected ? "keep gives way only to a limit that drops" : "a message within its limits stays"
@@ -84,14 +91,22 @@ struct CarryChecker {
 
     private func payload(of id: UInt64) -> [UInt8] { oracle.applied[Int(id) - 1].payload }
 
+    /// Whether a queue that has had `keep` ever since has moved the message to a recipient without a queue.
+    private func awaitsOperator(_ message: Message) -> Bool {
+        guard let origin = message.dead, let source = expected.queues[ExactText(origin.consumer)] else { return false }
+        let filters = expected.queues.values.map(\.settings.filter) + expected.everyKeeper
+        let hasQueue = filters.contains { $0.restrictsRecipients && $0.includes(recipient: message.recipient) }
+        return source.settings.keep && source.changedAt < message.id && !hasQueue
+    }
+
     private func mayCleanUp(_ message: Message, under rule: RetentionRule?) -> Bool {
         if let rule {
             return !rule.isPaused && rule.untilHandled && expected.everyKeeper.contains { $0.matches(message) }
         }
         guard !expected.isOpenInRemovedQueue(message) else { return false }
-        return expected.everyCleanup.contains { recipients, start, age in
+        return expected.everyCleanup.contains { filter, start, age in
             let isOldEnough = age == .zero || Expiry.after(age).moment(since: message.timestamp) <= time
-            return recipients.includes(recipient: message.recipient) && message.id > start && isOldEnough
+            return filter.matches(message.envelope) && message.id > start && isOldEnough
         }
     }
 

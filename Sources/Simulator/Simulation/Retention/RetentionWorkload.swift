@@ -77,14 +77,17 @@ final class RetentionWorkload {
     }
 
     private func choosePolicy() -> RetentionChange {
-        let options = RetentionOptions(
+        var options = RetentionOptions(
             eraseWithin: random.pick([nil, 0, Self.eraseWithin, Self.eraseWithin]),
             keepsPerMessage: random.pick([nil, nil, true, false])
         )
         // Set no limits if clients use keys. The policy removes a key with its message, so a retry would store a
         // duplicate.
         let isUnlimited = world.knobs.keyPermille > 0 || random.hits(permille: 200)
-        return .policy(isUnlimited ? RetentionPolicy() : chooseLimits(bytes: 10_000), options)
+        let policy = isUnlimited ? RetentionPolicy() : chooseLimits(bytes: 10_000)
+        // Like a quota, a share that stayed full would reject the liveness probe's message.
+        if policy.maxBytes != nil { options.refusesWhenFull = false }
+        return .policy(policy, options)
     }
 
     private func chooseLimits(bytes: UInt64) -> RetentionPolicy {
