@@ -78,7 +78,8 @@ def parse_options() -> argparse.Namespace:
     add("--seeds", type=int, default=12, help="the number of seeds")
     add("--jobs", type=int, default=4, help="how many seeds run at a time")
     add("--steps", type=numbers, help="run only these steps of each seed, such as 0,4,17")
-    names = [*FEATURES, *FIGURES, *FORMS, "readers", "failover", "witness", "change_queues_freely"]
+    names = [*FEATURES, *FIGURES, *FORMS, "readers", "failover", "witness"]
+    names += ["keep_jobs_by_default", "change_queues_freely"]
     names += [step.__name__ for step in OPENINGS]
     add("--without", nargs="+", default=[], choices=names, metavar="NAME", help=f"leave out: {', '.join(names)}")
     add("--patience", type=float, default=75, help="the seconds that the node's background work may take")

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from random import Random
 
 from changes import Changes
+from defaults import keep_jobs_by_default
 from driver import Driver
 from readers import FORMS, Readers
 from removals import change_queues_freely
@@ -93,7 +94,6 @@ def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
     # The log can't become empty once an opening has added a rule.
     start = steps.count(Readers.empty_log)
     steps[start:start] = openings
-    if change_queues_freely.__name__ not in without:
-        steps.append(change_queues_freely)
+    steps += [step for step in (keep_jobs_by_default, change_queues_freely) if step.__name__ not in without]
     audits = [Driver.audit, Driver.audit_usage] if "audit_usage" not in without else [Driver.audit]
     return features, [*steps, Driver.compact, *audits, Driver.audit_backlogs, Driver.finish, Driver.compact, *audits]

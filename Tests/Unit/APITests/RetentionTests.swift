@@ -46,8 +46,8 @@ final class RetentionTests: APITestCase {
         let all: String = #"{"eraseWithin":"1d","keep":"log",\#(limits),"whenFull":"refuse"}"#
         let steps: [(body: String, answer: String)] = [
             (#"{"eraseWithin":"24h","whenFull":"refuse","keep":"log"}"#, all), ("{}", all),
-            (#"{"eraseWithin":null,"whenFull":null,"keep":null}"#, "{\(limits)}"), (all, all),
-            (#"{"whenFull":"drop","keep":"messages"}"#, #"{"eraseWithin":"1d",\#(limits)}"#),
+            (#"{"eraseWithin":null,"whenFull":null,"keep":null}"#, #"{\#(limits),"whenFull":"refuse"}"#), (all, all),
+            (#"{"whenFull":"drop","keep":"messages"}"#, #"{"eraseWithin":"1d",\#(limits),"whenFull":"drop"}"#),
         ]
         for (body, answer) in steps {
             let replies: [Reply] = [try await set(body), try await ask(.get, "/retention?consistency=linearizable")]

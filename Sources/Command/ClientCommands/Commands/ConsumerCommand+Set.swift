@@ -7,7 +7,7 @@ extension ConsumerCommand {
         static let configuration = CommandConfiguration(
             abstract: "Create a queue, or change the given settings of an existing one.",
             discussion: """
-                For a new work queue, use tandem queue create, which also protects its jobs and frees their space.
+                For a new work queue, use tandem queue create, which also frees the space of handled jobs.
 
                 If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only \
                 the old filter matches are skipped.
@@ -60,7 +60,20 @@ extension ConsumerCommand {
                 let remedy = "Check the name, or use tandem queue create. For a queue of all messages, add --any to."
                 throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
             }
-            return try await consumer.set(settings, start: options.start)
+            guard options.keep == nil, !settings.keep else {
+                return try await consumer.set(settings, start: options.start)
+            }
+            var kept = settings
+            kept.keep = true
+            do throws(TandemError) {
+                return try await consumer.set(kept, start: options.start)
+            } catch {
+                // A user's token, or a gateway whose stream has limits, does not allow keep.
+                guard ["scope-missing", "not-on-this-engine"].contains(error.problem?.name) else { throw error }
+                let status = try await consumer.set(settings, start: options.start)
+                StandardError.write("Warning: \(PlainText.line(target.name)) can lose unhandled jobs: \(error.message)")
+                return status
+            }
         }
 
         private func update(_ consumer: TandemConsumer) async throws -> TandemConsumer.Status {

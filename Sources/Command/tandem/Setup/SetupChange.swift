@@ -22,6 +22,11 @@ struct SetupChange {
     init?(_ entry: SetupEntry, current: SetupValue?, stored: ClusterSetup.PushCredentials?, updatesSecrets: Bool) throws
     {
         if entry.kind == .consumer, current == nil { try Self.requireFilter(in: entry) }
+        var current = current
+        // The policy shows this default once it was set explicitly.
+        if entry.kind == .policy, entry.settings["whenFull"] == nil, current?["whenFull"]?.text == "refuse" {
+            current?["whenFull"] = nil
+        }
         self.entry = entry
         self.current = current
         let party = Self.partyOfSecrets(in: entry.settings)

@@ -27,17 +27,17 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         try await expect(
             #"""
             exposed() { "$@" >log; grep -oP 'disk is filling.* jobs of \K[^.]+' errors || echo none; }
-            exposed try queue set early --to x
+            exposed try queue set early --to x --keep false
             exposed try queue set main --to x --remove-handled 1d
-            exposed try queue set late --to x
+            exposed try queue set late --to x --keep false
             exposed try queue set late --attempts 3
-            exposed try queue set kept --to x --keep true
+            exposed try queue set kept --to x
             exposed apply 'queues: {listed: {recipient: x, removeHandled: null}}'
             exposed apply 'queues: {wide: {recipientPrefix: x, removeHandled: null}}'
             exposed apply 'queues: {apart: {recipientPrefix: z, removeHandled: null}}'
             tandem queue set owner --to y --keep true >log
             tandem retention rule set done --to y --until-handled >log
-            exposed try queue set guest --to y
+            exposed try queue set guest --to y --keep false
             """#,
             prints: "none",
             "early",
@@ -193,7 +193,6 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             try queue set jbos --any to; grep -c 'has no filter' errors
             """#,
             prints: "deliver 7",
-            "delete 3",
             "deliver 9",
             "1"
         )

@@ -10,7 +10,7 @@ final class ConsumerCommandTests: CommandTestCase {
             t() { timeout 30 "$TANDEM" "$@"; }
             send() { t send --from a --to $PARTY "$@"; }
             trap 't consumer remove $PARTY; rm -r "$work"' EXIT
-            t consumer set $PARTY --to $PARTY --attempts 2 --backoff 0s >log
+            t consumer set $PARTY --to $PARTY --attempts 2 --backoff 0s --keep false >log
             """#
         let result = try shell(prelude + "\n" + script)
         XCTAssertEqual(result.output.split(separator: "\n").map(String.init), lines, result.errors, line: line)
@@ -164,7 +164,7 @@ final class ConsumerCommandTests: CommandTestCase {
             send --attribute kind=b --group g taken >log
             t work $PARTY-f --until-empty -- sh -c 'cat; echo'
             t consumer remove $PARTY-f
-            t consumer set $PARTY-all --any to 2>&1 | grep -c 'has no filter'
+            t consumer set $PARTY-all --any to --keep false 2>&1 | grep -c 'has no filter'
             t consumer remove $PARTY-all
             """#,
             prints: ["match kind=a kind=b", "max-leased-per-group 2", "taken", "1"]

@@ -49,7 +49,7 @@ final class SetupCommandTests: SecuredClusterTestCase {
         let script = #"""
             {
                 tandem queue set jobs --to jobs --attempts 3 --label old=1 --paused true
-                tandem queue set push --to events
+                tandem queue set push --to events --keep false
                 tandem recurring set nightly --every 1h --from cron --to jobs old
                 tandem recurring pause nightly
                 tandem retention rule set audit --to audit --max-messages 5
@@ -116,7 +116,7 @@ final class SetupCommandTests: SecuredClusterTestCase {
             check 'queues: {jobs: {recipient: jobs}}' | first
             check 'rules: {j: {recipient: jobs, untilHandled: true, maxMessages: 9, whenFull: drop}}' | first
             moving='a: {recipient: a, keep: true, deadTo: failed}'
-            check "queues: {$moving}" | first
+            check "queues: {$moving}"
             check "queues: {$moving, b: {recipientPrefix: fail, keep: true}}"
             tandem queue create a --dead-to failed >log 2>&1
             check "queues: {b: {recipientPrefix: fail, removeHandled: 1d}}" | first
@@ -124,8 +124,7 @@ final class SetupCommandTests: SecuredClusterTestCase {
         let expected = [
             "The rule history overrides removeHandled", "This turns off keep",
             "The retention policy can remove unhandled jobs of jobs",
-            "The rule j drops unhandled jobs of jobs at its size limit", "No queue keeps failed",
-            "The prefix of b covers failed",
+            "The rule j drops unhandled jobs of jobs at its size limit", "The prefix of b covers failed",
         ]
         XCTAssertEqual(try lines(script), expected)
     }

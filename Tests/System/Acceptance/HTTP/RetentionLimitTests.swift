@@ -223,23 +223,21 @@ final class RetentionLimitTests: SystemTestCase {
         XCTAssertEqual(first?.content, "49")
     }
 
+    /// Lets a queue with a cleanup handle a result, and the earlier messages of its prefix.
     private func storeResultUnderAnotherQueue(on node: API) async throws {
-        try await node.expect(
-            201,
-            "PUT /consumers/audit",
-            #"{"recipientPrefix":"shop.","match":{"kind":"audit"},"removeHandled":"0s"}"#
-        )
-        try await node.expect(
+        try await node.expect(201, "PUT /consumers/audit", #"{"recipientPrefix":"shop.","removeHandled":"0s"}"#)
+        let result = try await node.expect(
             201,
             "POST /messages",
             #"{"sender":"shop.mail","recipient":"shop.mail.results.7","content":"sent","expires":"1d"}"#
         )
+        try await node.expect(204, "POST /consumers/audit/ack", #"{"through":\#(result.id)}"#)
     }
 
     func testResultOutlivesTheCleanupOfAnotherQueue() async throws {
         let (_, node) = try await start(nodes: 1, ballast: 0)
-        try await storeResultUnderAnotherQueue(on: node)
         try await send([String(repeating: "x", count: 50_000)], to: "shop.other", on: node)
+        try await storeResultUnderAnotherQueue(on: node)
         // A change of the rules makes the cleaner look at once.
         try await node.expect(200, "PUT /retention/rules/other", #"{"recipient":"other"}"#)
         try await eventually("sent") { try await list("recipientPrefix=shop.", on: node) }
