@@ -18,9 +18,9 @@ bootstrap: true
 readReplicas: 0
 
 # With gateway.nats, the release has stateless gateways for an existing NATS instead of a cluster: see docs/operate/gateway.md.
-# Also set env.TANDEM_SERVER_SIZE to the max_file_store of the smallest NATS server, such as 100GiB.
+# They also require env.TANDEM_SERVER_SIZE: the max_file_store of the smallest NATS server, such as 100GiB.
 gateway:
-  # For example, [nats://nats.messaging.svc:4222].
+  # For example, [nats://tandem:PASSWORD@nats.messaging.svc:4222]. The chart stores the URLs in a Secret.
   nats: []
   # Required with nats: 1 to 256. It can't be changed later.
   partitions: 0

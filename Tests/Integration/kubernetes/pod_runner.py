@@ -60,6 +60,10 @@ class Pod:
     def environment(self):
         values = {"PATH": "/programs:/usr/bin"}
         for entry in self.container["env"]:
+            if key := entry.get("valueFrom", {}).get("secretKeyRef"):
+                encoded = self.api.call("GET", f"{CORE}/secrets/{key['name']}")["data"][key["key"]]
+                values[entry["name"]] = base64.b64decode(encoded).decode()
+                continue
             if "valueFrom" in entry:
                 assert entry["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.name"
             values[entry["name"]] = re.sub(

@@ -39,6 +39,7 @@ def error_of(sandbox, *command):
         ("readReplicas=-1", "minimum"),
         ("replicas=5", "'replicas' not allowed"),
         ("gateway.nats={nats://nats}", "gateway.partitions"),
+        ("gateway.nats={nats://nats},gateway.partitions=4", "TANDEM_SERVER_SIZE"),
         ("providers.staff.issuer=https://login.test", "Set audiences"),
         ("audiences={a\\,b}", "Remove the comma"),
         ("env.TANDEM_VOTER=a", "Remove env.TANDEM_VOTER"),
@@ -146,7 +147,7 @@ def install(release):
     release.runner.run_until("the cluster", lambda: release.has_members(VOTERS))
     release.write_until("an allowed eviction", lambda: release.can_evict("tandem-2"))
     assert "Set voters=3" in error_of(release.sandbox, *release.upgrade, "--set=voters=5")
-    gateways = "--set=gateway.nats={nats://nats},gateway.partitions=4"
+    gateways = "--set=gateway.nats={nats://nats},gateway.partitions=4,env.TANDEM_SERVER_SIZE=1GiB"
     assert "as another release" in error_of(release.sandbox, *release.upgrade, gateways)
 
 
@@ -319,13 +320,16 @@ def test_a_release_keeps_every_message(sandbox, report):
 @pytest.mark.skipif(not os.path.exists(GATEWAY), reason="there is no tandem-gateway beside the tested program")
 def test_gateways_use_an_existing_nats(sandbox):
     release = Release(sandbox)
-    pods, servers = release.runner.pods, Nats(sandbox, host="192.0.2.1")
-    urls = ",".join(servers.addresses.values())
-    values = [*release.values[:2], f"--set=gateway.nats={{{urls}}},gateway.partitions=4,env.TANDEM_HOLD=20s"]
+    login = 'authorization { user: tandem, password: "opensesame" }'
+    pods, servers = release.runner.pods, Nats(sandbox, host="192.0.2.1", settings=login)
+    urls = ",".join(f"nats://tandem:opensesame@{address}" for address in servers.addresses.values())
+    options = "gateway.partitions=4,env.TANDEM_HOLD=20s,env.TANDEM_SERVER_SIZE=1GiB"
+    values = [*release.values[:2], f"--set=gateway.nats={{{urls}}},{options}"]
     release.api.add_machine("first")
     release.create_secret()
     sandbox.run("helm", "lint", "--strict", CHART, *values)
-    assert "TANDEM_SERVER_SIZE" in sandbox.run("helm", release.api.option, "install", "tandem", CHART, *values)
+    sandbox.run("helm", release.api.option, "install", "tandem", CHART, *values)
+    assert "opensesame" not in sandbox.run("helm", release.api.option, "get", "manifest", "tandem")
 
     def are_ready():
         return [pod.is_ready for pod in pods.values()] == [True, True]

@@ -33,6 +33,9 @@
 {{- if ne (empty .Values.gateway.nats) (empty .Values.gateway.partitions) }}
 {{- fail "Set both gateway.nats and gateway.partitions; see docs/operate/gateway.md." }}
 {{- end }}
+{{- if and .Values.gateway.nats (not (.Values.env).TANDEM_SERVER_SIZE) }}
+{{- fail "Set env.TANDEM_SERVER_SIZE to the max_file_store of the smallest NATS server, such as 100GiB." }}
+{{- end }}
 {{- if and (not .Values.gateway.nats) (lookup "apps/v1" "Deployment" .Release.Namespace $name) }}
 {{- fail "This release has gateways. Keep gateway.nats, or install a cluster as another release." }}
 {{- end }}

@@ -36,7 +36,9 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      {{- /* New URLs must restart the gateways. */}}
+      {{- $checksum := ternary (dict "tandem/nats" (join "," .Values.gateway.nats | sha256sum)) dict $isGateway }}
+      annotations: {{ merge $checksum (.Values.podAnnotations | default dict) | toJson }}
     spec:
       {{- if $mayBootstrap }}
       serviceAccountName: {{ $cluster }}-cluster
@@ -78,7 +80,7 @@ spec:
           {{- end }}
           env:
             {{- if $isGateway }}
-            - { name: TANDEM_NATS, value: {{ join "," .Values.gateway.nats | quote }} }
+            - { name: TANDEM_NATS, valueFrom: { secretKeyRef: { name: {{ $cluster }}-nats, key: urls } } }
             - { name: TANDEM_PARTITIONS, value: {{ quote .Values.gateway.partitions }} }
             {{- else }}
             - { name: TANDEM_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
