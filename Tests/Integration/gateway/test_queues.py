@@ -92,7 +92,7 @@ def test_releases_cost_no_attempt(gateways, attempts):
 
 
 def test_long_polls_that_close_as_a_job_arrives_do_not_kill_it(gateways, queue):
-    queue.create(attempts=1, lease="1s", deadTo=queue.dead_to)
+    queue.create(attempts=2, lease="1s", deadTo=queue.dead_to)
     for number in range(20):
         with socket.create_connection(gateways[0].endpoint) as poll:
             head = f"POST {queue.path}/lease?wait=30s HTTP/1.1\r\nHost: {gateways[0].address}\r\nContent-Length: 0"
@@ -127,10 +127,10 @@ def test_a_job_whose_last_lease_expires_moves_to_dead_to(gateways, attempts):
     queue = Queue(gateways, f"expiring-{attempts}")
     queue.create(attempts=attempts, lease="300ms", deadTo=queue.dead_to)
     [number] = queue.send({"photo": 17})
-    # A first delivery leaves no proof that it reached a worker, so even a single attempt allows a second one.
-    assert [queue.lease(wait="20s")[0]["attempt"] for _ in range(2)] == [1, 2]
+    assert [queue.lease(wait="20s")[0]["attempt"] for _ in range(attempts)] == [1, 2][:attempts]
     [copy] = wait_until("the move", lambda: queue.lease(wait="200ms") or queue.dead_letters())
-    origin = {"consumer": queue.name, "id": number, "recipient": queue.name, "attempts": 2, "reason": "lease expired"}
+    origin = {"consumer": queue.name, "id": number, "recipient": queue.name, "reason": "lease expired"}
+    origin["attempts"] = attempts
     assert (copy["dead"], json.loads(copy["content"])) == (origin, {"photo": 17})
     wait_until("the ack", lambda: queue.show()["leased"] == 0)
 

@@ -32,7 +32,7 @@ struct APIReply: Decodable {
     let config: StreamConfiguration?
     let state: StreamInfo.State?
     let cluster: StreamInfo.Cluster?
-    /// The server's time. NATS 2.10 added it.
+    /// The server's time.
     let ts: String?
 
     init?(_ reply: NATSMessage) {
@@ -48,7 +48,6 @@ struct APIReply: Decodable {
             state: state,
             leader: leader,
             followers: cluster?.replicas ?? [],
-            isFromOldServer: ts == nil,
             time: ts.flatMap { Timestamp(lenient: $0) } ?? .wallClock
         )
     }
@@ -100,8 +99,6 @@ struct StreamInfo: Sendable {
     var state: State
     let leader: String
     let followers: [Cluster.Replica]
-    /// Whether the leader runs NATS 2.9.
-    let isFromOldServer: Bool
     /// The leader's clock.
     let time: Timestamp
     /// Whether the stream has the message that `JetStreamLog.markRemovals` stores.
@@ -175,8 +172,6 @@ struct StoredMessage: Sendable {
     private(set) var position: UInt64 = 1
     /// Set if this is a schedule, whose data NATS copies to the recipient at that time.
     private(set) var due: Timestamp?
-    /// The key of its publication, if this is the last message of one.
-    private(set) var key: String?
 
     /// - Parameter time: RFC 3339 with up to nine decimal places. Digits beyond milliseconds become the HLC's counter.
     init?(sequence: UInt64, time: String, data: [UInt8]) {
@@ -205,7 +200,6 @@ struct StoredMessage: Sendable {
     }
 
     fileprivate mutating func readHeaders(_ header: (String) -> String?) {
-        key = header(Publication.keyHeader)
         position = header(Publication.positionHeader).flatMap { UInt64($0) } ?? 1
         due = header(Publication.scheduleHeader).flatMap { Timestamp(lenient: String($0.trimmingPrefix("@at "))) }
     }
