@@ -130,7 +130,7 @@ final class BodyFormatTests: APITestCase {
         for (body, status, words) in [
             (#"{"content":null}"#, 422, "another JSON value"), (#"{"status":"firing"}"#, 422, "?sender="),
             ("// note\n{}", 400, "a comment"), ("```json\n{}", 400, "code fence"), ("[{},\n]", 400, "trailing comma"),
-            ("{\"e\(String(repeating: "\u{301}", count: 10_000))\":1}", 422, "is not a field"),
+            ("{\"e\(String(repeating: "\u{301}", count: 10_000))\":1}", 400, "combining marks in a row"),
         ] {
             try await post("/messages", MediaType.json, body.utf8, expecting: status, saying: words)
         }

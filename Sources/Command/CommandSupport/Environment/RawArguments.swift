@@ -1,4 +1,5 @@
 import Glibc
+import TandemCoding
 
 /// Validates the process's arguments as UTF-8. `CommandLine.arguments` silently inserts replacement characters, which
 /// would end up in stored messages.
@@ -20,6 +21,11 @@ package enum RawArguments {
             let shown = PlainText.line(String(cString: word))
             let explanation = InvalidUTF8(encoding: InvalidUTF8.western).explanation
             throw CommandFailure(status: .usage, message: "\(place), \"\(shown)\", is \(explanation)")
+        }
+        // ArgumentParser compares and hashes every argument many times.
+        guard !text.hasTooManyMarks else {
+            let message = "\(place) has \(CombiningMarks.excess). Pass such a content on standard input"
+            throw CommandFailure(status: .usage, message: message)
         }
         return text
     }
