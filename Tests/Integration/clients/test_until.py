@@ -63,7 +63,8 @@ def test_receive_combines_until_with_its_other_options(sandbox, plain, times):
     assert received(FUTURE, "--last=2") == [3, 4]
     for options in ([], ["--last=2"], ["--contains=word"]):
         assert received("1d", *options) == []
-        assert received(times[1], "--since", times[3], *options) == []
+        status, errors = sandbox.attempt(*command, "--until", times[1], "--since", times[3], *options)
+        assert status == 2 and "The period is empty" in errors
 
 
 def test_an_age_does_not_move_while_receive_prints(sandbox, plain):

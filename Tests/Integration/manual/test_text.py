@@ -43,6 +43,8 @@ def test_runs_of_accents_in_the_command(sandbox: Sandbox, node: Node) -> None:
     process = sandbox.start(*send, stdin=PIPE, stderr=PIPE)
     errors = process.communicate("\n".join(encoded(line).decode() for line in lines), timeout=TIMEOUT)[1]
     assert errors.count(CAUSE) == 2 and node.contents("marks") == [MARKS], errors
+    status, errors = sandbox.attempt(TANDEM, "send", f"--url={node.url}", "--from=a", "--to=b", SHORT_MARKS)
+    assert status == 2 and "standard input" in errors, errors
 
     apply = (TANDEM, "apply", f"--url={node.url}", "--file")
     for text in (f"version: {MARKS}", f"queues:\n  ? {MARKS}\n  : {{}}", encoded({MARKS: 1}).decode()):
@@ -129,6 +131,9 @@ def test_empty_period_is_explained(
 def test_time_in_place_of_an_id_names_the_right_parameter(sandbox: Sandbox, node: Node) -> None:
     node.send("hello")
     assert "use since" in node.request("GET", "/messages?after=1767225600").json()["detail"]
+    for name, alternative in [("after", "since"), ("before", "until")]:
+        for value in ("1767225600.5", "2026-01-01", "10m"):
+            assert f"use {alternative}" in node.request("GET", f"/messages?{name}={value}").json()["detail"]
     for value in ("1767225600", "2026-01-01"):
         assert "--since" in sandbox.attempt(TANDEM, "receive", f"--url={node.url}", f"--after={value}")[1]
 

@@ -29,6 +29,7 @@ extension MessageHandler {
     /// - Parameter mayStream: whether `Accept` alone may select a stream.
     package func parse(_ call: RoutedRequest, mayStream: Bool = true) throws(Problem) -> MessageRead {
         try call.exchange.request.requireNoMessageInBody()
+        try call.query.refuseTimesAsIDs()
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
         let types = selection.isFollowed ? Self.streamTypes : mayStream ? Self.allTypes : Self.pageTypes
         let type = MediaType.choose(among: types, for: call.exchange.request)

@@ -18,6 +18,14 @@ extension Query {
         guard Timestamp.lacksZone(text) else { throw Self.invalid(name, text, StartTime.forms) }
         throw Problem(.invalidParameter, "The parameter \(name) \(Timestamp.zoneRule).", .init(parameter: name))
     }
+
+    /// Refuses a date, an age or a Unix time with a fraction in place of an id, and names the parameter for times.
+    func refuseTimesAsIDs() throws(Problem) {
+        for (name, alternative) in [("after", "since"), ("before", "until")] {
+            guard let text = try one(name), text.first?.isNumber == true, UInt64(text) == nil else { continue }
+            throw Self.invalid(name, text, "a number that is a message id. For a time, use \(alternative)")
+        }
+    }
 }
 
 extension Duration {
