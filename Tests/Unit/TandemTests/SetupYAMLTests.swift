@@ -39,7 +39,7 @@ final class SetupYAMLTests: XCTestCase {
 
     /// Each text ends in a syntax error, which a reader that counts afterwards would report instead.
     func testValuesAreCountedWhileTheyAreRead() {
-        for yaml in ["[1, 2, 3, 4, 5, '", "- [1, 2]\n- [3, 4]\n- '", "a: 1\nb: 2\nc: 3\nd: 4\ne: '"] {
+        for yaml in ["[1, 2, 3, 4,\n5, 6,\n'", "- [1, 2]\n- [3, 4]\n- '", "a: 1\nb: 2\nc: 3\nd: 4\ne: '"] {
             XCTAssertThrowsError(try SetupValue(yaml: yaml, valuesMax: 3), yaml) { error in
                 XCTAssertEqual((error as? SetupError)?.message, SetupValue.tooManyValues)
             }
