@@ -46,7 +46,6 @@ extension StatusContractTests {
             "GET /scheduled", "DELETE /scheduled/{id}", "GET /scheduled/{id}", "DELETE /scheduled", "GET /recurring",
             "GET /recurring/{name}", "PUT /recurring/{name}", "GET /consumers/{name}/groups",
             "GET /consumers/{name}/activity", "PATCH /recurring/{name}", "GET /consumers/{name}/messages/{id}",
-            "GET /consumers/{name}/recipients",
         ]
         if readers.contains(operation.name) {
             ways["500"] = request.way(prepare: { $0.replica.update { $0.readFailure = .storage("corrupt") } })

@@ -65,6 +65,7 @@ final class GatewayContractTests: CommandTestCase {
         let settings: [String] = ["GET", "PUT", "PATCH", "DELETE"].map { "\($0) /consumers/{name}" }
         let others: [String] = [
             "OPTIONS /health", "OPTIONS /readyz", "POST /messages", "POST /messages/batch", "GET /consumers",
+            "GET /consumers/{name}/recipients",
         ]
         XCTAssertEqual(Set(served), Set(reads.split(separator: " ").map { "GET \($0)" } + actions + settings + others))
     }
