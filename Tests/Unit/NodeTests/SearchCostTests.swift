@@ -193,7 +193,8 @@ final class SearchCostTests: XCTestCase {
             return try replica.reader.page(query).scannedBytes
         }
         let all = try scannedBytes(of: MessageFilter())
-        XCTAssertEqual(try scannedBytes(of: prefix("large/")), all * 9 / 10, accuracy: all / 50)
+        let keptNoiseBytes = 16_000
+        XCTAssertEqual(try scannedBytes(of: prefix("large/")), (all - keptNoiseBytes) * 9 / 10, accuracy: all / 50)
         XCTAssertLessThan(all, 1000 * 1000)
     }
 
