@@ -202,7 +202,7 @@ final class OverviewTests: APITestCase {
     }
 
     func testHistoryIsBoundedAndEndsWithItsConsumer() async throws {
-        create("jobs")
+        create("jobs", jobs: 151)
         let leases = (1...150).map { #""\#($0)-1""# }.joined(separator: ",")
         try await post("nack", #"{"leases":[\#(leases)]}"#)
         try await post("nack", #"{"leases":["151-1"]}"#)
@@ -216,7 +216,7 @@ final class OverviewTests: APITestCase {
     }
 
     func testFailuresThatARetryHasOvercomeAreForgottenFirst() async throws {
-        create("jobs")
+        create("jobs", jobs: 101)
         try await post("nack", #"{"leases":["1-1","2-1"]}"#)
         try await lease(2, attempt: 2)
         try await post("ack", #"{"leases":["2-1"]}"#)
