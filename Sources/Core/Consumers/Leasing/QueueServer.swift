@@ -36,7 +36,9 @@ struct QueueServer {
     {
         let queue = context.activate(consumer)
         // The first worker makes a consumer watched, which starts its totals of messages that leave without an ack.
-        if !consumer.isWatched, context.allows(.watchedConsumers) { context.write(.noteWorkers(consumer.name)) }
+        // It also tells a queue that has skipped the stored messages from a mere tap.
+        let mustRecordWorker = !consumer.isWatched || consumer.isStillAtLateStart
+        if mustRecordWorker, context.allows(.watchedConsumers) { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.recordRequest(max: max, under: consumer.settings)

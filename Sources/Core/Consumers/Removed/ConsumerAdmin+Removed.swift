@@ -11,7 +11,12 @@ extension ConsumerAdmin {
         guard context.state.isRemembered(consumer), context.allows(.removedQueues) else { return remove(name) }
         releaseLeases(of: name)
         let passed = context.state.lastPassed(by: consumer)
-        if passed > consumer.start ?? 0 { endFilter(of: consumer, through: passed, cleanup: consumer.cleanup) }
+        if consumer.isStillAtLateStart, context.frontier(of: consumer) == consumer.after {
+            // The removed queue's position includes its hold, which has passed no job. That must not look like work.
+            if passed > consumer.after { startCleanup(of: name, after: passed) }
+        } else if passed > consumer.start ?? 0 {
+            endFilter(of: consumer, through: passed, cleanup: consumer.cleanup)
+        }
         remove(name, by: .removed(name, ended: context.environment.stamp(), .hide))
     }
 

@@ -65,7 +65,9 @@ struct Takeover {
         self.gained = gained
         ownThrough = state.lastPassed(by: successor)
         var laterRoutes: [MessageFilter] = []
-        for queue in state.removedQueues(thatHad: gained.filter).prefix(ConsumerLimits.continuedQueuesMax) {
+        let isNewName = earlier == nil && successor.periods.isEmpty
+        let removed = state.removedQueues(thatHad: gained.filter).lazy.filter { !isNewName || !state.isUnusedTap($0) }
+        for queue in removed.prefix(ConsumerLimits.continuedQueuesMax) {
             let (consumer, recipients) = (queue.consumer, queue.consumer.settings.filter.recipientsOnly)
             // It keeps what it has read beside the successor or a later predecessor.
             // Its backlog of other messages is taken over too.
