@@ -219,14 +219,21 @@ class Consumer:
 
     def rivals(self, job: Job) -> list[Job]:
         """The other jobs among which `collapse` chooses the latest."""
-        if not self.settings.get("collapse") or job.state != "unread" or job.message.group is None:
+        return self.collapsing_with(job, "unread") if job.state == "unread" else []
+
+    def collapsing_with(self, job: Job, *states: str) -> list[Job]:
+        """With `collapse`, the other jobs of the group that are in these states."""
+        if not self.settings.get("collapse") or job.message.group is None:
             return []
-        return [o for o in self.having("unread") if o is not job and o.message.group == job.message.group]
+        return [o for o in self.having(*states) if o is not job and o.message.group == job.message.group]
 
     def predecessors(self, job: Job) -> list[Job]:
         """The jobs that must be delivered or finished before this one."""
-        rivals = self.rivals(job)
-        group = [other for other in self.having("unread", "waiting", "leased") if other not in [job, *rivals]]
+        if self.settings.get("collapse") and job.message.group is not None:
+            is_ordered_retry = self.settings.get("ordered") and job.state == "waiting"
+            retries = self.collapsing_with(job, "waiting") if is_ordered_retry else []
+            return self.collapsing_with(job, "leased") + [o for o in retries if o.message.id < job.message.id]
+        group = [other for other in self.having("unread", "waiting", "leased") if other is not job]
         group = [other for other in group if other.message.group == job.message.group]
         if self.settings.get("ordered"):
             place = (job.state == "unread", job.message.id)
@@ -258,13 +265,14 @@ class Consumer:
             return []
         leased = self.having("leased")
         due = [job for job in self.having("unread", "waiting") if not job.doubts and self.due(job)[1] <= now]
-        latest = [job for job in due if all(o.message.id < job.message.id for o in self.rivals(job))]
+        latest = [j for j in due if all(o.message.id < j.message.id for o in self.collapsing_with(j, "unread"))]
         allowed = [job for job in latest if self.has_free_lease(job, leased) and self.is_within_rates(job, now, True)]
         return [job for job in allowed if not self.predecessors(job)]
 
     def urgency(self, job: Job) -> int:
         """The highest priority at which the job may be leased. Messages that wait for it or yield to it lend theirs."""
         lenders = self.having("unread") if self.settings.get("ordered") else self.rivals(job)
+        lenders += self.collapsing_with(job, "waiting")
         return max(o.message.priority for o in [job, *lenders] if o.message.group == job.message.group)
 
     def deliver(self, id: int, began: float, now: float) -> Job:
@@ -286,6 +294,7 @@ class Consumer:
                 other.state = "collapsed"
             elif not other.may_be_beyond_limit:
                 other.state = "vanished"
+        self.replace_retries(job, began)
         for other in self.predecessors(job):
             require(other.doubts, "order", f"{what} while {other.message.id} is {other.state}")
             other.state = "vanished"
@@ -295,6 +304,18 @@ class Consumer:
         job.attempt += 1
         job.doubts -= {"expired", "expiredDead"}
         return job
+
+    def replace_retries(self, job: Job, began: float) -> None:
+        """With `collapse`, a newer message replaces a retry, so that the retry neither runs nor holds it up."""
+        id = job.message.id
+        if job.state == "unread":
+            for retry in self.collapsing_with(job, "waiting"):
+                if retry.message.id < id:
+                    retry.state = "collapsed"
+            return
+        unread = self.collapsing_with(job, "unread")
+        newer = [o.message.id for o in unread if o.message.id > id and self.due(o)[1] <= began]
+        require(not newer or any(o.doubts for o in unread), "collapse", f"{self.name} retried {id} instead of {newer}")
 
     def fail(self, job: Job, span: tuple[float, float], delay: float | None = None, is_fatal: bool = False) -> None:
         """Counts an attempt that failed at some time within `span`."""

@@ -76,7 +76,9 @@ def test_last_update_of_each_key_is_handled_through_failovers(sandbox, report):
         wait_until("an empty queue", lambda: not any(map(status().get, ("unread", "leased", "waiting"))))
     totals = status()["totals"]
     assert len(last_sent) == KEYS and last_handled == last_sent
-    assert totals["collapsed"] == sum(totals.values()) == UPDATES - len(handled)
+    # A job that has run is replaced too, if its lease ends before its ack arrives.
+    assert totals["collapsed"] == sum(totals.values())
+    assert 0 <= totals["collapsed"] - (UPDATES - len(handled)) <= KEYS * FAILOVERS
     wait_until("no unhandled message", lambda: not client.request("GET", "/retention/usage")["unhandledMessages"])
     report(f"{UPDATES:,} updates to {KEYS:,} keys: {len(handled):,} handled, {totals['collapsed']:,} collapsed")
 

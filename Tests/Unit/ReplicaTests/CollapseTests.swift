@@ -19,11 +19,44 @@ final class CollapseTests: LaneTestCase {
         XCTAssertEqual(try lease(1, from: queue), "b2", "b1! lends its priority")
         XCTAssertEqual(try lease(from: queue), "-3! -4! -1 a3 c1 -2")
         XCTAssertEqual(totals(queue), Departures(collapsed: 3))
-        // An open job is never replaced.
-        try queue.run(.release(held("a3")))
-        try send("a4", to: queue)
-        XCTAssertEqual(Set(try lease(from: queue).split(separator: " ")), ["a3", "a4"])
-        XCTAssertEqual(totals(queue), Departures(collapsed: 3))
+    }
+
+    func testNewerJobWaitsForARunningOneAndReplacesItsRetry() throws {
+        for isOrdered in [false, true] {
+            for delay in [Duration.zero, .seconds(3600)] {
+                let queue = try ConsumerFixture { ($0.collapse, $0.ordered, $0.keep) = (true, isOrdered, true) }
+                let ids = try send("a1! b1", to: queue)
+                XCTAssertEqual(try lease(from: queue), "a1! b1")
+                try send("a2 a3", to: queue)
+                XCTAssertEqual(try lease(from: queue), "")
+                try queue.run(.nack(held("a1! b1"), delay: delay))
+                XCTAssertEqual(try lease(from: queue), delay == .zero ? "a3 b1" : "a3")
+                XCTAssertEqual(totals(queue), Departures(collapsed: 2))
+                XCTAssertEqual(try queue.outcomes([ids[0]]), [.collapsed])
+                XCTAssertEqual(queue.consumer?.counts.total, 2, "a3 and b1")
+            }
+        }
+    }
+
+    func testJobsWithoutAGroupNeitherWaitNorReplaceARetry() throws {
+        let queue = try ConsumerFixture { ($0.collapse, $0.backoff) = (true, []) }
+        try send("-1 -2", to: queue)
+        XCTAssertEqual(try lease(from: queue), "-1 -2")
+        try queue.run(.nack(held("-1")))
+        try send("-3", to: queue)
+        XCTAssertEqual(try lease(from: queue), "-1 -3")
+    }
+
+    func testTurningCollapseOnFreesAnOrderedGroupThatWaitsForARetry() throws {
+        let queue = try ConsumerFixture { $0.ordered = true }
+        try send("a1 a2", to: queue)
+        XCTAssertEqual(try lease(from: queue), "a1")
+        try queue.run(.nack(held("a1"), delay: .seconds(3600)))
+        XCTAssertEqual(try lease(from: queue), "")
+        var settings = try XCTUnwrap(queue.consumer?.settings)
+        settings.collapse = true
+        try queue.run(.put(settings))
+        XCTAssertEqual(try lease(from: queue), "a2")
     }
 
     func testDeletedOrExpiredJobReplacesNoOther() throws {
@@ -90,17 +123,6 @@ final class CollapseTests: LaneTestCase {
         try queue.settle(after: .seconds(3))
         XCTAssertEqual([try lease(1, from: queue), try lease(1, from: queue)], ["b2", "a1400"])
         XCTAssertEqual(totals(queue).collapsed, 1398)
-    }
-
-    func testFailingJobDoesNotStarveItsSuccessor() throws {
-        let queue = try ConsumerFixture { ($0.collapse, $0.maxLeasedPerGroup, $0.backoff) = (true, 1, []) }
-        try send("a1", to: queue)
-        XCTAssertEqual(try lease(from: queue), "a1")
-        try send("a2 a3", to: queue)
-        try queue.run(.nack(held("a1")))
-        XCTAssertEqual(try lease(from: queue), "a1")
-        try queue.run(.nack(held("a1")))
-        XCTAssertEqual(try lease(from: queue), "a3")
     }
 
     func testNewSettingsRequireTheFifthFormat() throws {

@@ -14,7 +14,7 @@ extension ConsumerFixture {
 
     fileprivate func job(_ id: UInt64) -> OpenMessage? { applied.openMessage(id, of: "q") }
 
-    fileprivate func outcomes(_ ids: [UInt64]) throws -> [JobOutcome] {
+    func outcomes(_ ids: [UInt64]) throws -> [JobOutcome] {
         let state = applied.state
         XCTAssertEqual(try ConsumerState(decoding: state.encoded[...]), state)
         XCTAssertLessThanOrEqual(state.encoded.count, state.encodedSize)

@@ -172,7 +172,9 @@ final class ConsumerAdmin: DispatcherPart {
             if settings.isMonitored { context.beginHistory(of: consumer.name) }
             if let previous, settings.dropsText(of: previous) { context.requestErasure() }
         }
-        let blocking = { (settings: ConsumerSettings) in (settings.ordered, settings.groupLimit, settings.delay) }
+        let blocking = { (settings: ConsumerSettings) in
+            (settings.ordered, settings.collapse, settings.groupLimit, settings.delay)
+        }
         let hasNewRates = previous?.rate != settings.rate || previous?.ratePerGroup != settings.ratePerGroup
         if let previous, hasNewRates || blocking(previous) != blocking(settings) {
             if hasNewRates { limits.updateRates(of: consumer.name, at: now) }

@@ -3,8 +3,8 @@ import TandemCollections
 
 /// Decides whether a group may lease, and unblocks it when a rate or `delay` stops holding it back.
 ///
-/// - `maxLeasedPerGroup` and `ordered` need only the group's leased and waiting messages, which the replicated state
-///   lists as its `GroupActivity`.
+/// - `maxLeasedPerGroup`, `ordered` and `collapse` need only the group's leased and waiting messages, which the
+///   replicated state lists as its `GroupActivity`.
 /// - `rate` and `ratePerGroup` need the `RecentLeases`, which this type keeps.
 /// - `delay` needs only the message's timestamp.
 ///
@@ -60,10 +60,11 @@ final class GroupLimits: DispatcherPart {
             let used = rates[consumer.name]?.byGroup.count(of: group) ?? 0
             guard planned < rate.count - used else { return false }
         }
-        // `groupLimit` is 1 for an ordered consumer, and `maxLeasedPerGroup` for any other.
-        guard let limit = consumer.settings.groupLimit else { return true }
+        guard let limit = consumer.settings.leaseLimit(in: group) else { return true }
         let activity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
-        guard consumer.settings.ordered else { return activity.leased + planned < limit }
+        // With `collapse`, an unread message replaces the retries of its group, so it need not wait for them.
+        let replacesRetries = if case .unread = candidate { consumer.settings.collapses(group) } else { false }
+        guard consumer.settings.ordered, !replacesRetries else { return activity.leased + planned < limit }
         return keepsOrder(candidate, in: activity, of: consumer, planned: planned)
     }
 
@@ -190,6 +191,17 @@ final class GroupLimits: DispatcherPart {
         queues[name]?.lanes.unblock(group)
         tracker.index.unblockOne(in: group, of: name)
     }
+}
+
+extension ConsumerSettings {
+    /// Whether a group's later messages replace its earlier ones.
+    func collapses(_ group: ExactText) -> Bool { collapse && !group.text.isEmpty }
+
+    /// How many jobs of a group may run at a time. An old job that ran beside its replacement could finish last.
+    func leaseLimit(in group: ExactText) -> Int? { collapses(group) ? 1 : groupLimit }
+
+    /// Whether leases depend on the leased and waiting messages of each group.
+    var tracksGroups: Bool { groupLimit != nil || collapse }
 }
 
 extension GroupLimits.Candidate {

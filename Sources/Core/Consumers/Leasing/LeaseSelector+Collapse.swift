@@ -1,9 +1,11 @@
 import TandemBroker
+import TandemCollections
 
 /// Implements `collapse`: a visit takes the group's latest unread message, and skips the others.
 ///
 /// If a group has the unread messages 3, 5 and 9, the worker gets 9, and 3 and 5 are closed as *collapsed*.
 /// `addUnread` calls `skipToLatest` for each visit, and the selector calls `recordCollapse` for a committed plan.
+/// The lease of 9 also closes the group's retries. Only a running job makes it wait.
 ///
 /// The latest message may still be on disk, so finding it can take several reads, with a new plan after each. Between
 /// those plans, `Lane.collapsesThrough` remembers the id up to which the group must be read.
@@ -59,13 +61,44 @@ extension LeaseSelector {
         return .message(latest.message, latest.lane)
     }
 
-    /// Closes and counts collapsed messages.
-    ///
-    /// They were never open, so `OpenTracker` has nothing to update. Unlike `context.count`, this also counts for a
-    /// consumer that is not watched.
+    /// Adds the latest unread message of a retry's group in its place. Returns false if the retry must run after all.
+    func addLatest(insteadOf retry: Message, to plan: inout LeasePlan) throws(LeasePlan.Interruption) -> Bool {
+        // The state does not know the group of a packed retry, so that one would run after its replacement.
+        guard context.state.open[plan.consumer.name]?.detailed[retry.id] != nil else { return false }
+        let lanes = plan.queue.lanes.lanes(of: retry.lane.group)
+        for lane in lanes {
+            // A visit outside the round: the scheduler is not told, so the lane keeps its place.
+            if try serve(Visit(flow: lane, allowance: 1, isFirst: false), for: &plan) > 0 { return true }
+        }
+        return plan.laneToRead != nil && lanes.contains(where: \.isSearching)
+    }
+
+    /// Closes and counts the earlier retries in the group of each unread message that a committed plan leases.
+    func closeRetries(replacedBy plan: LeasePlan) {
+        guard plan.consumer.counts.waiting > 0 else { return }
+        let replaced = retries(replacedBy: plan).sorted()
+        prefetcher.tracker.close(replaced, of: plan.consumer.name)
+        countCollapse(of: replaced, from: plan.consumer.name)
+    }
+
+    private func retries(replacedBy plan: LeasePlan) -> [UInt64] {
+        guard let open = context.state.open[plan.consumer.name] else { return [] }
+        let latest = plan.messages.filter { open[$0.id] == nil && plan.consumer.settings.collapses($0.lane.group) }
+        return latest.flatMap { message -> [UInt64] in
+            open.activity(of: message.lane.group).waiting.ids().filter { $0 < message.id }
+        }
+    }
+
+    /// Closes and counts collapsed messages that were never open, so that `OpenTracker` has nothing to update.
     func recordCollapse(of collapsed: [UInt64], from name: ExactText) {
         guard !collapsed.isEmpty else { return }
         context.write(.close(name, collapsed, isAck: false))
+        countCollapse(of: collapsed, from: name)
+    }
+
+    /// Unlike `context.count`, this also counts for a consumer that is not watched.
+    private func countCollapse(of collapsed: [UInt64], from name: ExactText) {
+        guard !collapsed.isEmpty else { return }
         context.recordExit(of: collapsed, from: name, as: .collapsed)
         context.write(.count(name, Departures(collapsed: UInt64(collapsed.count))))
     }

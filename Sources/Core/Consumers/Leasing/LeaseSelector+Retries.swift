@@ -7,7 +7,7 @@ import TandemCollections
 ///    *blocks* those whose group may not lease: the index sets them aside until the group changes.
 /// 2. The index has no contents. If the queue's cache lacks one, `readRetries` starts a read, and the plan waits.
 /// 3. `addLoaded` adds each message that is not lost, and that its group's limits allow beside those in the plan. It
-///    may give a group's last free slot to an unread message instead.
+///    may give a group's last free slot to an unread message instead. With `collapse`, it always does.
 ///
 /// *Packed* retries are redriven dead letters whose group the state does not have. `mergingPackedRetries` adds them in
 /// step 1, and their limits are checked only in step 3. In an ordered consumer, the first of them is the order barrier.
@@ -77,8 +77,9 @@ extension LeaseSelector {
     ///
     /// Returns whether an unread message has taken the slot.
     private func addUnread(insteadOf retry: Message, to plan: inout LeasePlan) throws(LeasePlan.Interruption) -> Bool {
-        guard !plan.consumer.settings.ordered else { return false }
         let group = retry.lane.group
+        if plan.consumer.settings.collapses(group) { return try addLatest(insteadOf: retry, to: &plan) }
+        guard !plan.consumer.settings.ordered else { return false }
         let isLastSlot = !limits.mayLease(.unread, in: group, of: plan.consumer, planned: plan.count(of: group) + 1)
         guard isLastSlot, plan.takesUnread else { return false }
         // It is the unread message's turn only if the lane's previous job was a retry.

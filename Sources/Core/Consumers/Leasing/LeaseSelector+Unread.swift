@@ -133,6 +133,10 @@ extension LeaseSelector {
     /// The plan may be rolled back, so it must not block a group. It can free one, by taking the group's retries.
     private func isAtLimit(_ group: ExactText, in plan: LeasePlan) -> Bool {
         if limits.mayLease(.unread, in: group, of: plan.consumer, planned: 0) { return false }
+        // A move task plans without `collapse`, so it waits for a retry that a worker's lease would replace.
+        if let own = context[plan.consumer.name], own.settings.collapse, !plan.consumer.settings.collapse {
+            return !limits.mayLease(.unread, in: group, of: own, planned: 0)
+        }
         let planned = plan.count(of: group)
         let isFreedByPlan = planned > 0 && limits.mayLease(.unread, in: group, of: plan.consumer, planned: planned)
         return !isFreedByPlan

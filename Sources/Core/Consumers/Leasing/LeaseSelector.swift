@@ -95,6 +95,7 @@ struct LeaseSelector {
         }
         plan.commit()
         recordCollapse(of: plan.collapsed, from: plan.consumer.name)
+        if plan.consumer.settings.collapse { closeRetries(replacedBy: plan) }
         limits.record(plan.messages, leasedTo: plan.consumer)
     }
 

@@ -129,7 +129,7 @@ package struct ConsumerSettings: Hashable, Sendable {
     var groupLimit: Int? { ordered ? 1 : maxLeasedPerGroup }
 
     /// Whether a group may have to wait while others are served.
-    var limitsGroups: Bool { groupLimit != nil || ratePerGroup != nil }
+    var limitsGroups: Bool { tracksGroups || ratePerGroup != nil }
 
     /// Checks the limits. The gateway checks the syntax of the push URL and secrets.
     package func validate() throws(ConsumerError) {

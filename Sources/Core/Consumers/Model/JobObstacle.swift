@@ -25,11 +25,13 @@ extension ConsumerSnapshot {
         guard let open = state.open[consumer.name] else { return nil }
         let group = message.lane.group
         let activity = open.activity(of: group)
-        if activity.leased >= settings.groupLimit ?? .max {
+        if activity.leased >= settings.leaseLimit(in: group) ?? .max {
             let running = open.detailed.first { $0.value.state == .leased && $0.value.lane.group == group }
             return JobObstacle(.group, blocker: running?.key)
         }
-        if settings.ordered, let retry = activity.waiting.first { return JobObstacle(.group, blocker: retry) }
+        if settings.ordered, !settings.collapses(group), let retry = activity.waiting.first {
+            return JobObstacle(.group, blocker: retry)
+        }
         if consumer.counts.leased >= settings.maxLeased { return JobObstacle(.maxLeased) }
         return state.isHeldBack(open) ? JobObstacle(.blocked) : nil
     }

@@ -197,7 +197,7 @@ package struct ConsumerState: Sendable {
         consumer.start = defined.start
         set(consumer.name, consumer)
         guard open[defined.name] != nil else { return }
-        updateOpen(defined.name, affecting: { _ in [] }, { $0.trackGroups(defined.settings.groupLimit != nil) })
+        updateOpen(defined.name, affecting: { _ in [] }, { $0.trackGroups(defined.settings.tracksGroups) })
     }
 
     private mutating func setPeriods(_ periods: [MessageFilter.Period], of name: ExactText, unknownThrough: UInt64) {
@@ -319,7 +319,7 @@ package struct ConsumerState: Sendable {
         let mayLoseDetails = history.details.byConsumer[name] == nil ? [] : open[name].map(affected) ?? []
         var growth = 0
         open.update(name, default: OpenMessages()) { messages in
-            if messages.isEmpty { messages.trackGroups(table[name]?.settings.groupLimit != nil) }
+            if messages.isEmpty { messages.trackGroups(table[name]?.settings.tracksGroups == true) }
             growth -= size(messages)
             locator.update(&messages, of: name, affecting: affected, body)
             growth += size(messages)

@@ -32,7 +32,7 @@ struct OpenMessages: Sendable {
     /// Both are derived from the detailed messages. An idle group has no entry.
     private var ungrouped = GroupActivity()
     private(set) var groups = SortedMap<ExactText, GroupActivity>()
-    /// Whether `groups` is maintained. That adds to the cost of each job, so only a `groupLimit` turns it on.
+    /// Whether `groups` is maintained. That adds to the cost of each job, so only some settings turn it on.
     private var tracksGroups = false
 
     var isEmpty: Bool { detailed.isEmpty && packed.isEmpty }
