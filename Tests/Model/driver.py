@@ -182,7 +182,8 @@ class Driver(Workers):
 
     def seek(self) -> None:
         for consumer in self.pick():
-            after = self.position()
+            started = ids(consumer.having("acked", "leased", "waiting", "dead"))
+            after = self.random.choice([self.position(), self.random.choice([1, *started]) - 1])
             position = self.call("GET", f"/consumers/{consumer.name}")["after"]
             opened = consumer.having("leased", "waiting", "dead")
             consumer.rewind(position, min((job.message.id - 1 for job in opened), default=position), after)
@@ -190,7 +191,7 @@ class Driver(Workers):
             if after < position and any(overlaps(each.settings, consumer.settings) for each in draining):
                 consumer.may_have_hidden_period = True
             self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after})
-            self.model.seek(consumer, after)
+            self.model.seek(consumer, after, self.kept_by_seek(consumer, position, after))
             self.reconfigured()
 
     def ack_through(self) -> None:

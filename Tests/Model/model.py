@@ -6,6 +6,7 @@ until a listing of the messages decides.
 
 import collections
 import math
+from collections.abc import Collection
 
 from jobs import EARLY, JSON, LATE, PENDING, RACES, Consumer, Job, Message, covers, require, seconds, selects
 
@@ -63,11 +64,14 @@ class Model:
         for _, job in self.pending(message):
             job.state = "deleted"
 
-    def seek(self, consumer: Consumer, after: int) -> None:
+    def seek(self, consumer: Consumer, after: int, kept: Collection[Job] = ()) -> None:
+        """`kept` are the unhandled jobs that a seek back leaves as they are."""
         self.doubt_heirs(consumer)
         # A seek back may stop after the messages that a limit hides. Their jobs then keep their outcomes.
         limited = [m.id for m in self.stored() if consumer.matches(m) and m.limited_at > self.began - LIMIT_DELAY]
         for job in consumer.having(*PENDING):
+            if job in kept:
+                continue
             if job.state != "unread" and after < job.message.id <= max(limited, default=0):
                 job.doubts.add("skipped")
             job.state = "skipped" if job.message.id <= after else "absent"
@@ -87,10 +91,13 @@ class Model:
                 if message.id in limited:
                     earlier = consumer.jobs[message.id].outcomes if message.id in consumer.jobs else set()
                     doubts |= {"absent", "dropped"} | (earlier & {"acked", "moved"})
+                if kept and message.id in consumer.jobs:
+                    # Such a seek does not forget the moves, which show once the job's outcome is unknown.
+                    doubts |= consumer.jobs[message.id].outcomes & {"moved"}
                 was_handled = message.id in consumer.jobs and bool(consumer.jobs[message.id].outcomes & HANDLED)
                 consumer.open_job(message, doubts)
                 consumer.jobs[message.id].is_hidden_replay = was_handled and message.id in limited
-            elif message.id > after and message.id in consumer.jobs:
+            elif message.id > after and message.id in consumer.jobs and consumer.jobs[message.id] not in kept:
                 # It was handled under a former filter, and is delivered again if a later filter matches it.
                 consumer.former.append(consumer.jobs.pop(message.id))
 

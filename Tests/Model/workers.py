@@ -5,7 +5,7 @@ import queue
 import time
 from random import Random
 
-from jobs import JSON, Consumer, Job, require, seconds
+from jobs import JSON, PENDING, Consumer, Job, require, seconds
 from session import Session
 
 
@@ -106,6 +106,23 @@ class Workers(Session):
             self.settle(consumer, [job for job in jobs if job in failing], "nack", {"delay": "0s"})
             self.settle(consumer, [job for job in jobs if job not in failing], "ack")
         require(False, "progress", f"{consumer.name} does not get {ids(owed)} while {ids(failing)} keep failing")
+
+    def kept_by_seek(self, consumer: Consumer, position: int, after: int) -> list[Job]:
+        """Called after a seek from `position`. A seek back keeps the earlier jobs, unless it goes to the beginning."""
+        report = self.call("GET", f"/consumers/{consumer.name}")
+        has_kept = report["after"] < after or any(report[state] for state in PENDING - {"unread"})
+        earlier = [job for job in consumer.having(*PENDING) if job.message.id <= after]
+        opened = [job for job in consumer.having("leased", "waiting", "dead") if job.message.id > after]
+        # Tolerance: a seek between the positions of two groups may count as backward or forward, because the API does
+        # not show how far the queue has read ahead.
+        is_backward = after > 0 and (after < position or bool(opened))
+        owed = [job for job in earlier if not job.doubts]
+        require(has_kept or not (is_backward and owed), "loss", f"the seek of {consumer.name} drops {ids(owed)}")
+        require(not has_kept or 0 < after < self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
+        # The seek passes the removed messages of the current filter, and with them some jobs of a former one.
+        former = [job for job in opened if has_kept and not consumer.matches(job.message)]
+        former = [job for job in former if self.job_state(consumer, job)["state"] in PENDING]
+        return earlier + former if has_kept else []
 
     def pause(self, consumer: Consumer, is_paused: bool) -> None:
         self.call("PATCH", f"/consumers/{consumer.name}", {"paused": is_paused})

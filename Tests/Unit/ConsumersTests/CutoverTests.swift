@@ -114,7 +114,7 @@ final class CutoverTests: XCTestCase {
 
     func testHiddenReplaysSurviveASnapshotUntilTheQueuePassesThem() throws {
         commit(.request(.consumer("a", .put(queue("x")))), after: 0)
-        commit(.request(.consumer("a", .seek(.after(0), hidden: [3, 5]))), after: 10)
+        commit(.request(.consumer("a", .seek(.after(0), hidden: (0, [3, 5])))), after: 10)
         var restored = try ConsumerState(decoding: dispatcher.state.encoded[...])
         XCTAssertLessThanOrEqual(restored.encoded.count, restored.encodedSize)
         for (position, left): (UInt64, [UInt64]) in [(4, [3, 5]), (5, [])] {

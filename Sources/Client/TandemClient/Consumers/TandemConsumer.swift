@@ -136,7 +136,7 @@ public struct TandemConsumer: Sendable {
         _ = try await client.perform(call)
     }
 
-    /// Moves the position, and drops all leases, retries and dead letters.
+    /// Moves the position. A seek back replays the later jobs and keeps the earlier ones, which a seek forward drops.
     public func seek(to position: Position) async throws(TandemError) {
         _ = try await client.perform(write(.post, "/seek", Placement(position: position), isIdempotent: false))
     }

@@ -226,7 +226,7 @@ extension ConsumerCommand {
 
     struct Seek: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Move the position, and drop all leases, retries and dead letters."
+            abstract: "Move the position back to replay later jobs, or forward to drop earlier ones."
         )
 
         @OptionGroup var target: Target

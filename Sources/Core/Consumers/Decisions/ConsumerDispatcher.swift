@@ -328,8 +328,8 @@ package final class ConsumerDispatcher {
         case .seek(.latest, let unread, _, let basis) where early.isPending(consumer.after):
             admin.seek(name, after: consumer.after, unread: unread, basis)
         case .seek(let position, let unread, let hidden, let basis):
-            admin.seek(name, after: try admin.resolve(position, for: consumer.settings), unread: unread, basis)
-            admin.recordHiddenReplays(hidden, of: name)
+            try admin.seek(consumer, to: position, hiddenThrough: hidden.through, unread: unread, basis)
+            admin.recordHiddenReplays(hidden.replays, of: name)
         case .purge(let numbers, let unread, let basis):
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
             admin.seek(name, after: context.lastIndex, unread: unread, basis)

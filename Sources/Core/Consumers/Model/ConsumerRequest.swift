@@ -65,12 +65,13 @@ package enum ConsumerOperation: Sendable {
     case remove
     /// Removes the consumer for good. Its `removeHandled` then removes all messages that were stored until now.
     case retire
-    /// Moves the position and drops all open messages. The caller counts the `unread` messages that this passes, and
-    /// finds the `HiddenReplays`.
+    /// Moves the position and drops all open messages, except that a seek back to an id other than 0 keeps the earlier
+    /// jobs. The caller counts the `unread` messages that this passes. It also finds the last of the hidden jobs with
+    /// which a replay would begin, and the `HiddenReplays` after that.
     indirect case seek(
         Position,
         unread: Departures = Departures(),
-        hidden: [UInt64] = [],
+        hidden: (through: UInt64, replays: [UInt64]) = (0, []),
         countedIn: ConsumerSnapshot? = nil
     )
     /// Seeks to the latest message, and cancels these scheduled messages. The caller checks that it may cancel them.

@@ -8,10 +8,9 @@ extension ConsumerState {
     package func periods(of consumer: Consumer, afterSeekTo target: UInt64) -> Periods? {
         // Within the queue's own filter, an exception only says that some queue has had a job.
         var plain = consumer
-        plain.periods.ended = consumer.periods.ended.map { period in
-            let isReplayed = target < period.through
-            let isWithinFilter = period.filter?.subtracting(consumer.settings.filter) == nil
-            return isReplayed && isWithinFilter ? .init(period.filter, through: period.through) : period
+        plain.periods = consumer.periods.changingMessages(splitAt: [target]) { own, end in
+            guard let own, target < end, own.filter.subtracting(consumer.settings.filter) == nil else { return own }
+            return MessageSet(own.filter)
         }
         return periods(of: plain, replayingAfter: target) ?? (plain.periods == consumer.periods ? nil : plain.periods)
     }

@@ -132,7 +132,7 @@ struct WorkHandler: RouteHandler {
             var seek = ConsumerOperation.seek(position, unread: unread, countedIn: snapshot)
             if position != .latest, let consumer = snapshot[name] {
                 let (after, hidden) = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
-                seek = .seek(.after(after), unread: unread, hidden: hidden, countedIn: snapshot)
+                seek = .seek(position, unread: unread, hidden: (after, hidden), countedIn: snapshot)
             }
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.usableConsumers)).copies
             return .noContent.stored(copies: copies)

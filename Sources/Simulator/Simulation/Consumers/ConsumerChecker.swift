@@ -87,7 +87,12 @@ struct ConsumerChecker {
             recordTime = Command.stamp(of: entry.payload)?.timestamp ?? .latest
             let rest = oracle.applied[(Int(index) - 1)...]
             drops += rest.prefix(rest.prefix(while: \.continues).count + 1).flatMap(\.drops)
-            for change in record?.changes ?? [] { apply(change) }
+            for decision in ConsumerDecision.all(in: record?.changes ?? []) {
+                switch decision {
+                case .change(let change): apply(change)
+                case .seekBack(let name, let target): consumers[name]?.seekBack(to: target)
+                }
+            }
         } else if entry.kind == .membership {
             format = MembershipCoding.format(of: entry.payload)
         } else if entry.kind == .noop, hasExactClocks {
@@ -242,14 +247,12 @@ struct ConsumerChecker {
         let others = consumer.open.values.filter { $0.id != id && !isRemoved($0.id) }
         let group = messages[id]?.lane.group
         let inGroup: [OpenMessage] = others.filter { messages[$0.id]?.lane.group == group }
-        let leasedInGroup = inGroup.filter { $0.state == .leased }
-        let groupLimit = settings.ordered ? settings.maxBatchPerGroup ?? 1 : settings.maxLeasedPerGroup ?? .max
         let isAllowed =
-            (previous != nil || matches(id, settings)) && !deleted.contains(id) && previous?.state != .dead
+            (previous != nil || messages[id].map(consumer.matches) == true) && !deleted.contains(id)
+            && previous?.state != .dead
             && message.attempt == (previous?.attempt ?? 0) + 1
             && (settings.attempts == 0 || message.attempt <= max(settings.attempts, consumer.inherited[id] ?? 0))
             && message.lane == messages[id]?.lane && others.count { $0.state == .leased } < settings.maxLeased
-            && leasedInGroup.count < groupLimit
         require(isAllowed, .leaseNotAllowed, "\(message) breaks \(settings)")
         // A move task neither collapses nor follows the rates, and its leases look like those of workers.
         let isWorker = moveCounts[name] == nil
@@ -258,16 +261,14 @@ struct ConsumerChecker {
         if let delay = settings.delay, !settings.collapse, let stored = messages[id]?.timestamp, hasExactClocks {
             require(Expiry.after(delay).moment(since: stored) <= latestTime, .deliveredEarly, "\(id) is still delayed")
         }
-        let hasCollapsed = settings.collapse && isWorker && previous == nil && group?.text.isEmpty == false
+        let collapses = settings.collapse && isWorker && group?.text.isEmpty == false
+        let hasCollapsed = collapses && previous == nil
         for earlier in settings.ordered || hasCollapsed ? undelivered(by: consumer, through: id - 1) : []
         where earlier.lane.group == group {
             requireGone(earlier.id, from: name, "\(id) overtakes \(earlier.id) in a group of \(name)")
         }
-        guard settings.ordered else { return }
-        // Only earlier messages of the same lease request may be leased, and no earlier one may be left behind.
-        let continuesBatch = leasedInGroup.allSatisfy { $0.stamp == message.stamp && $0.id < id }
-        let overtakesRetry = inGroup.contains { $0.state == .waiting && $0.id < id }
-        require(continuesBatch && !overtakesRetry, .leaseNotAllowed, "\(message) is out of order in \(name)")
+        let fitsGroup = consumer.groupAllows(message, beside: inGroup, collapses: collapses)
+        require(fitsGroup, .leaseNotAllowed, "\(message) breaks the limit or the order of its group in \(name)")
     }
 
     private mutating func pack(_ id: UInt64, of name: ExactText) {
@@ -299,19 +300,20 @@ struct ConsumerChecker {
         }
         let isDead = message.state == .dead
         if isDead, recordMove(of: message, from: name) { return }
-        let isDiscarded =
-            (isDead && history.discardingConsumers.contains(name))
-            || (isDead && history.discards.contains(id))
-        if !isDiscarded { requireGone(id, from: name, "\(name) closes \(id) without an ack") }
+        let isDiscarded = isDead && (history.discardingConsumers.contains(name) || history.discards.contains(id))
+        let isReplaced = message.state == .waiting && mayCollapse(id, in: name)
+        if !isDiscarded, !isReplaced { requireGone(id, from: name, "\(name) closes \(id) without an ack") }
     }
 
     private mutating func closeUnread(_ id: UInt64, of name: ExactText) {
         guard let consumer = consumers[name], consumer.isUnread(id) else { return }
         consumers[name]?.delivered.insert(id)
+        if !mayCollapse(id, in: name) { requireGone(id, from: name, "\(name) closes the unread \(id)") }
+    }
+
+    private func mayCollapse(_ id: UInt64, in name: ExactText) -> Bool {
         let live = messages.values.lazy.filter { [deleted] in !deleted.contains($0.id) }
-        if !consumer.mayCollapse(messages[id], among: live) {
-            requireGone(id, from: name, "\(name) closes the unread \(id)")
-        }
+        return consumers[name]?.mayCollapse(messages[id], among: live) == true
     }
 
     /// Returns whether the batch has a copy of the dead message.
@@ -360,10 +362,6 @@ struct ConsumerChecker {
     /// The matching messages after the consumer's position that it has never leased.
     private func undelivered(by consumer: ConsumerModel, through last: UInt64) -> [Message] {
         consumer.owed(among: messageIDs, through: last).compactMap { messages[$0] }.filter(consumer.matches)
-    }
-
-    private func matches(_ id: UInt64, _ settings: ConsumerSettings) -> Bool {
-        messages[id].map { settings.filter.matches($0) } ?? false
     }
 
     /// A consumer may drop a message only if it was removed or deleted, has expired, or is beyond a limit.

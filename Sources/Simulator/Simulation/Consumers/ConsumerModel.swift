@@ -69,6 +69,35 @@ struct ConsumerModel {
         for id in retries { (open[id], attempts[id]) = (nil, nil) }
     }
 
+    mutating func seekBack(to target: UInt64) {
+        cursors = cursors.filter { $0.value < target }
+        after = min(target, max(after, cursors.values.min() ?? target))
+        open = open.filter { $0.key <= target }
+        attempts = attempts.filter { $0.key <= target }
+        inherited = inherited.filter { $0.key <= target }
+        delivered = delivered.filter { $0 <= target }
+        optional = optional.filter { $0 <= target }
+        narrowedOut = narrowedOut.filter { $0 <= target }
+        repeatable = repeatable.filter { $0 <= target }
+    }
+
+    /// Whether a new lease respects the other open messages of its group.
+    ///
+    /// - Parameter collapses: whether it is a worker's lease of a grouped message, in a queue with `collapse`.
+    func groupAllows(_ lease: OpenMessage, beside others: [OpenMessage], collapses: Bool) -> Bool {
+        let leased = others.filter { $0.state == .leased }
+        let earlierRetries = others.filter { $0.state == .waiting && $0.id < lease.id }
+        if collapses {
+            // The state may not know the group of a redriven dead letter, which has no stamp.
+            let sparesRetry = open[lease.id] == nil && earlierRetries.contains { $0.stamp != .zero }
+            guard leased.isEmpty, !sparesRetry else { return false }
+        }
+        guard settings.ordered else { return leased.count < settings.maxLeasedPerGroup ?? .max }
+        // Only earlier messages of the same lease request may be leased, and no earlier one may be left behind.
+        let continuesBatch = leased.allSatisfy { $0.stamp == lease.stamp && $0.id < lease.id }
+        return leased.count < settings.maxBatchPerGroup ?? 1 && continuesBatch && earlierRetries.isEmpty
+    }
+
     func matches(_ message: Message) -> Bool { settings.filter.matches(message) }
 
     func isUnread(_ id: UInt64) -> Bool { id > after && !delivered.contains(id) }

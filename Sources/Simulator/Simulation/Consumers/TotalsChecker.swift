@@ -71,7 +71,9 @@ struct TotalsChecker {
     private func restartedConsumer(_ change: ConsumerChange) -> ExactText? {
         switch change {
         case .define(let new): snapshot[new.name]?.settings.filter == new.settings.filter ? nil : new.name
-        case .seek(let name, _), .remove(let name), .noteWorkers(let name), .removed(let name, _, .hide): name
+        // An ack through 0 begins a seek back.
+        case .seek(let name, _), .ackThrough(let name, 0), .remove(let name), .removed(let name, _, .hide): name
+        case .noteWorkers(let name): snapshot[name]?.isWatched == true ? nil : name
         case .removed(_, _, .copyPosition(let successor)), .removed(_, _, .moveOpen(let successor)): successor
         default: nil
         }

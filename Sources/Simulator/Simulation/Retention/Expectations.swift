@@ -59,7 +59,12 @@ struct Expectations {
                 queues[name]?.unread.insert(message.id)
             }
         }
-        for change in entry.consumerChanges { record(change, at: entry.index.rawValue) }
+        for decision in ConsumerDecision.all(in: entry.consumerChanges) {
+            switch decision {
+            case .change(let change): record(change, at: entry.index.rawValue)
+            case .seekBack(let name, let after): seek(name, after: after, keepsEarlier: true, at: entry.index.rawValue)
+            }
+        }
         guard entry.kind == .directive else { return }
         switch try? Directive(payload: entry.payload) {
         case .retain(let new), .configure(let new, _): policy = new
@@ -86,12 +91,7 @@ struct Expectations {
                 queues[name]?.unread.formIntersection(owed)
             }
             if let settings = queues[name]?.settings, settings.keep { everyKeeper.append(settings.filter) }
-        case .seek(let name, let after):
-            guard var queue = queues[name] else { return }
-            queue.unread = ids(matching: queue.settings.filter, after: after)
-            queue.open = []
-            queue.changedAt = index
-            queues[name] = queue
+        case .seek(let name, let after): seek(name, after: after, keepsEarlier: false, at: index)
         case .open(let name, let opened): queues[name]?.open.formUnion(opened.map(\.id))
         case .close(let name, let ids, _): finish(ids, of: name)
         case .ackThrough(let name, let last): finish(Array(0...last), of: name)
@@ -122,6 +122,15 @@ struct Expectations {
         case .forget: removed[ended] = nil
         case .setPeriods: break
         }
+    }
+
+    private mutating func seek(_ name: ExactText, after: UInt64, keepsEarlier: Bool, at index: UInt64) {
+        guard var queue = queues[name] else { return }
+        let earlier = queue.unread.filter { keepsEarlier && $0 <= after }
+        queue.unread = earlier.union(ids(matching: queue.settings.filter, after: after))
+        queue.open = queue.open.filter { keepsEarlier && $0 <= after }
+        queue.changedAt = index
+        queues[name] = queue
     }
 
     private mutating func finish(_ ids: [UInt64], of name: ExactText) {

@@ -1,0 +1,72 @@
+import TandemBroker
+import TandemConsumers
+import TandemFormat
+import XCTest
+
+@testable import TandemReplica
+
+/// A seek back replays the later jobs, and keeps the earlier ones.
+final class SeekTests: LaneTestCase {
+    private func counts(_ queue: ConsumerFixture) throws -> [Int] {
+        let counts = try XCTUnwrap(queue.consumer?.counts)
+        return [counts.leased, counts.waiting, counts.dead]
+    }
+
+    /// Leaves a leased, a waiting, a dead, a handled and another dead job.
+    private func fill(_ queue: ConsumerFixture) throws -> [UInt64] {
+        let ids = try send("-1 -2 -3 -4 -5", to: queue)
+        XCTAssertEqual(try lease(from: queue), "-1 -2 -3 -4 -5")
+        try queue.run(.nack(held("-2"), delay: .seconds(3600)))
+        try queue.run(.nack(held("-3 -5"), reason: "broken", dead: true, detail: "trace"))
+        try queue.run(.ack(held("-4")))
+        return ids
+    }
+
+    func testEarlierLeasesRetriesAndDeadLettersStay() throws {
+        for format in [Format.third, .latest] {
+            let queue = try ConsumerFixture(format: format) { $0.keep = true }
+            let ids = try fill(queue)
+            try queue.run(.seek(.after(ids[2])))
+            XCTAssertEqual(try counts(queue), [1, 1, 1])
+            XCTAssertEqual(try lease(from: queue), "-4 -5")
+            XCTAssertEqual(try queue.run(.ack(held("-1"))), .success(.done))
+            let snapshot = queue.replica.core.consumers.snapshot
+            XCTAssertEqual(snapshot.openMessage(ids[2], of: "q")?.reason, "broken")
+            XCTAssertEqual(snapshot.detailRecord(of: ids[2], in: "q") != nil, format == .latest)
+            XCTAssertEqual(snapshot.departures(of: "q"), Departures())
+        }
+    }
+
+    func testSeekToTheBeginningOrForwardDropsAllOpenJobs() throws {
+        let positions: [([UInt64]) -> ConsumerOperation.Position] = [
+            { _ in .after(0) }, { _ in .latest }, { .after($0[4]) },
+        ]
+        for position in positions {
+            let queue = try ConsumerFixture()
+            try queue.run(.seek(position(fill(queue))))
+            XCTAssertEqual(try counts(queue), [0, 0, 0])
+        }
+    }
+
+    func testTheBacklogOfASlowGroupStays() throws {
+        let queue = try ConsumerFixture { ($0.ordered, $0.keep) = (true, true) }
+        let ids = try send("a1 a2 b1 c1 c2", to: queue)
+        XCTAssertEqual(try lease(from: queue), "a1 b1 c1")
+        try queue.run(.ack(held("b1")))
+        try queue.run(.seek(.after(ids[1]), unread: Departures(skipped: 1)))
+        XCTAssertEqual(try lease(from: queue), "b1 c1")
+        try queue.run(.ack(held("a1 c1")))
+        XCTAssertEqual(try lease(from: queue).split(separator: " ").sorted(), ["a2", "c2"])
+        XCTAssertEqual(queue.replica.core.consumers.snapshot.departures(of: "q"), Departures())
+    }
+
+    func testOnlyTheOutcomesOfReplayedJobsChange() throws {
+        let queue = try ConsumerFixture { $0.keep = true }
+        let ids = try fill(queue)
+        try queue.run(.redrive(ids: nil, discard: true))
+        try queue.run(.seek(.after(ids[3])))
+        XCTAssertEqual(try lease(from: queue), "-5")
+        try queue.run(.ack(held("-1 -5")))
+        XCTAssertEqual(try queue.outcomes([0, 2, 3, 4].map { ids[$0] }), [.acked, .discarded, .acked, .acked])
+    }
+}
