@@ -1246,6 +1246,8 @@ paths:
         queue. An `after` other than 0 overrides its position, and a new name with `latest` continues nothing.
         If another queue has replaced the removed one, the new queue is created
         `draining`, so that it repeats no job. An `after` other than 0 makes it a second reader instead.
+        A new name gets 422 if it would skip stored jobs because the removed queue had a wider filter. With an `after`
+        of 1, it gets them all.
 
         Scope: `receive:NAME` can create only the consumer NAME with that recipient. `keep` needs `receive`, `deadTo`
         needs `send`, `removeHandled` needs both, and `push` needs `admin`.
@@ -1310,7 +1312,8 @@ paths:
 
         The filter can change in place. One of `recipient`, `recipients` and `recipientPrefix` replaces the other two,
         and `match` is replaced as a whole. Open messages stay, and nothing that was handled is repeated. Unread
-        messages that only the old filter matches count as `skipped`.
+        messages that only the old filter matches count as `skipped`. A body with `null` for all three of those fields
+        gets 422.
 
         Scope: as for `PUT`. A new filter needs the scopes that creating the consumer would need.
 
@@ -1677,7 +1680,10 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Move the position, forwards or backwards.
       description: |
-        The consumer drops all its leases, retries and dead letters. In a queue, the messages that it passes count as
+        The jobs after the ID become unread. A seek back keeps the earlier unhandled jobs. With groups or priorities,
+        any ID before the last one that the queue has read ahead to counts as a seek back.
+
+        A seek forward or to 0 drops all leases, retries and dead letters. In a queue, the messages that it passes count as
         `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can
         drop the queue's jobs, a seek back stops at the oldest job that is still readable.
 
@@ -1812,6 +1818,9 @@ paths:
         A page can be short or empty although `more` is true. `reason` finds only messages that still have their reason,
         which includes the latest 1,000 dead letters. Jobs that a retention rule hides are omitted.
 
+        Scope: a worker's error needs `read` without a name, or `receive` for the consumer's recipients or its `deadTo`.
+        Other tokens get a `reason` of `null`, and 403 for a search by reason.
+
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/open?state=dead'
         ```
@@ -1861,7 +1870,7 @@ paths:
       summary: Get the state of one message in a consumer, or wait until it is finished.
       description: |
         The result is linearizable. A wait needs no primary, so it continues through a failover. A job that a
-        retention rule hides has no `message`, `reason` or `detail`.
+        retention rule hides has no `message`, `reason` or `detail`. The last two need the same scopes as in `/open`.
 
         The ID that the sender got also finds a scheduled job, and one that has returned from `deadTo`. The response has
         the ID of the job's current message. The cluster remembers the latest 100,000 such IDs. For an older one, it
@@ -1910,6 +1919,7 @@ paths:
       summary: Get a consumer with its recent rates and failed attempts.
       description: |
         The primary keeps this history in memory, for up to 500 active consumers. A new primary starts its own.
+        It omits the failures of jobs that are no longer readable. A `reason` needs the same scopes as in `/open`.
 
         ```
         curl -s http://127.0.0.1:12345/consumers/jobs/activity
@@ -4148,7 +4158,8 @@ components:
         reason:
           type: string
           description: >-
-            Why the last attempt failed. Omitted unless the token may read the recipient of the copy or of the original.
+            Why the last attempt failed. Omitted unless the token has `read` without a name, or `receive` for the
+            recipient of the copy or of the original.
         scheduled: { type: integer, format: int64, description: The `scheduled` of the original message. }
     EmbeddedMessage:
       type: object
@@ -4309,7 +4320,8 @@ components:
         collapse:
           type: boolean
           description: >-
-            Deliver only the latest of a group's unread messages, and count the others as `collapsed`. Messages without
+            Deliver only the latest of a group's unread messages, and count the others as `collapsed`. It waits for
+            the group's running job, and replaces one that waits for a retry. Messages without
             a group are never collapsed. Not with `maxBatchPerGroup`.
         rate:
           $ref: '#/components/schemas/Rate'
@@ -5010,7 +5022,7 @@ components:
         status: { type: integer, description: Absent if there was no response. }
         durationMilliseconds: { type: integer, format: int64, minimum: 0 }
         reason: { type: string, description: Why the request failed. }
-        response: { type: string, description: 'The first 256 bytes of the body, only for `admin`. Credentials are masked.' }
+        response: { type: string, description: 'The first 256 bytes of the body, only for `admin` and while the message is readable. Credentials are masked.' }
     HookSettings:
       type: object
       description: The default of `sender` is the hook's name.
@@ -5739,7 +5751,7 @@ components:
                   dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
                   already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
                   resumed, incomplete-rollback, stored-messages, unserved-recipient, sqs-queue, workers-polling,
-                  continued, name-without-queue, skipped-jobs, unfinished-cleanup]
+                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog]
               detail: { type: string }
               consumer: { $ref: '#/components/schemas/Party' }
         lastMessage:
