@@ -217,7 +217,8 @@ paths:
         ```
         Messages are sorted by ID. `next` links to the next page with the same parameters. In ascending order, you can
         poll it for new messages even if `more` is false. A request scans at most 100,000 entries, or for about a
-        second with `contains`, so a page can be short or empty although `more` is true.
+        second with `contains`, so a page can be short or empty although `more` is true. A request with a body other
+        than `{}` or `null` gets 400, because it was probably meant to be a POST.
 
         **Streams** (`Accept: text/event-stream` for SSE, or `follow=true` for NDJSON) deliver the stored messages, then
         each new one as it is committed. They accept the filters, a starting position (`after`, `since` or
@@ -3651,9 +3652,9 @@ components:
       name: since
       in: query
       description: |
-        Return only messages with a timestamp at or after this point: a time, a date, or a duration before now (`10m`,
-        `2h`, `7d`). With a future time, earlier messages are skipped even if they arrive during a long poll or a
-        stream. Cannot be combined with `after`.
+        Return only messages with a timestamp at or after this point: a time with its offset, a UTC date, or a duration
+        before now (`10m`, `2h`, `7d`). With a future time, earlier messages are skipped even if they arrive during a
+        long poll or a stream. Cannot be combined with `after`.
       schema: { type: string }
       example: 10m
     until:
@@ -4086,13 +4087,13 @@ components:
         deliver:
           type: [string, 'null']
           description: |
-            Schedules the message: a delay such as `10m`, or an RFC 3339 time, at most 365 days ahead. Set it in all
-            messages of a request or in none.
+            Schedules the message: a delay such as `10m`, or a time with its offset, at most 365 days ahead. Set it in
+            all messages of a request or in none.
         expires:
           type: [string, 'null']
           description: |
-            A time to live, such as `10m`, `2h` or `7d`, or an RFC 3339 time. An expired message is not delivered. It
-            uses disk space until compaction reaches it.
+            A time to live, such as `10m`, `2h` or `7d`, or a time with its offset. An expired message is not delivered.
+            It uses disk space until compaction reaches it.
           examples: [10m]
     Message:
       type: object
