@@ -28,6 +28,8 @@ class Model:
         self.policy: JSON = {}
         # Up to this ID, a reader may get a gap for the messages of other recipients.
         self.shared_gap: float = 0
+        # The copies in `deadTo`, by the ID of their original.
+        self.copies: dict[int, list[Message]] = collections.defaultdict(list)
         # For each `deadTo`, how many copies it may have that expired before they were listed.
         self.unseen_copies: collections.Counter[str] = collections.Counter()
         # After a restart on a machine whose clock is not synchronized, retention ignores age and expiry.
@@ -63,6 +65,16 @@ class Model:
         message.deleted_at = self.ended
         for _, job in self.pending(message):
             job.state = "deleted"
+        for copy in self.copies_of(message):
+            self.delete(copy)
+
+    def copies_of(self, message: Message) -> list[Message]:
+        return [copy for copy in self.copies[message.id] if copy.is_stored]
+
+    def has_mover(self, message: Message) -> bool:
+        """Whether a consumer that has moved the message to `deadTo` still matches it."""
+        movers = [each for each in self.consumers.values() if "deadTo" in each.settings and each.matches(message)]
+        return any(job.message is message for each in movers for job in each.having("moved"))
 
     def seek(self, consumer: Consumer, after: int, kept: Collection[Job] = ()) -> None:
         """`kept` are the unhandled jobs that a seek back leaves as they are."""
@@ -324,6 +336,7 @@ class Model:
         require(job.state == "dead", "move", f"{name} moved message {id}, which is {job.state}")
         job.state = "moved"
         job.doubts.clear()
+        self.copies[id].append(copy)
         self.accept(copy)
 
     def observe(self, listed: set[int]) -> None:

@@ -46,6 +46,7 @@ extension StatusContractTests {
             "GET /scheduled", "DELETE /scheduled/{id}", "GET /scheduled/{id}", "DELETE /scheduled", "GET /recurring",
             "GET /recurring/{name}", "PUT /recurring/{name}", "GET /consumers/{name}/groups",
             "GET /consumers/{name}/activity", "PATCH /recurring/{name}", "GET /consumers/{name}/messages/{id}",
+            "DELETE /messages",
         ]
         if readers.contains(operation.name) {
             ways["500"] = request.way(prepare: { $0.replica.update { $0.readFailure = .storage("corrupt") } })
@@ -100,6 +101,13 @@ extension StatusContractTests {
         case "reject", "release": return ["204": succeed(.done), "409": lost]
         case "extend": return ["200": succeed(.extended(until: Self.time)), "409": lost]
         case "redrive", "cancelJobs", "cancelMatchingScheduled": return ["200": succeed(.count(1))]
+        case "deleteMatchingMessages": return ["200": succeed(.deleted(1, index: 2))]
+        case "deleteMessage":
+            // The node would otherwise cancel the schedule that has the same number.
+            let way = request.way(.success(.done, copies: 2)) { node in
+                node.replica.update { $0.consumers.apply(.unschedule([1])) }
+            }
+            return ["204": way]
         default: return ["204": succeed(.done)]
         }
     }
@@ -115,7 +123,7 @@ extension StatusContractTests {
         init(_ operation: OpenAPI.Operation) throws {
             method = try XCTUnwrap(HTTPRequest.Method(operation.method))
             path = operation.path.replacing(/{\w+}/, with: "1")
-            required = operation.name == "DELETE /scheduled" ? "recipient=bob" : ""
+            required = ["DELETE /scheduled", "DELETE /messages"].contains(operation.name) ? "recipient=bob" : ""
             let keys = ["requestBody", "content", "application/json", "example"]
             let value = keys.reduce(operation.object as Any?) { ($0 as? OpenAPI.Object)?[$1] }
             example = try value.map { Array(try JSONSerialization.data(withJSONObject: $0)) } ?? []
