@@ -80,7 +80,13 @@ struct Delete: AsyncParsableCommand {
             }
         }
         let index = try await deletion.run()
-        try await deletion.printLeftovers()
-        try await erasure?.wait(through: index)
+        do {
+            try await erasure?.wait(through: index)
+            try await deletion.printLeftovers()
+        } catch let error as TandemError {
+            // The usual status would claim that nothing changed.
+            let advice = "The messages are deleted. Run the command again for the remaining steps."
+            throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")
+        }
     }
 }
