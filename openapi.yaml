@@ -4002,8 +4002,8 @@ components:
       example: http://127.0.0.1:12345
     Link:
       description: |
-        Pagination links (RFC 8288). The `next` link equals `next` in the body. A page of messages omits this header if
-        the request's URL and headers leave no space for it; an NDJSON page then fails with 431.
+        Pagination links (RFC 8288). The `next` link equals `next` in the body. A JSON page omits this header if `more` is
+        false, or if the request's URL and headers leave no space for it. Without space, an NDJSON page fails with 431.
       schema: { type: string }
       example: </messages?recipient=bob&after=1043>; rel="next"
     Consistency:
@@ -4224,6 +4224,13 @@ components:
         more:
           type: boolean
           description: Whether more messages may be available now.
+        gap: { $ref: '#/components/schemas/Gap' }
+    Gap:
+      type: object
+      description: Only with `consumer`. Retention may have removed unread messages, and no ack has passed them yet.
+      required: [through]
+      properties:
+        through: { type: integer, format: int64, description: The last ID that may be missing from this page. }
     ConversationList:
       type: object
       required: [conversations, position, next, more]
@@ -5864,7 +5871,7 @@ components:
         limit: { type: integer, format: int64, description: 'The exceeded limit, such as a number of bytes or copies.' }
         copiesAtHand:
           { type: integer, format: int64, description: The number of copies that the cluster can currently store. }
-        firstId: { type: integer, format: int64, description: The ID of the oldest retained message. }
+        firstId: { type: integer, format: int64, description: The first ID after the gap. It is at most `before`. }
         primary: { $ref: '#/components/schemas/NodeAddress' }
         scope: { type: string, description: The scope that the request would need. It may be another user's. }
         leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
