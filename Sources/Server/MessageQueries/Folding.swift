@@ -17,7 +17,7 @@ final class Folding: Sendable {
     static let shared = Folding()
 
     /// A longer run of combining scalars is split, because the time to normalize one is not linear.
-    static let combiningMax = 32
+    static let combiningMax = 30
     /// Set in an entry of `table` if the scalar may combine with the previous one.
     static let combines: UInt32 = 1 << 31
     /// Set in an entry of `table` if the scalar folds to several. The other bits are then an index into `expansions`.
@@ -110,13 +110,18 @@ final class Folding: Sendable {
         return isSecond
     }
 
-    private static func apply(
-        _ function: (UnsafePointer<UInt32>?, Int, UnsafeMutablePointer<Int>?) -> UnsafeMutablePointer<UInt32>?,
-        to text: [UInt32]
-    ) -> [UInt32] {
-        var count = 0
-        guard let result = function(text, text.count, &count) else { fatalError("out of memory") }
-        defer { free(result) }
-        return Array(UnsafeBufferPointer(start: result, count: count))
+    private typealias Conversion = (
+        UnsafePointer<UInt32>?, Int, UnsafeMutablePointer<UInt32>?, UnsafeMutablePointer<Int>?
+    ) -> UnsafeMutablePointer<UInt32>?
+
+    /// The library can fail only if it has to allocate. One cluster needs no memory besides the buffer.
+    private static func apply(_ convert: Conversion, to text: [UInt32]) -> [UInt32] {
+        // NFC makes a text at most 3 times as long, and NFKC turns one scalar into at most 18.
+        Array(unsafeUninitializedCapacity: 4 * text.count + 32) { buffer, count in
+            var length = buffer.count
+            let result = convert(text, text.count, buffer.baseAddress, &length)
+            precondition(result == buffer.baseAddress, "the normalized text exceeds its buffer")
+            count = length
+        }
     }
 }
