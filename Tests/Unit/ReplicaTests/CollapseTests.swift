@@ -101,7 +101,9 @@ final class CollapseTests: LaneTestCase {
         var leased: [String] = []
         for second in 0..<8 {
             try send("a\(second)", to: queue)
-            leased.append(try lease(from: queue))
+            let job = try lease(from: queue)
+            if !job.isEmpty { try queue.run(.ack(held(job))) }
+            leased.append(job)
             try queue.settle(after: .seconds(1))
         }
         XCTAssertEqual(leased, ["", "", "", "a3", "", "", "", "a7"])
@@ -119,6 +121,7 @@ final class CollapseTests: LaneTestCase {
         let steps = try queue.changes(after: start).count { if case .count = $0 { true } else { false } }
         XCTAssertGreaterThan(steps, 2)
         XCTAssertEqual(try lease(from: queue), "b1")
+        try queue.run(.ack(held("a700 b1")))
         try send((701...1400).map { "a\($0)" }.joined(separator: " ") + " b2", to: queue)
         try queue.settle(after: .seconds(3))
         XCTAssertEqual([try lease(1, from: queue), try lease(1, from: queue)], ["b2", "a1400"])
