@@ -428,7 +428,7 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Get one message.
       description: |
-        Scope: `read:RECIPIENT` or `sent:SENDER`. Other messages get 404.
+        Scope: `read:RECIPIENT` or `sent:SENDER`. Other messages get 404, and so do removed ones without the scope `read`.
 
         A node first confirms that it is up to date, unless you set `consistency=stale`. A witness always routes the
         request to the primary.
@@ -4340,12 +4340,12 @@ components:
         keep:
           type: boolean
           description: >-
-            Protect unhandled and dead messages from `maxAge` and `maxMessages`. A cluster can have 20,000 consumers
-            with `keep`, and 1,000 with `push`.
+            Protect unhandled and dead messages from retention limits, unless those have `whenFull: drop`. A cluster
+            can have 20,000 consumers with `keep`, and 1,000 with `push`.
         removeHandled:
           $ref: '#/components/schemas/Duration'
           description: >-
-            Remove a message of the consumer's recipients once it is this old and no consumer needs it, from `0s` to
+            Remove a message that the consumer has handled once it is this old and no consumer needs it, from `0s` to
             `3650d`. It sets `keep`, and requires `recipient`, `recipients` or `recipientPrefix`. A retention rule for
             the recipient overrides it. By default, handled messages stay.
         maxMessages:
@@ -4363,7 +4363,8 @@ components:
         paused: { type: boolean, description: Lease and push nothing. }
         deadTo:
           $ref: '#/components/schemas/Party'
-          description: Send dead letters to this recipient instead of listing them.
+          description: >-
+            Send dead letters to this recipient instead of listing them. With `keep`, the retention policy spares them.
         labels: { type: object, x-nullable: true, additionalProperties: { type: string }, description: Metadata of up to 8 KiB. }
         push: { $ref: '#/components/schemas/Push' }
         name: { type: string, readOnly: true }
@@ -5572,7 +5573,7 @@ components:
           minimum: 1048576
           description: The size limit for messages in the log. Each uses about 40 bytes in addition to its text.
         eraseWithin: { type: string, description: Present only if erasure is on. }
-        whenFull: { type: string, x-extensible-enum: [refuse, drop], description: Present only if it is `refuse`. }
+        whenFull: { type: string, x-extensible-enum: [refuse, drop], description: Absent until it is set. The default is `refuse`.. }
         keep: { type: string, x-extensible-enum: [messages, log], description: Present only if `log` is in effect. }
     RetentionUpdate:
       type: object
@@ -5599,7 +5600,7 @@ components:
           enum: [refuse, drop, null]
           description: |
             What happens once unhandled messages of consumers with `keep` take more than half of `maxBytes`. The
-            recipients that hold the most lose their oldest (`drop`, the default), or refuse their senders with 507.
+            recipients that hold the most refuse their senders with 507 (`refuse`, the default), or lose their oldest.
         keep:
           type: [string, 'null']
           enum: [messages, log, null]
@@ -5756,7 +5757,7 @@ components:
               name:
                 type: string
                 x-extensible-enum: [fan-out, no-filter, keep-off, limit-without-keep, limit-drops, cleanup-overridden,
-                  dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
+                  dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
                   already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
                   resumed, incomplete-rollback, stored-messages, unserved-recipient, sqs-queue, workers-polling,
                   continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog]
