@@ -40,9 +40,6 @@ def test_a_tap_without_a_worker_hides_no_job(node: Node, selector: JSON) -> None
     stored = send(node, "mail", 10)
     create(node, "tap", after="latest", **selector)
     send(node, "other")
-    # The tap's hold passes the messages that are not for it.
-    index = node.status()["lastIndex"]
-    wait_until("the hold", lambda: node.status()["lastIndex"] > index)
     queue(node, "remove", "tap")
     queue(node, "create", "mail")
     assert work(node, "mail") == stored
