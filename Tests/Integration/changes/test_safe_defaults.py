@@ -35,6 +35,15 @@ def test_a_seek_back_keeps_the_earlier_jobs_through_a_failover(sandbox: Sandbox)
     assert node.get("/consumers/jobs").json()["totals"]["skipped"] == 0
 
 
+def test_a_seek_into_the_backlog_of_a_group_skips_the_earlier_jobs(node: Node) -> None:
+    create(node, "jobs", recipient="jobs", ordered=True)
+    stored = send(node, "jobs", 4, group="slow")
+    assert len(lease(node, "jobs")) == 1
+    queue(node, "seek", "jobs", str(stored[1]))
+    assert work(node, "jobs") == stored[2:]
+    assert node.get("/consumers/jobs").json()["totals"]["skipped"] == 2
+
+
 @pytest.mark.parametrize("selector", [{"recipient": "mail"}, {"recipientPrefix": "m"}])
 def test_a_tap_without_a_worker_hides_no_job(node: Node, selector: JSON) -> None:
     stored = send(node, "mail", 10)
