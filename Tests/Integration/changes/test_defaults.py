@@ -36,6 +36,11 @@ def apply_file(node: Node, setup: JSON, *options: str, program: str = TANDEM) ->
     return node.sandbox.run(program, "apply", "-f", file, *options, f"--url={node.url}")
 
 
+def transfer(node: Node, name: str) -> None:
+    """A new primary refuses until it has heard from the target."""
+    wait_until("the transfer", lambda: node.sandbox.attempt(TANDEM, "transfer", name, f"--url={node.url}")[0] == 0)
+
+
 @pytest.fixture
 def node(sandbox: Sandbox) -> Node:
     return sandbox.cluster(1, tuning=("--segment-size=1MiB", "--election-timeout=1s"))[0]
@@ -150,7 +155,7 @@ def test_a_rolling_upgrade_loses_and_repeats_no_job_of_any_kind_of_queue(sandbox
         node.program = TANDEM
         node.stop_and_restart()
         for leader in node, nodes[-1]:
-            sandbox.run(TANDEM, "transfer", "abc"[nodes.index(leader)], f"--url={leader.url}")
+            transfer(leader, "abc"[nodes.index(leader)])
             for kinds in ["paid", f"other{number}"], ["paid"]:
                 leader.call("PATCH", "/consumers/billing", {"match": {"kind": kinds}})
             run_jobs_and_leave_a_backlog(leader)
