@@ -6,6 +6,7 @@ import contextlib
 import socket
 
 import pytest
+import requests
 from harness import find_primary, wait_until
 
 CONTENT = "x" * (1 << 20)
@@ -15,7 +16,12 @@ BATCH_SIZE = 5
 def send_batch(node, sender):
     message = f'{{"sender":"{sender}","recipient":"all","content":"{CONTENT}"}}'
     body = f"[{','.join([message] * BATCH_SIZE)}]".encode()
-    return node.request("POST", "/messages", data=body, headers={"Content-Type": "application/json"}).status_code
+    headers = {"Content-Type": "application/json"}
+    with node.request("POST", "/messages", data=body, headers=headers, stream=True) as response:
+        # On a busy machine, this thread can pause for so long that the node disconnects it as a stalled reader.
+        with contextlib.suppress(requests.exceptions.ChunkedEncodingError):
+            assert response.content
+        return response.status_code
 
 
 def stalled_reader(node, path):
