@@ -5573,7 +5573,7 @@ components:
           minimum: 1048576
           description: The size limit for messages in the log. Each uses about 40 bytes in addition to its text.
         eraseWithin: { type: string, description: Present only if erasure is on. }
-        whenFull: { type: string, x-extensible-enum: [refuse, drop], description: Absent until it is set. The default is `refuse`.. }
+        whenFull: { type: string, x-extensible-enum: [refuse, drop], description: Absent until it is set. The default is `refuse`. }
         keep: { type: string, x-extensible-enum: [messages, log], description: Present only if `log` is in effect. }
     RetentionUpdate:
       type: object

@@ -58,7 +58,7 @@ extension TandemConsumer {
         /// The `removeHandled` of a queue, unless its creator chooses another.
         package static let queueRemoveHandled: Duration = .seconds(86_400)
 
-        /// Removes the recipients' messages once they are this old and no consumer needs them. Setting it turns on
+        /// Removes the handled jobs once they are this old and no consumer needs them. Setting it turns on
         /// `keep`. It requires a recipient, a list or a prefix, and a cluster newer than version 0.3.0.
         public var removeHandled: Duration? {
             get { removeHandledText.flatMap(Duration.init(shortForm:)) }
