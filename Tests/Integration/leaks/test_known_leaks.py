@@ -119,7 +119,8 @@ def test_a_queue_does_not_show_a_hidden_dead_letter(node, secret):
     found = read(node, "/consumers/jobs/open?reason=7382", worker)["open"]
     assert [item["message"]["id"] for item in found] == visible
     discarded = node.call("POST", "/consumers/jobs/redrive", {"reason": "7382", "group": "", "discard": True})
-    assert discarded.json()["count"] == 3
+    assert discarded.json()["count"] == 2
+    assert node.call("POST", "/consumers/jobs/redrive", {"group": "", "discard": True}).json()["count"] == 1
 
 
 # Each filter names the outsider bank-NAME, and some also match the tenant's own messages.

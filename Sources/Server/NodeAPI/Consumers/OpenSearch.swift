@@ -71,7 +71,7 @@ struct OpenSearch: Sendable {
     let name: ExactText
     let state: OpenMessage.State?
     let selection: FailureSelection
-    /// If false, a message is read only to learn its group.
+    /// If false, a message is read only to learn its group, or whether it is visible.
     let returnsMessages: Bool
 
     func page(after: UInt64, limit: Int, in snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) async throws -> Page {
@@ -85,7 +85,7 @@ struct OpenSearch: Sendable {
             page.last = open.id
             let isMatch = selection.matches(open)
             guard isMatch != false else { continue }
-            if isMatch == true, !returnsMessages {
+            if isMatch == true, !needsVisibleJob {
                 page.found.append((open, nil))
                 continue
             }
@@ -99,9 +99,11 @@ struct OpenSearch: Sendable {
         return page
     }
 
-    /// A job that a limit hides is not listed, but an operation still applies to it.
+    /// An operation also applies to a job that a limit hides, unless its count would reveal the job's error.
+    private var needsVisibleJob: Bool { returnsMessages || selection.needsReason }
+
     private func read(_ id: UInt64, _ step: ConsumerAttempt) async throws -> Message? {
-        if returnsMessages { return try await step.reader.visibleMessage(id) }
+        if needsVisibleJob { return try await step.reader.visibleMessage(id) }
         return try await step.reader.messages([id])[0]
     }
 }
