@@ -152,7 +152,7 @@ def test_the_dry_run_names_what_the_settings_do_not_show(sandbox):
 
     output, status = migrate(sandbox, node, gateway, "--dry-run")
     obstacles = [line for line in output.splitlines() if line.startswith("Can't move")]
-    causes = ["it is draining", "fast for its former recipient sms", "SQS clients of amazon", "--ids-above 1000000000,"]
+    causes = ["it is draining", "fast for its former recipient sms", "SQS clients of amazon", "--ids-above 1000000000."]
     assert status == 1 and len(obstacles) == len(causes) and all(cause in str(obstacles) for cause in causes), output
     for change in ("too many attributes: 1", "scheduled or recurring: 1", "Idempotency keys"):
         assert change in output, output

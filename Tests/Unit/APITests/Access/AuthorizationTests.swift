@@ -65,7 +65,7 @@ final class AuthorizationTests: SecuredTestCase {
             "POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}", "DELETE /scheduled",
             "PUT /recurring/{name}", "PATCH /recurring/{name}", "DELETE /recurring/{name}", "GET /hooks",
             "PUT /hooks/{name}", "GET /hooks/{name}", "DELETE /hooks/{name}", "POST /recurring/{name}/run",
-            "POST /messages/batch",
+            "POST /messages/batch", "DELETE /messages",
         ]
         XCTAssertEqual(routes(.tls, try user("bob")), reads.union(writes))
         XCTAssertEqual(routes(.peer, try user("bob") + [.forwardedBy: "b"]), reads.union(writes))

@@ -87,8 +87,9 @@ final class ConsumerScopeTests: SecuredTestCase {
     func testTokenCanDeleteOnlyMessagesThatItCouldSend() throws {
         replica.store("hello")
         let schedule = Schedule(Draft(sender: "alice", recipient: "bob", content: "later"), due: replica.time)
-        replica.update { $0.consumers.apply(.schedule(schedule)) }
         for path in ["/messages/1", "/scheduled/1"] {
+            // Unlike a real log, the fake gives both the number 1.
+            if path == "/scheduled/1" { replica.update { $0.consumers.apply(.schedule(schedule)) } }
             replica.update { $0.consumers.outcomes = [.success(.done, copies: 2)] }
             let callers = try [user("bob"), user("alice") { $0.recipients = [.name("support")] }, user("alice")]
             let outcomes = try callers.map { try exchange(.delete, path, $0).outcome }
