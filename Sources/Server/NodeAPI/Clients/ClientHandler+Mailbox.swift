@@ -116,7 +116,8 @@ extension ClientHandler {
         guard !isLink else { return }
         // The link of a draining consumer resumes from an id, so it reports gaps like any other link.
         read.selection.startsAtConsumer = try call.afterNumber() == 0
-        read.selection.earlierGap = consumer.gap && consumer.after < position ? position : nil
+        // A page finds its gap as it reads. `consumer.gap` would also count the losses of other recipients.
+        if read.selection.startsAtConsumer, read.format == nil { position = consumer.after }
         read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
     }
 
