@@ -1681,8 +1681,8 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Move the position, forwards or backwards.
       description: |
-        The jobs after the ID become unread. A seek back keeps the earlier unhandled jobs. With groups or priorities,
-        a seek is backward unless the node can verify that the queue has started no later job.
+        The jobs after the ID become unread. A seek back, or to the current position, keeps the earlier unhandled jobs.
+        With groups or priorities, any ID up to the last one that the queue has read ahead to counts as a seek back.
 
         A seek forward or to 0 drops all leases, retries and dead letters. In a queue, the messages that it passes count as
         `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can

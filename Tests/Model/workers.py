@@ -115,10 +115,10 @@ class Workers(Session):
         opened = [job for job in consumer.having("leased", "waiting", "dead") if job.message.id > after]
         # Tolerance: a seek between the positions of two groups may count as backward or forward, because the API does
         # not show how far the queue has read ahead.
-        is_backward = after > 0 and (after < position or bool(opened))
+        is_backward = after > 0 and (after <= position or bool(opened))
         owed = [job for job in earlier if not job.doubts]
         require(has_kept or not (is_backward and owed), "loss", f"the seek of {consumer.name} drops {ids(owed)}")
-        require(not has_kept or 0 < after < self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
+        require(not has_kept or 0 < after <= self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
         # The seek passes the removed messages of the current filter, and with them some jobs of a former one.
         former = [job for job in opened if has_kept and not consumer.matches(job.message)]
         former = [job for job in former if self.job_state(consumer, job)["state"] in PENDING]

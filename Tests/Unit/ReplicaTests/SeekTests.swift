@@ -37,13 +37,26 @@ final class SeekTests: LaneTestCase {
         }
     }
 
+    func testASeekToTheCurrentPositionKeepsTheOpenJobs() throws {
+        let queue = try ConsumerFixture { $0.keep = true }
+        let ids = try fill(queue)
+        try queue.run(.seek(.after(ids[4])))
+        XCTAssertEqual(try counts(queue), [1, 1, 2])
+        for _ in 1...2 {
+            try queue.run(.seek(.after(ids[3])))
+            XCTAssertEqual(try counts(queue), [1, 1, 1])
+        }
+        XCTAssertEqual(try lease(from: queue), "-5")
+    }
+
     func testSeekToTheBeginningOrForwardDropsAllOpenJobs() throws {
         let positions: [([UInt64]) -> ConsumerOperation.Position] = [
-            { _ in .after(0) }, { _ in .latest }, { .after($0[4]) },
+            { _ in .after(0) }, { _ in .latest }, { .after($0[5]) },
         ]
         for position in positions {
             let queue = try ConsumerFixture()
-            try queue.run(.seek(position(fill(queue))))
+            let ids = try fill(queue) + send("-6", to: queue)
+            try queue.run(.seek(position(ids)))
             XCTAssertEqual(try counts(queue), [0, 0, 0])
         }
     }

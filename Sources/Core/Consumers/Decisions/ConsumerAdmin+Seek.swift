@@ -22,8 +22,10 @@ extension ConsumerAdmin {
     ) throws(ConsumerError) {
         let target = try resolve(position, for: consumer.settings)
         let start = max(target, hiddenThrough)
+        // A seek to the frontier counts as backward, so that repeating a seek drops nothing. Only the state decides, so
+        // that a preview and a list of changes agree with the route.
         let isBackward =
-            if case .after(let id) = position { 0 < id && id < context.frontier(of: consumer) } else { false }
+            if case .after(let id) = position { 0 < id && id <= context.frontier(of: consumer) } else { false }
         guard isBackward, context.state.retentionHold(of: consumer.name) < target else {
             return seek(consumer.name, after: start, unread: unread, basis)
         }

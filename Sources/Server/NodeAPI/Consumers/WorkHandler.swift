@@ -132,15 +132,7 @@ struct WorkHandler: RouteHandler {
             var seek = ConsumerOperation.seek(position, unread: unread, countedIn: snapshot)
             if position != .latest, let consumer = snapshot[name] {
                 let (after, hidden) = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
-                let direction = SeekDirection(consumer: consumer, snapshot: snapshot, step: step)
-                let isForward = try await direction.skipsBacklog(to: last)
-                // The replica would take the target for a seek back. A seek to 0 drops all jobs, and starts at `after`.
-                seek = .seek(
-                    isForward ? .after(0) : position,
-                    unread: unread,
-                    hidden: (after, hidden),
-                    countedIn: snapshot
-                )
+                seek = .seek(position, unread: unread, hidden: (after, hidden), countedIn: snapshot)
             }
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.usableConsumers)).copies
             return .noContent.stored(copies: copies)
