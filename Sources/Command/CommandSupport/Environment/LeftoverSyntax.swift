@@ -9,7 +9,7 @@ enum LeftoverSyntax {
 
     static func refuse(in value: String, of variable: String, for option: CommandOption) throws(EnvironmentError) {
         guard valueNames.contains(option.valueName) || otherOptions.contains(option.name),
-            let leftover = leftover(in: value)
+            let leftover = leftover(in: value, isName: option.valueName == "name")
         else { return }
         // Following the advice would leave this node's data behind.
         if option.name == "data", access("\(value)/identity", F_OK) == 0 { return }
@@ -17,12 +17,12 @@ enum LeftoverSyntax {
         throw EnvironmentError(variable: variable, value: value, rule: rule)
     }
 
-    private static func leftover(in value: String) -> String? {
+    private static func leftover(in value: String, isName: Bool) -> String? {
         if value.last == "\r" { return "the carriage return, by saving the file with Unix line ends" }
         if value.last?.isWhitespace == true { return "the white space at its end" }
         if value.first?.isWhitespace == true { return "the white space at its start" }
         // A name such as `room #5` has no comment.
-        if value.contains(/\s#(?!\d)/) { return "the comment" }
+        if isName ? value.contains(/\s#(?!\d)/) : value.contains(/\s#/) { return "the comment" }
         if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" { return "the quotes" }
         return nil
     }
