@@ -8,6 +8,13 @@ protocol FuzzTarget: Sendable {
 
     /// Traps if a parser breaks an invariant, and throws if it rejects the input.
     func parse(_ input: [UInt8]) throws
+
+    /// The part of the input in which a client can send text of any length, if there is one.
+    func text(in input: [UInt8]) -> ArraySlice<UInt8>?
+}
+
+extension FuzzTarget {
+    func text(in input: [UInt8]) -> ArraySlice<UInt8>? { nil }
 }
 
 struct Rejected: Error {}
@@ -56,6 +63,8 @@ enum Fuzzer {
 
 @_cdecl("LLVMFuzzerTestOneInput")
 func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
-    try? Fuzzer.target.parse(Array(UnsafeBufferPointer(start: bytes, count: count)))
+    let input = Array(UnsafeBufferPointer(start: bytes, count: count))
+    try? Fuzzer.target.parse(input)
+    MarkedInput.check(input, with: Fuzzer.target)
     return 0
 }

@@ -31,6 +31,7 @@ struct HTTPTarget: FuzzTarget {
             "\(post) application/x-ndjson\r\n\r\n\(MessageFields.example)\n",
             "\(post) application/x-www-form-urlencoded\r\n\r\nsender=a&recipient=b&content=%21",
             "\(post) multipart/form-data; boundary=b\r\n\r\n\(form)--b--\r\n",
+            "PUT / HTTP/1.1\n\n" + #"{"lease":"1m","rate":"5/s","labels":{"a":"b"},"match":{"a":["b"]}}"#,
         ]
         return requests.map { Array($0.utf8) } + [clientHello]
     }
@@ -43,6 +44,8 @@ struct HTTPTarget: FuzzTarget {
         hello += sized([0, 0] + sized(name))
         return [TLSSession.firstByte, 3, 1] + sized([1, 0] + sized(hello))
     }
+
+    func text(in input: [UInt8]) -> ArraySlice<UInt8>? { input[...] }
 
     func parse(_ input: [UInt8]) throws {
         if input.first == TLSSession.firstByte {
@@ -65,6 +68,8 @@ struct HTTPTarget: FuzzTarget {
         let query = try Query(request.query, for: route)
         if request.method == .get {
             _ = try MessageSelection(query, limitMax: 1000, now: Timestamp(millisecondsSinceEpoch: 1_800_000_000_000))
+        } else if request.method == .put {
+            _ = try SettingsPatch(JSONFields(body: request.body, names: SettingsPatch.fieldNames, example: "{}"))
         } else {
             _ = try MessageBody(request.body, format: BodyFormat(request, query), limits.messageLimits).drafts()
         }
@@ -84,7 +89,7 @@ struct HTTPTarget: FuzzTarget {
             headers.append(HTTPField(name: name, value: try HeaderLine(line).value))
         }
         return Request(
-            method: summary.method == "GET" ? .get : .post,
+            method: HTTPRequest.Method(summary.method) ?? .post,
             target: target.raw,
             path: target.path,
             query: target.query,

@@ -19,10 +19,15 @@ struct HookTarget: FuzzTarget {
     ]
 
     var seeds: [[UInt8]] {
-        let body = #"{"data":{"id":"ch_1"},"id":"evt_1","event":{"type":"a"},"type":"charge.succeeded"}"#
+        let body =
+            #"{"data":{"id":"ch_1"},"id":"evt_1","event":{"type":"a","text":"\ud83d"},"type":"charge.succeeded"}"#
         return ["sha256=$", "t=1800000000,v1=00,v1=$", "v1,AAAA v1,$", "v=$", "v0=$", "$"].map {
             Array("\($0)\n1800000000\nmsg_1\n\(body)".utf8)
         }
+    }
+
+    func text(in input: [UInt8]) -> ArraySlice<UInt8>? {
+        input.split(separator: 0x0A, maxSplits: 3, omittingEmptySubsequences: false).dropFirst(3).first
     }
 
     func parse(_ input: [UInt8]) throws {
@@ -77,7 +82,7 @@ struct HookTarget: FuzzTarget {
         let secret: String =
             provider == .standard ? "whsec_" + Data(key).base64EncodedString() : String(decoding: key, as: UTF8.self)
         let hook = Hook(name: "h", recipient: "jobs", provider: provider, secrets: [secret])
-        let limits = MessageLimits(batchMax: 1, contentBytesMax: 1 << 16)
+        let limits = MessageLimits(batchMax: 1, contentBytesMax: 1 << 20)
         return try? HookEvent(verifying: request, for: hook, now: Self.now, limits: limits)
     }
 }

@@ -9,10 +9,13 @@ struct JSONTarget: FuzzTarget {
         #"{"sender":"a","recipient":"b","content":"","expires":"2030-12-18T09:30:00.123+01:00"}"#,
         #"{"sender":"a","recipient":"b","content":"","id":-1.5e+3,"more":[true,false,null,{"a":[]}]}"#,
         #"{"sender":"a","recipient":"b","content": { "a b" : [ 1.0, "€ \" 😀", { } ] } }"#,
+        #"{"sender":"a","recipient":"b","content":"","attributes":{"a":"b"}}"#,
         #"{"sender":"a","recipient":"b","content":"[ \"\\n\" ]","contentType":"application/json"}"#,
         "\u{FEFF}\(MessageFields.example)\r\n\n[\n \(MessageFields.example)\n]\n",
     ]
     .map { Array($0.utf8) }
+
+    func text(in input: [UInt8]) -> ArraySlice<UInt8>? { input[...] }
 
     func parse(_ input: [UInt8]) throws {
         let fromDocument = try? MessageFields(JSONScanner.document(input, membersMax: .max)).draft()
