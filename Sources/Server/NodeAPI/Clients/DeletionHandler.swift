@@ -70,13 +70,12 @@ struct DeletionHandler: RouteHandler {
         try caller.requireInsidePrefix(party.name)
         try node.serve(call, isRepeatable: true) { step in
             let deleter = MessageDeleter(step: step)
-            let snapshot = try await step.snapshotOnPrimary()
-            let applied = snapshot.log.applied
-            let filter = party.filter(in: snapshot, for: caller)
-            let page = try await deleter.page(of: filter, after: after, through: applied)
-            let found = page.messages.filter {
+            let applied = try await step.snapshotOnPrimary().log.applied
+            // No index has the origin of a copy, and the state forgets where handled copies are.
+            let page = try await deleter.scan(after: after, through: applied) {
                 party.owns($0) && (caller.mayDelete($0) || caller.mayDelete(original: $0))
             }
+            let found = page.messages
             try await awaiting { done in step.access.charge(found.count, of: .deletions) { done(()) } }
             // A copy that has moved again no longer has the name, and a job may move until its deletion.
             var count = try await deleter.deleteCopies(of: found.filter(party.ownsOriginal)) + found.count
@@ -111,18 +110,6 @@ private struct Party: Sendable {
         }
         name = ExactText(names[0])
         isParticipant = participant != nil
-    }
-
-    /// Selects the name's messages, and all messages of the recipients that may have copies of them.
-    func filter(in snapshot: ConsumerSnapshot, for caller: Caller) -> MessageFilter {
-        let current = snapshot.consumers(receiving: name, limit: .max).compactMap(\.settings.deadTo)
-        // The queue that has moved a copy may have been changed or removed since.
-        let inUse = snapshot.movedCounts.values.flatMap(\.keys).filter { caller.mayUse(name: $0) }
-        let recipients = Set(current + inUse + (isParticipant ? [] : [name])).sorted()
-        var filter = MessageFilter()
-        if recipients.count == 1 { filter.recipient = recipients[0] } else { filter.recipients = recipients }
-        if isParticipant { filter.participants = [name] }
-        return filter
     }
 
     func owns(_ message: Message) -> Bool {

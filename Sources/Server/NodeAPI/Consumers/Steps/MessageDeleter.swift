@@ -3,18 +3,40 @@ import TandemConsumers
 import TandemHTTPAPI
 import TandemMessageQueries
 import TandemNode
+import TandemThreads
 
 /// Deletes stored messages, and the copies that queues have moved to `deadTo`. The caller checks the scopes.
 struct MessageDeleter: AttemptPart {
     let step: ConsumerAttempt
 
     /// Reads one page of the messages that are not deleted, including those that have expired or are beyond a limit.
-    func page(of filter: MessageFilter, after: UInt64, through: UInt64) async throws -> QueryResult {
+    private func page(of filter: MessageFilter, after: UInt64, through: UInt64) async throws -> QueryResult {
         try step.requireTimeLeft()
         let query = MessageQuery(filter, after: after, through: through, limit: ConsumerLimits.batchMax)
         var stored = query.includingExpired
         stored.bytesMax = CandidateRead.bytesMax
         return try await replica.page(stored)
+    }
+
+    /// Reads all stored messages in order, until the wanted ones fill a page or a quarter of the time is used.
+    func scan(after: UInt64, through: UInt64, where isWanted: (Message) -> Bool) async throws -> QueryResult {
+        let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 4
+        var found = QueryResult(messages: [], more: true, scannedThrough: after)
+        var bytes = 0
+        repeat {
+            let next = try await page(of: MessageFilter(), after: found.scannedThrough, through: through)
+            for message in next.messages where isWanted(message) {
+                guard found.messages.count < ConsumerLimits.batchMax, bytes < CandidateRead.bytesMax else {
+                    found.scannedThrough = message.id - 1
+                    return found
+                }
+                found.messages.append(message)
+                bytes += message.contentBytes
+            }
+            found.more = next.more
+            found.scannedThrough = next.scannedThrough
+        } while found.more && MonotonicInstant.now < deadline
+        return found
     }
 
     /// Returns the number of copies of the deletion.
