@@ -13,6 +13,8 @@ final class QuietMailboxes: Sendable {
         let last: UInt64
         /// The tally ends when the start of the stream passes this sequence number.
         let watched: UInt64
+        /// The end of the stream when probes found nothing after `last`. A new message can only follow it.
+        var probedThrough: UInt64 = 0
         private let absentMessages: UInt64
 
         /// - Parameter info: the reply that had the count.

@@ -26,19 +26,22 @@ extension StreamReader {
         retry(completion) { [self] deadline throws(ReadFailure) in
             let (count, info) = try await count(of: subject, until: deadline)
             guard count > 0 else { return .absent }
+            var start = sequence
             if case .counted(let tally)? = quietMailboxes.entry(for: subject), tally.last < sequence {
                 if count == tally.count, tally.hasNoRemovals(in: info) { return .absent }
                 // The mailbox's last message is then a recent one.
                 if count > tally.count { return try await findWithProof(from: sequence, of: subject, until: deadline) }
+                start = max(sequence, tally.probedThrough + 1)
             }
-            let finding = try await findAfterProbes(from: sequence, of: subject, in: info, until: deadline)
+            let finding = try await findAfterProbes(from: start, of: subject, in: info, until: deadline)
             if case .absent = finding {
-                let tally = QuietMailboxes.Tally(
+                var tally = QuietMailboxes.Tally(
                     count: count,
                     last: sequence - 1,
                     watched: info.state.firstSeq,
                     in: info
                 )
+                tally.probedThrough = info.state.lastSeq
                 quietMailboxes.record(.counted(tally), for: subject)
             }
             return finding
