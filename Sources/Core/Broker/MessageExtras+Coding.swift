@@ -48,8 +48,10 @@ extension MessageExtras {
         switch tag {
         case .json: fields.isJSON = true
         case .attributes:
-            let pairs = try reader.attributes().map { ($0.name.text, $0.value.text) }
-            fields.attributes = Dictionary(pairs) { $1 }
+            let stored = try reader.attributes()
+            var attributes = [String: String](minimumCapacity: stored.count)
+            for attribute in stored { attributes[attribute.name.text] = attribute.value.text }
+            fields.attributes = attributes
         case .scheduled: fields.scheduled = try reader.number(bytes: 8)
         case .recurring: fields.recurring = try Occurrence(decoding: &reader)
         case .dead: fields.dead = try DeadLetter(decoding: &reader)

@@ -277,7 +277,8 @@ package struct MessageFields: Equatable {
     }
 
     private static func attributes(_ members: [JSONDocument.Member]) throws(Invalid) -> [String: String] {
-        var attributes: [String: String] = [:]
+        // Growing would hash each name again, which is slow if it has many combining marks.
+        var attributes = [String: String](minimumCapacity: members.count)
         for member in members {
             // Hashing a long name is slow, so this can't wait for `Draft.violation`.
             if member.name.utf8.count > Draft.partyBytesMax, let rule = Draft.partyViolation(member.name) {
