@@ -318,6 +318,9 @@ paths:
         open jobs and their copies in `deadTo`. While `more` is true, send `DELETE` to `next`. Cancel the scheduled messages
         first, with `DELETE /scheduled`. With `eraseWithin`, each request causes an erasure.
 
+        To find every copy whose `dead.recipient` is the name, the requests read all stored messages. A page can therefore
+        have a `count` of 0 while `more` is true.
+
         Scope: `send`. Messages outside the token's prefix or `to` claim stay.
 
         ```
@@ -480,8 +483,14 @@ paths:
         Scope: `send:SENDER`. Other messages get 404.
 
         Lists, streams and leases skip a deleted message, and `GET` returns 410. Its bytes stay on disk until retention
-        removes them. Its copies in `deadTo` are deleted too. The request is idempotent. With the number of a scheduled
-        message, it cancels that message, or deletes it once it is delivered.
+        removes them. The request is idempotent. With the number of a scheduled message, it cancels that message, or
+        deletes it once it is delivered.
+
+        Its copies in `deadTo` are deleted too. A copy can stay in these cases, where `DELETE /messages` still finds it:
+
+        - Its queue was removed or has another `deadTo`, and the copy is handled or older than about 100,000 waiting ones.
+        - The queue of that name no longer receives the job's recipient, or was created again without `deadTo`.
+        - A seek has replayed the job, and the queue has moved 1,000 others since.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/messages/1042

@@ -35,8 +35,9 @@ def add_queue(node: Node, name: str, **settings: Any) -> None:
     node.call("PUT", f"/consumers/{name}", {"recipient": name} | settings)
 
 
-def lease(node: Node, queue: str) -> list[Json]:
-    deliveries: list[Json] = node.call("POST", f"/consumers/{queue}/lease?wait=20s", {"max": 10}).json()["deliveries"]
+def lease(node: Node, queue: str, count: int = 10) -> list[Json]:
+    response = node.call("POST", f"/consumers/{queue}/lease?wait=20s", {"max": count})
+    deliveries: list[Json] = response.json()["deliveries"]
     return deliveries
 
 
@@ -82,6 +83,40 @@ def test_a_copy_is_deleted_after_a_seek_has_replayed_its_job(node: Node) -> None
     node.call("POST", "/consumers/jobs/seek", {"after": 0})
     node.call("DELETE", f"/messages/{job}")
     assert node.contents("failed") == ["b"]
+
+
+def test_a_waiting_copy_is_deleted_after_its_queue_is_removed(node: Node) -> None:
+    add_queue(node, "jobs", deadTo="failed")
+    job, _ = send(node, draft("shop", "jobs", "a"), draft("shop", "jobs", "b"))
+    fail_jobs(node, "jobs", "failed")
+    node.call("DELETE", "/consumers/jobs")
+    node.call("DELETE", f"/messages/{job}")
+    assert node.contents("failed") == ["b"]
+
+
+def test_only_a_moved_job_causes_a_search_after_a_thousand_moves(node: Node) -> None:
+    def bytes_read() -> int:
+        return int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+
+    add_queue(node, "jobs", deadTo="failed")
+    acked = send(node, *[draft("shop", "jobs")] * 10)
+    node.call("POST", "/consumers/jobs/ack", {"leases": [each["lease"] for each in lease(node, "jobs")]})
+    count, size = 1100, 4000
+    moved = [job for _ in range(11) for job in send(node, *[draft("shop", "jobs", "x" * size)] * 100)]
+    failed = 0
+    while failed < count:
+        leases = [each["lease"] for each in lease(node, "jobs", 1000)]
+        node.call("POST", "/consumers/jobs/nack", {"leases": leases, "dead": True})
+        failed += len(leases)
+    wait_until("the moves", lambda: node.call("GET", "/consumers/jobs").json()["totals"].get("moved") == count)
+
+    before = bytes_read()
+    for job in acked:
+        node.call("DELETE", f"/messages/{job}")
+    assert bytes_read() - before < len(acked) * count * size / 2
+    node.call("DELETE", f"/messages/{moved[0]}")
+    copies = node.pages("/messages?recipient=failed&limit=1000", "messages")
+    assert sorted(each["dead"]["id"] for each in copies) == moved[1:]
 
 
 def test_deleting_a_job_reaches_its_redriven_message(node: Node) -> None:
@@ -130,6 +165,19 @@ def test_a_participant_loses_hidden_messages_open_jobs_and_copies(node: Node) ->
     assert stored(node) == [("shop", "user:link"), ("shop", "failed"), ("shop", "lost"), *[("user:link", "feed")] * 2]
     assert node.request("POST", "/consumers/mail/extend", json={"leases": [running["lease"]]}).status_code == 409
     assert node.call("DELETE", f"/messages?participant={ZELDA}").json()["count"] == 0
+
+
+@pytest.mark.parametrize("parameter", ["participant", "recipient"])
+def test_a_name_loses_a_handled_copy_of_a_removed_queue(node: Node, parameter: str) -> None:
+    add_queue(node, "failed")
+    for name in "zelda", "link":
+        add_queue(node, name, deadTo="failed")
+        send(node, draft("shop", name, name))
+        fail_jobs(node, name, "failed")
+        node.call("POST", "/consumers/failed/ack", {"leases": [each["lease"] for each in lease(node, "failed")]})
+        node.call("DELETE", f"/consumers/{name}")
+    assert node.call("DELETE", f"/messages?{parameter}=zelda").json()["count"] == 2
+    assert node.contents("failed") == ["link"]
 
 
 @pytest.mark.parametrize(
