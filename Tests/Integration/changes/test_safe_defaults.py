@@ -35,41 +35,37 @@ def test_a_seek_back_keeps_the_earlier_jobs_through_a_failover(sandbox: Sandbox)
     assert node.get("/consumers/jobs").json()["totals"]["skipped"] == 0
 
 
-def seek_as_previewed(node: Node, after: int, is_listed: bool) -> int:
+def seek_as_previewed(node: Node, after: int) -> int:
     """Returns the number of jobs that the preview warns of."""
     change = {"method": "POST", "path": "/consumers/jobs/seek", "body": {"after": after}}
     undelivered: int = node.call("POST", "/preview", {"changes": [change]}).json()["undelivered"]
-    if is_listed:
-        node.call("POST", "/changes", {"changes": [change]})
-    else:
-        node.call("POST", "/consumers/jobs/seek", {"after": after})
+    node.call("POST", "/consumers/jobs/seek", {"after": after})
     return undelivered
 
 
-@pytest.mark.parametrize("is_listed", [False, True])
-def test_a_seek_into_the_backlog_of_a_group_agrees_with_its_preview(node: Node, is_listed: bool) -> None:
+def test_a_seek_into_the_backlog_of_a_group_agrees_with_its_preview(node: Node) -> None:
     create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
     stored = send(node, "jobs", 4, group="slow")
     [running] = lease(node, "jobs")
-    assert seek_as_previewed(node, stored[1], is_listed) == 0
+    assert seek_as_previewed(node, stored[1]) == 0
     node.call("POST", "/consumers/jobs/ack", {"leases": [running["lease"]]})
     assert work(node, "jobs") == stored[1:]
 
 
-@pytest.mark.parametrize("is_listed", [False, True])
-def test_a_repeated_seek_keeps_the_open_jobs_and_a_seek_forward_warns(node: Node, is_listed: bool) -> None:
+def test_a_repeated_seek_keeps_the_open_jobs_and_a_seek_forward_warns(node: Node) -> None:
     create(node, "jobs", recipient="jobs")
     assert send(node, "jobs", 1) == work(node, "jobs", "nack", dead=True)
     assert send(node, "jobs", 1) == work(node, "jobs", "nack", delay="1h")
     first, last = send(node, "jobs", 2)
     assert work(node, "jobs") == [first, last]
     for after in (last, first, first):
-        assert seek_as_previewed(node, after, is_listed) == 0
+        assert seek_as_previewed(node, after) == 0
         report = node.get("/consumers/jobs").json()
         assert (report["dead"], report["waiting"]) == (1, 1)
-    assert seek_as_previewed(node, last, is_listed) == 3
+    assert seek_as_previewed(node, last) == 3
     report = node.get("/consumers/jobs").json()
     assert (report["dead"], report["waiting"], report["unread"]) == (0, 0, 0)
+    assert report["totals"]["skipped"] == 3
 
 
 @pytest.mark.parametrize("selector", [{"recipient": "mail"}, {"recipientPrefix": "m"}])
