@@ -104,7 +104,9 @@ final class RetentionRuleRouteTests: SystemTestCase {
         XCTAssertTrue(shownAfterFailover.hasPrefix(shown), shownAfterFailover)
         try tandem("retention set --erase-within off --when-full drop")
         let after: MessageRetention = try await cluster.client().retention()
-        XCTAssertEqual(after, MessageRetention(maxAge: .seconds(7 * 86_400)))
+        var dropping = MessageRetention(maxAge: .seconds(7 * 86_400))
+        dropping.whenFull = .drop
+        XCTAssertEqual(after, dropping)
     }
 
     func testFullRecipientRefusesOnlyItsOwnSendersUntilJobsAreHandled() async throws {

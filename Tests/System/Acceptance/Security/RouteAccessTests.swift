@@ -112,10 +112,11 @@ final class RouteAccessTests: SecuredClusterTestCase {
             "/scheduled": ["recipient", "sender"], "/conversations": ["participant"],
             "/consumers": ["prefix"], "/recurring": ["prefix"], "/hooks": ["prefix"], "/backlogs": ["search"],
         ]
-        let queries: [String] = method == .post ? [] : filters[path, default: []].map { "?\($0)=\(other.encodedQueue)" }
+        let names = operation.name == "DELETE /messages" ? ["recipient", "participant"] : filters[path, default: []]
+        let queries: [String] = method == .post ? [] : names.map { "?\($0)=\(other.encodedQueue)" }
         let body: String = [.post, .put, .patch].contains(method) ? other.body(for: operation) : ""
         let headers = own.headers.merging(["Content-Type": "application/json"]) { $1 }
-        let needsFilter = ["DELETE /scheduled", "GET /conversations"].contains(operation.name)
+        let needsFilter = ["DELETE /messages", "DELETE /scheduled", "GET /conversations"].contains(operation.name)
         for query in queries + (needsFilter ? [] : [""]) {
             let reply = try await api.send(method, path + query, headers: headers, body: Array(body.utf8))
             let label: String = "\(operation.name)\(query): \(reply.text)"
@@ -150,8 +151,9 @@ final class RouteAccessTests: SecuredClusterTestCase {
         async throws
     {
         let method = try XCTUnwrap(HTTPRequest.Method(operation.method))
-        let path = operation.path.replacing("{id}", with: "\(id)").replacing("{name}", with: "no-primary")
+        var path = operation.path.replacing("{id}", with: "\(id)").replacing("{name}", with: "no-primary")
             .replacing("{file}", with: "main.js").replacing("/conversations", with: "/conversations?participant=alice")
+        if operation.name == "DELETE /messages" { path += "?recipient=alice" }
         var forms: [(target: String, headers: [String: String])] = [(path, [:])]
         if let token {
             let basic = Data("user:\(token)".utf8).base64EncodedString()
