@@ -21,10 +21,17 @@ def test_the_manuals_nats_requires_passwords(sandbox):
         sandbox.write(f"{name}.conf", recipe("Configure NATS", own, 1, name="gateway"))
     status, errors = sandbox.attempt(servers.program, "-t", "--config", "nats-0.conf")
     assert status != 0 and "passwords.conf" in errors
-    sandbox.run("sh", "-ec", recipe("Configure NATS", routes, name="gateway"))
+    creation, file = (
+        ("sh", "-ec", recipe("Configure NATS", routes, name="gateway")),
+        sandbox.directory / "passwords.conf",
+    )
+    sandbox.run(*creation)
+    passwords = file.read_text()
+    assert sandbox.attempt(*creation)[0] != 0 and file.read_text() == passwords
+    assert file.stat().st_mode & 0o777 == 0o600
     for name in servers.addresses:
         servers.launch(name)
-    [password] = re.findall(r'GATEWAY_PASSWORD: "(.+)"', (sandbox.directory / "passwords.conf").read_text())
+    [password] = re.findall(r'GATEWAY_PASSWORD: "(.+)"', passwords)
     gateway = servers.ready_gateway(*servers.flags(f"nats://tandem:{password}@", partitions=1), "--hold=20s")
     gateway.send("hello")
     assert gateway.contents("bob") == ["hello"]

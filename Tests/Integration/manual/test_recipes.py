@@ -11,6 +11,8 @@ from harness import ROOT, TANDEM, TIMEOUT, Node, Sandbox, kill
 WRITES_FILE = re.compile(r"""(?:\s>>?\s?|\bcurl .*-o |\btee )(?!/dev/)["$\w./]""")
 # These write a script, and into a new private directory.
 DISPOSABLE = re.compile(r">reply\.sh|\$secrets/admin\.token")
+# This one has URLs, and no node is involved. gateway/test_defaults.py makes the same checks.
+TESTED_ELSEWHERE = re.compile(r">passwords\.conf")
 # Privileges, absolute paths and URLs could reach beyond the test's directory and node.
 LEAVES_SANDBOX = re.compile(r"""\bsudo\b|(?:>|-o|mv|rm|tee) *["']?(?:\$\w+)?[/~]|://""")
 IS_SECRET = re.compile(r"token|secret$|backup|messages")
@@ -42,7 +44,8 @@ def recipes() -> list[tuple[str, str]]:
         found += [(source.name, text) for text in re.findall(r"(?m)^ +(\(?(?:tandem|umask) .+)", source.read_text())]
     [compose] = re.findall(r'"(umask .+)"', (ROOT / "deploy/docker/compose.yaml").read_text())
     found.append(("compose.yaml", compose))
-    return [(name, text) for name, text in found if WRITES_FILE.search(text) and not DISPOSABLE.search(text)]
+    saving = [(name, text) for name, text in found if WRITES_FILE.search(text)]
+    return [(name, text) for name, text in saving if not (DISPOSABLE.search(text) or TESTED_ELSEWHERE.search(text))]
 
 
 RECIPES = recipes()
