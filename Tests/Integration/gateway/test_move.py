@@ -278,7 +278,6 @@ def test_a_move_that_does_not_fit_is_refused_with_the_size_that_it_needs(sandbox
         assert status == 1 and "Doesn't fit: TANDEM_" in output, output
     assert sum(partition["messages"] for partition in small.status()["partitions"]) == 0
     [size] = re.findall(r"--server-size to at least (\d+)MiB", output)
-    assert f"max_file_store is at least {size}MiB" in migrate(sandbox, node, servers.ready_gateway(), "--dry-run")[0]
     large = servers.ready_gateway(*servers.flags(), f"--server-size={size}MiB", "--hold=20s")
     output, status = migrate(sandbox, node, large)
     assert status == 0 and Queue([large], "jobs").show()["unread"] == len(contents), output

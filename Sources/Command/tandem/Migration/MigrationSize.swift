@@ -67,9 +67,7 @@ struct MigrationSize: Sendable {
 
     var summary: String {
         let largest = loads.map(\.bytes).max() ?? 0
-        let sizes = "Space: \(Self.text(totalBytes)) for each replica, with up to \(Self.text(largest)) in a partition"
-        guard gateway.partitions.contains(where: { $0.maxBytes == nil }) else { return sizes }
-        return "\(sizes). The gateway has no --server-size, so check that max_file_store is at least \(serverSize)"
+        return "Space: \(Self.text(totalBytes)) for each replica, with up to \(Self.text(largest)) in a partition"
     }
 
     /// Why the copies don't fit, and the sizes that they need.
