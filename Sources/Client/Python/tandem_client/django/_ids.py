@@ -1,6 +1,6 @@
 """The IDs of results: `QUEUE:JOB:SIGNATURE`.
 
-Applications put an ID into a URL and return its result to whoever has it, so one ID must not reveal another. A
+Applications put an ID into a URL and return its result to any caller, so one ID must not reveal another. A
 signature needs no storage, so a worker can also compute the ID of a periodic or foreign job.
 """
 
