@@ -86,7 +86,7 @@ let package = Package(
             ["CTandemGnuTLS", "TandemAPI", "TandemBroker", "TandemCoding", "TandemLibC"]
         ),
         library(
-            "Sources/Server/Node",
+            "Sources/Server/NodeRuntime",
             [
                 "CTandemSystem", "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron",
                 "TandemFormat", "TandemHTTPClient", "TandemHTTPTransport", "TandemMessageIndex", "TandemMessageQueries",
@@ -97,7 +97,7 @@ let package = Package(
         cTarget("Sources/Server/COpenAPI", name: "CTandemOpenAPI"),
         cTarget("Sources/Console", name: "CTandemConsole", exclude: ["Web"]),
         library(
-            "Sources/Server/HTTPAPI",
+            "Sources/Server/SharedAPI",
             [
                 "CTandemOpenAPI", "CTandemZlib", "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers",
                 "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemSecurity", "TandemThreads",
@@ -108,32 +108,32 @@ let package = Package(
             "Sources/Server/NodeAPI",
             [
                 "CTandemConsole", "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron",
-                "TandemFormat", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport",
-                "TandemMessageQueries", "TandemNode", "TandemRaft", "TandemReplica", "TandemRetention",
-                "TandemSecurity", "TandemStateMachine", "TandemThreads", httpTypes, logging,
+                "TandemFormat", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries",
+                "TandemNodeRuntime", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity",
+                "TandemSharedAPI", "TandemStateMachine", "TandemThreads", httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/Push",
             [
-                "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemNode", "TandemNodeAPI", "TandemReplica", "TandemSecurity", httpTypes,
-                logging,
+                "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPClient", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemNodeAPI", "TandemNodeRuntime", "TandemReplica", "TandemSecurity",
+                "TandemSharedAPI", httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/Planning",
             [
-                "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer",
-                "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemReplica", "TandemRetention",
-                "TandemSecurity", "TandemThreads", httpTypes,
+                "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPServer", "TandemMessageQueries",
+                "TandemNodeAPI", "TandemNodeRuntime", "TandemReplica", "TandemRetention", "TandemSecurity",
+                "TandemSharedAPI", "TandemThreads", httpTypes,
             ]
         ),
         library(
             "Sources/Server/SQS",
             [
-                "TandemBroker", "TandemCoding", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemNodeAPI", "TandemSecurity", httpTypes, logging,
+                "TandemBroker", "TandemCoding", "TandemConsumers", "TandemHTTPServer", "TandemHTTPTransport",
+                "TandemNodeAPI", "TandemSecurity", "TandemSharedAPI", httpTypes, logging,
             ]
         ),
 
@@ -176,17 +176,17 @@ let package = Package(
         library(
             "Sources/Command/CommandSupport",
             [
-                "CTandemSystem", "TandemAPI", "TandemBroker", "TandemCoding", "TandemHTTPAPI", "TandemHTTPClient",
-                "TandemHTTPServer", "TandemHTTPTransport", "TandemSecurity", "TandemThreads", argumentParser, httpTypes,
+                "CTandemSystem", "TandemAPI", "TandemBroker", "TandemCoding", "TandemHTTPClient", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemSecurity", "TandemSharedAPI", "TandemThreads", argumentParser, httpTypes,
                 logging,
             ]
         ),
-        // It must not depend on TandemNode or the modules above it, so that it compiles in parallel with them.
+        // It must not depend on TandemNodeRuntime or the modules above it, so that it compiles in parallel with them.
         library(
             "Sources/Command/ClientCommands",
             [
                 "CTandemSystem", "TandemAPI", "TandemBroker", "TandemClient", "TandemCoding", "TandemCommandSupport",
-                "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPTransport", "TandemRaft", "TandemSecurity",
+                "TandemHTTPClient", "TandemHTTPTransport", "TandemRaft", "TandemSecurity", "TandemSharedAPI",
                 "TandemThreads", argumentParser, httpTypes,
             ]
         ),
@@ -195,9 +195,9 @@ let package = Package(
             "Sources/Command/tandem",
             [
                 "TandemAPI", "TandemBroker", "TandemClient", "TandemClientCommands", "TandemCoding",
-                "TandemCommandSupport", "TandemFormat", "TandemHTTPAPI", "TandemHTTPClient", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemLibC", "TandemMessageIndex", "TandemNode", "TandemNodeAPI",
-                "TandemPlanning", "TandemPush", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity",
+                "TandemCommandSupport", "TandemFormat", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport",
+                "TandemLibC", "TandemMessageIndex", "TandemNodeAPI", "TandemNodeRuntime", "TandemPlanning",
+                "TandemPush", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity", "TandemSharedAPI",
                 "TandemStorage", "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
             ]
         ),
@@ -244,8 +244,8 @@ let package = Package(
             "Tests/Unit/ReplicaTests",
             [
                 "ConsumerTestSupport", "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron",
-                "TandemFormat", "TandemNode", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSimulatedDisk",
-                "TandemStateMachine", "TandemStorage",
+                "TandemFormat", "TandemNodeRuntime", "TandemRaft", "TandemReplica", "TandemRetention",
+                "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage",
             ]
         ),
         tests("Tests/Unit/StorageTests", ["TandemFormat", "TandemRaft", "TandemSimulatedDisk", "TandemStorage"]),
@@ -275,11 +275,11 @@ let package = Package(
             ]
         ),
         tests(
-            "Tests/Unit/NodeTests",
+            "Tests/Unit/NodeRuntimeTests",
             [
                 "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron", "TandemFormat",
                 "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageIndex",
-                "TandemMessageQueries", "TandemNode", "TandemRaft", "TandemReplica", "TandemRetention",
+                "TandemMessageQueries", "TandemNodeRuntime", "TandemRaft", "TandemReplica", "TandemRetention",
                 "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage", "TandemThreads", httpTypes, logging,
             ]
         ),
@@ -287,9 +287,9 @@ let package = Package(
             "Tests/Unit/APITests",
             [
                 "APITestSupport", "OpenAPITestSupport", "SocketTestSupport", "TandemAPI", "TandemBroker",
-                "TandemCoding", "TandemConsumers", "TandemFormat", "TandemHTTPAPI", "TandemHTTPClient",
-                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNode", "TandemNodeAPI",
-                "TandemPlanning", "TandemPush", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity",
+                "TandemCoding", "TandemConsumers", "TandemFormat", "TandemHTTPClient", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemPlanning",
+                "TandemPush", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
                 "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
             ]
         ),
@@ -298,17 +298,17 @@ let package = Package(
             "Tests/Unit/TandemTests",
             [
                 "TandemAPI", "TandemBroker", "TandemClient", "TandemClientCommands", "TandemCommandSupport",
-                "TandemHTTPAPI", "TandemHTTPServer", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica",
-                "TandemSecurity", "TandemStorage", "tandem", argumentParser, httpTypes, logging,
+                "TandemHTTPServer", "TandemNodeAPI", "TandemNodeRuntime", "TandemRaft", "TandemReplica",
+                "TandemSecurity", "TandemSharedAPI", "TandemStorage", "tandem", argumentParser, httpTypes, logging,
             ]
         ),
         tests(
             "Tests/Unit/ContractTests",
             [
-                "APITestSupport", "OpenAPITestSupport", "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPAPI",
-                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNode", "TandemNodeAPI",
-                "TandemPlanning", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", httpTypes,
-                logging,
+                "APITestSupport", "OpenAPITestSupport", "TandemAPI", "TandemBroker", "TandemConsumers",
+                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime",
+                "TandemPlanning", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
+                httpTypes, logging,
             ]
         ),
         tests(
@@ -365,9 +365,9 @@ let package = Package(
         testSupport(
             "Tests/Support/APITestSupport",
             [
-                "TandemBroker", "TandemCollections", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft",
-                "TandemReplica", "TandemRetention", httpTypes, logging,
+                "TandemBroker", "TandemCollections", "TandemConsumers", "TandemHTTPServer", "TandemHTTPTransport",
+                "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemRaft", "TandemReplica",
+                "TandemRetention", "TandemSharedAPI", httpTypes, logging,
             ]
         ),
         testSupport("Tests/Support/ConsumerTestSupport", ["TandemBroker", "TandemConsumers"]),
@@ -384,19 +384,19 @@ if Context.environment["WITH_LIBNATS"] != nil {
         library(
             "Sources/Gateway/JetStream",
             [
-                "CTandemNATS", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemHTTPAPI", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemMessageQueries", "TandemSecurity", "TandemThreads", deque, httpTypes,
-                logging,
+                "CTandemNATS", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemHTTPServer",
+                "TandemHTTPTransport", "TandemMessageQueries", "TandemSecurity", "TandemSharedAPI", "TandemThreads",
+                deque, httpTypes, logging,
             ]
         ),
         program(
             "Sources/Gateway/tandem-gateway",
             [
-                "TandemAPI", "TandemCommandSupport", "TandemHTTPAPI", "TandemHTTPServer", "TandemJetStream",
-                "TandemSecurity", argumentParser, logging,
+                "TandemAPI", "TandemCommandSupport", "TandemHTTPServer", "TandemJetStream", "TandemSecurity",
+                "TandemSharedAPI", argumentParser, logging,
             ]
         ),
-        tests("Tests/Unit/JetStreamTests", ["TandemBroker", "TandemConsumers", "TandemHTTPAPI", "TandemJetStream"]),
+        tests("Tests/Unit/JetStreamTests", ["TandemBroker", "TandemConsumers", "TandemJetStream", "TandemSharedAPI"]),
     ]
 }
 
@@ -420,8 +420,8 @@ if let names = Context.environment["TANDEM_TEST_TARGETS"]?.split(separator: ",")
 // Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
 // keep them. The client libraries must not depend on these modules.
 let serverModules: Set<String> = [
-    "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron", "TandemHTTPAPI", "TandemHTTPServer",
-    "TandemMessageIndex", "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemPlanning", "TandemPush",
+    "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron", "TandemSharedAPI", "TandemHTTPServer",
+    "TandemMessageIndex", "TandemMessageQueries", "TandemNodeRuntime", "TandemNodeAPI", "TandemPlanning", "TandemPush",
     "TandemRaft", "TandemReplica", "TandemRetention", "TandemStateMachine", "TandemStorage",
 ]
 for target in package.targets where serverModules.contains(target.name) {
@@ -446,8 +446,8 @@ if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let optimized = ["Messaging", "TandemBroker", "TandemCoding", "TandemSecurity"]
     let parsers =
         optimized + [
-            "CTandemGnuTLS", "TandemConsumers", "TandemCron", "TandemHTTPAPI", "TandemHTTPServer",
-            "TandemMessageQueries", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemSQS",
+            "CTandemGnuTLS", "TandemConsumers", "TandemCron", "TandemSharedAPI", "TandemHTTPServer",
+            "TandemMessageQueries", "TandemNodeRuntime", "TandemNodeAPI", "TandemRaft", "TandemSQS",
         ]
     for target in package.targets where parsers.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))

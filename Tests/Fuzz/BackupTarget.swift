@@ -6,7 +6,7 @@ import TandemRaft
 import TandemReplica
 import TandemStateMachine
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// A backup file, or frames as kind (1 byte), length (2) and payload. The target adds the checksums and chain values
 /// of those, which no mutation would get right.

@@ -3,8 +3,8 @@ import TandemBroker
 import TandemCoding
 import TandemSecurity
 
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
+@testable import TandemSharedAPI
 
 /// The first bytes of a connection: a TLS ClientHello, or an HTTP request with its target, headers and body.
 struct HTTPTarget: FuzzTarget {

@@ -2,9 +2,9 @@ import FoundationEssentials
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemSecurity
+import TandemSharedAPI
 
 @testable import TandemNodeAPI
 

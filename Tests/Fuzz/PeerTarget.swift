@@ -8,7 +8,7 @@ import TandemReplica
 import TandemStateMachine
 import TandemStorage
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// A peer path, a line feed and a request body. Binary formats also have names of their own in place of the path,
 /// because few mutations get through base64 and nested lengths.

@@ -1,7 +1,7 @@
 import HTTPTypes
 import TandemBroker
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 @testable import TandemSQS
 

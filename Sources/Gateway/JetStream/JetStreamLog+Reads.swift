@@ -1,7 +1,7 @@
 import Dispatch
 package import TandemBroker
-package import TandemHTTPAPI
 package import TandemMessageQueries
+package import TandemSharedAPI
 import TandemThreads
 
 extension JetStreamLog {

@@ -3,7 +3,7 @@ import Glibc
 package import Logging
 import Synchronization
 package import TandemBroker
-package import TandemHTTPAPI
+package import TandemSharedAPI
 
 /// Messages in partitioned JetStream streams. `docs/reference/gateway-behavior.md` describes the guarantees.
 package final class JetStreamLog: ExternalEngine {

@@ -1,9 +1,9 @@
 import ArgumentParser
 import Logging
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemJetStream
+import TandemSharedAPI
 
 /// `tandem-gateway`: serves the HTTP API from NATS JetStream until it is told to stop.
 @main

@@ -1,9 +1,9 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
 import TandemSecurity
+import TandemSharedAPI
 
 /// What clients set, show, list and remove by name: a hook, a recurring message or a retention rule.
 ///

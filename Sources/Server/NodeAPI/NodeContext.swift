@@ -1,12 +1,12 @@
 import HTTPTypes
 import Logging
 import TandemConsumers
-package import TandemHTTPAPI
 package import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+package import TandemSharedAPI
 
 /// What the handlers of a node's routes share. It is a class because each request retains it until the response.
 package final class NodeContext: Sendable {

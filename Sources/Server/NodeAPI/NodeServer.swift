@@ -1,10 +1,10 @@
 package import Logging
 import TandemAPI
-package import TandemHTTPAPI
 import TandemHTTPClient
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
+package import TandemSharedAPI
 
 /// A node's HTTP interface for clients and peers.
 package final class NodeServer: Sendable {

@@ -1,12 +1,12 @@
 import Dispatch
 package import TandemBroker
 package import TandemConsumers
-package import TandemHTTPAPI
 package import TandemMessageQueries
-package import TandemNode
+package import TandemNodeRuntime
 package import TandemRaft
 package import TandemReplica
 package import TandemRetention
+package import TandemSharedAPI
 
 /// What the HTTP API needs from a node's replica. `NodeRuntime` documents each of these.
 package protocol ReplicaService: MessageSource, ConversationSource, ConsumerService, TokenAuthority {

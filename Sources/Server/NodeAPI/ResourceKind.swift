@@ -2,7 +2,7 @@ import TandemAPI
 package import TandemBroker
 import TandemCoding
 import TandemConsumers
-package import TandemHTTPAPI
+package import TandemSharedAPI
 
 /// What the API configures with a `PUT`. It lets `tandem apply` check a body with the handlers' own parsers.
 package enum ResourceKind: CaseIterable, Sendable {

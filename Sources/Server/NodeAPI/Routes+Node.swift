@@ -1,7 +1,7 @@
 import HTTPTypes
 import TandemAPI
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 
 // The routes that only a node serves.
 extension Routes {

@@ -1,7 +1,7 @@
 import HTTPTypes
-package import TandemHTTPAPI
 package import TandemNodeAPI
 import TandemSecurity
+package import TandemSharedAPI
 
 extension Routes {
     /// The routes that preview and commit a list of changes.

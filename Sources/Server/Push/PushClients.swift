@@ -1,8 +1,8 @@
 import Synchronization
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPClient
 import TandemHTTPTransport
+import TandemSharedAPI
 
 /// The HTTP clients for webhooks. They are separate from the node's others, so a receiver never sees its certificate.
 ///

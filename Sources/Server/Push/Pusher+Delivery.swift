@@ -2,12 +2,12 @@ import HTTPTypes
 import Logging
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPClient
 import TandemHTTPTransport
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 
 // Posts leased messages, and stores the results.
 extension Pusher {

@@ -2,11 +2,11 @@ package import Logging
 import Synchronization
 import TandemBroker
 import TandemConsumers
-package import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
 package import TandemNodeAPI
+import TandemNodeRuntime
 import TandemReplica
+package import TandemSharedAPI
 
 /// The worker of all push consumers, while this node is the primary. This file leases messages, and
 /// `Pusher+Delivery.swift` posts them and stores the results.

@@ -2,8 +2,8 @@ import FoundationEssentials
 import HTTPTypes
 import TandemAPI
 import TandemBroker
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// Requests and responses in the format of Standard Webhooks.
 enum Webhook {

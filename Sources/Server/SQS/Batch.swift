@@ -1,6 +1,6 @@
 import TandemBroker
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 /// The entries of a batch action, which succeed or fail separately. The single form of the action is a batch of one.
 struct Batch {

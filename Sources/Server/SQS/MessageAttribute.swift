@@ -1,7 +1,7 @@
 import FoundationEssentials
 import TandemCoding
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// A typed attribute of an SQS message. Tandem stores a plain string as it is, and other types as `Number:42`.
 struct MessageAttribute: Sendable {

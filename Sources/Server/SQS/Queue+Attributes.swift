@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Reads and changes the attributes of a queue.
 extension Queue {

@@ -3,10 +3,10 @@ import Logging
 import Synchronization
 package import TandemBroker
 import TandemCoding
-package import TandemHTTPAPI
 package import TandemHTTPServer
 package import TandemNodeAPI
 package import TandemSecurity
+package import TandemSharedAPI
 
 /// The JSON protocol of Amazon SQS, on top of consumers.
 package final class SQSAdapter: ConsumerAdapter {

@@ -1,9 +1,9 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// The actions on receipt handles.
 extension SQSCall {

@@ -1,10 +1,10 @@
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// The actions on the tasks that redrive a dead-letter queue.
 extension SQSCall {

@@ -2,10 +2,10 @@ import Logging
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// The actions on queues, their attributes and their tags.
 extension SQSCall {

@@ -1,9 +1,9 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// `SendMessage` and `SendMessageBatch`.
 extension SQSCall {

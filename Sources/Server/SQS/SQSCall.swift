@@ -1,9 +1,9 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// One SQS request on the primary. Its extensions implement the actions.
 struct SQSCall: Sendable {

@@ -1,6 +1,6 @@
 import HTTPTypes
-package import TandemHTTPAPI
 package import TandemHTTPServer
+package import TandemSharedAPI
 
 /// An error with a code from the SQS documentation.
 package struct SQSError: ResponseError {

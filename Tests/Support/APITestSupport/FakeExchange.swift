@@ -1,6 +1,6 @@
 package import HTTPTypes
 import Synchronization
-package import TandemHTTPAPI
+package import TandemSharedAPI
 
 @testable package import TandemHTTPServer
 

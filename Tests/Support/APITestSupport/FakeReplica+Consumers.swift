@@ -1,7 +1,7 @@
 package import TandemBroker
 import TandemCollections
 package import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 package import TandemReplica
 
 @testable package import TandemConsumers

@@ -7,7 +7,7 @@ package import TandemReplica
 package import TandemRetention
 
 @testable package import TandemBroker
-@testable package import TandemNode
+@testable package import TandemNodeRuntime
 
 /// A replica whose outcomes a test sets. It completes requests immediately, on the caller's thread.
 package final class FakeReplica: ReplicaService {

@@ -3,16 +3,16 @@ import HTTPTypes
 import TandemBroker
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TestSelection
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
 @testable import TandemReplica
 @testable import TandemRetention
+@testable import TandemSharedAPI
 
 /// What operators see of consumers that fall behind: in `/consumers`, `/metrics` and `/status`.
 final class BacklogTests: APITestCase {

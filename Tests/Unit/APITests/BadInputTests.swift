@@ -4,7 +4,7 @@ import TandemHTTPServer
 import TandemRaft
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// Each wrong request gets the right 4xx problem, and nothing is proposed.
 class BadInputTests: APITestCase {

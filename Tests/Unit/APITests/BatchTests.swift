@@ -7,7 +7,7 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// Batches, plain text and idempotency keys.
 class BatchTests: APITestCase {

@@ -6,7 +6,7 @@ import TandemHTTPTransport
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 private let named = "/messages?sender=a&recipient=b"
 

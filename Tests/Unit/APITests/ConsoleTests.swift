@@ -4,8 +4,8 @@ import HTTPTypes
 import TandemRaft
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 final class ConsoleTests: APITestCase {
     // openapi.yaml does not list CORS headers for each operation.

@@ -7,7 +7,7 @@ import TandemReplica
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// `PATCH /consumers/{name}`, and `PUT` of an earlier response, with webhooks and scopes.
 final class ConsumerPatchTests: SecuredTestCase {

@@ -1,7 +1,7 @@
 import TandemBroker
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class ContentRuleTests: XCTestCase {
     func testOnlyTheSizeMakesContentTooLarge() {

@@ -6,8 +6,8 @@ import TandemMessageQueries
 import TandemRaft
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// `expires` in `POST /messages`.
 final class ExpiryTests: APITestCase {

@@ -8,8 +8,8 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// Live delivery: event streams, line streams and long polls.
 final class FollowTests: APITestCase {

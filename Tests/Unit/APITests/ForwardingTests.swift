@@ -11,9 +11,9 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
 @testable import TandemNodeAPI
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// Two local nodes, one of which forwards to the other over a real connection.
 final class ForwardingTests: XCTestCase {

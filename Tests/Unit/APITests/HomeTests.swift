@@ -5,7 +5,7 @@ import TandemHTTPServer
 import TandemRaft
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// `GET /`.
 class HomeTests: APITestCase {

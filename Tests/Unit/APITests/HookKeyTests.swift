@@ -5,8 +5,8 @@ import TandemConsumers
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 final class HookKeyTests: SecuredTestCase {
     private static let key: String = String(repeating: "A", count: 43)

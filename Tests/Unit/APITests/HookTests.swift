@@ -9,7 +9,7 @@ import TandemReplica
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// Incoming webhooks on a node with a secret. No request to a hook has a token.
 final class HookTests: SecuredTestCase {

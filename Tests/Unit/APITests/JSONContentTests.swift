@@ -3,7 +3,7 @@ import HTTPTypes
 import TandemBroker
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// JSON values as `content`, `attributes`, `group` and `priority`.
 final class JSONContentTests: APITestCase {

@@ -3,15 +3,15 @@ import HTTPTypes
 import TandemFormat
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import XCTest
 
 @testable import TandemBroker
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 /// The rare cases of one job's state, of searches and of totals. `ConsumerOperatorTests` has the usual ones.
 final class JobTests: APITestCase {

@@ -8,8 +8,8 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 /// What happens to a lease request while it waits, and to leases that don't reach their client.
 final class LeaseTests: SecuredTestCase {

@@ -4,7 +4,7 @@ import TandemHTTPServer
 import TandemMessageQueries
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// Checks each row of the table of `GET /messages`.
 final class ListParameterTests: APITestCase {

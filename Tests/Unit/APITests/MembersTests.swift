@@ -4,7 +4,7 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// `GET`, `POST` and `DELETE /members`.
 final class MembersTests: APITestCase {

@@ -8,7 +8,7 @@ import TandemReplica
 import TandemStorage
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// `GET /metrics`.
 final class MetricsTests: APITestCase {

@@ -10,8 +10,8 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// Reads that span a failover, a change of the filter or a loss.
 final class OpenReadTests: APITestCase {

@@ -7,8 +7,8 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// `/status`, `/health`, `/livez`, `/readyz`, and shutting down.
 class OperationTests: APITestCase {

@@ -1,9 +1,9 @@
 import APITestSupport
 import HTTPTypes
-import TandemNode
+import TandemNodeRuntime
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// CORS: what pages from other origins may read and send.
 final class OriginTests: APITestCase {

@@ -2,13 +2,13 @@ import APITestSupport
 import HTTPTypes
 import TandemBroker
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 /// `GET /backlogs` and `GET /consumers/{name}/activity`.
 final class OverviewTests: APITestCase {

@@ -2,7 +2,7 @@ import TandemBroker
 import TandemMessageQueries
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class PageActionTests: XCTestCase {
     private var query = MessageQuery(after: 10, through: 100, limit: 2)

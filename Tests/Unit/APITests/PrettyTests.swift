@@ -3,7 +3,7 @@ import HTTPTypes
 import TandemHTTPServer
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// `?pretty` on messages.
 final class PrettyTests: APITestCase {

@@ -5,7 +5,7 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// `POST /promote`.
 class PromotionTests: APITestCase {

@@ -7,7 +7,7 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// `GET /messages` and `GET /messages/{id}`.
 class ReceiveTests: APITestCase {

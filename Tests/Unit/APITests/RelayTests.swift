@@ -6,8 +6,8 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// How a backup handles requests that only the primary can serve.
 final class RelayTests: APITestCase {

@@ -9,7 +9,7 @@ import TandemReplica
 import TandemRetention
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// What operators see of compaction and quotas: in `/retention/usage`, `/status` and `/metrics`.
 final class RetentionReportTests: APITestCase {

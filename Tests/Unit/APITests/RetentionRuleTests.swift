@@ -2,7 +2,7 @@ import APITestSupport
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention

@@ -8,7 +8,7 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 
 /// `GET` and `PUT /retention`, and how readers learn of deleted messages.
 final class RetentionTests: APITestCase {

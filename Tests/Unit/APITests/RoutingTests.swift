@@ -4,7 +4,7 @@ import TandemHTTPServer
 import TandemRaft
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// Paths, methods and hosts.
 class RoutingTests: APITestCase {

@@ -1,7 +1,7 @@
 import APITestSupport
 import TandemBroker
 import TandemFormat
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemSimulatedDisk
 import TestSelection
 import XCTest

@@ -5,12 +5,12 @@ import TandemHTTPClient
 import TandemHTTPServer
 import TandemHTTPTransport
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// `GET /messages?contains=TEXT`. Most tests complete each step themselves.
 final class SearchTests: SecuredTestCase {

@@ -8,8 +8,8 @@ import TandemReplica
 import TandemRetention
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// `POST /messages` with a valid message.
 class SendTests: APITestCase {

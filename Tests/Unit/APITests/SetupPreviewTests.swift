@@ -3,7 +3,7 @@ import HTTPTypes
 import TandemBroker
 import TandemFormat
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
 import XCTest

@@ -7,8 +7,8 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// The positions that subscribers receive, and the memory that they hold.
 final class SubscriberTests: APITestCase {

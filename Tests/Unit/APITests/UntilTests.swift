@@ -1,7 +1,7 @@
 import APITestSupport
 import HTTPTypes
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 import XCTest
 
 /// `GET /messages?until=TIME`. Message N has the timestamp `time(N)`.

@@ -4,9 +4,9 @@ import TandemBroker
 import TandemConsumers
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
 @testable import TandemPush
+@testable import TandemSharedAPI
 
 final class WebhookTests: APITestCase {
     private let now = Timestamp(millisecondsSinceEpoch: 1_614_265_330_000)

@@ -6,9 +6,9 @@ import TandemPlanning
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 /// A server with a fake replica.
 final class ContractNode {

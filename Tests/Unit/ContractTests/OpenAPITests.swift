@@ -5,8 +5,8 @@ import OpenAPITestSupport
 import TestSelection
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
+@testable import TandemSharedAPI
 
 /// Checks openapi.yaml against the route table, and for internal consistency.
 final class OpenAPITests: XCTestCase {

@@ -2,10 +2,10 @@ import HTTPTypes
 import OpenAPITestSupport
 import TandemAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// Checks problem types against their documentation.
 final class ProblemContractTests: XCTestCase {

@@ -1,7 +1,7 @@
 import APITestSupport
 import HTTPTypes
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 
 extension StatusContractTests {

@@ -9,7 +9,7 @@ import TandemReplica
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// How to get each status of the routes for consumers, scheduled messages and deletion.
 extension StatusContractTests {

@@ -7,7 +7,7 @@ import TandemHTTPTransport
 import TandemReplica
 import TandemSecurity
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// How to get each status of `POST /hooks/{name}`.
 extension StatusContractTests {

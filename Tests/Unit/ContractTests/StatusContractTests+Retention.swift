@@ -3,7 +3,7 @@ import HTTPTypes
 import OpenAPITestSupport
 import TandemBroker
 import TandemConsumers
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
 

@@ -9,9 +9,9 @@ import TandemReplica
 import TestSelection
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
-@testable import TandemNode
+@testable import TandemNodeRuntime
+@testable import TandemSharedAPI
 
 /// A node can return every documented response of every operation, in the documented form.
 final class StatusContractTests: XCTestCase {

@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import XCTest
 
 @testable import TandemJetStream

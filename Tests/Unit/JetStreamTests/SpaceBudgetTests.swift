@@ -1,4 +1,4 @@
-import TandemHTTPAPI
+import TandemSharedAPI
 import XCTest
 
 @testable import TandemJetStream

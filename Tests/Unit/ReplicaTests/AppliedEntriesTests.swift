@@ -5,7 +5,7 @@ import TandemStateMachine
 import TandemStorage
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 @testable import TandemReplica
 @testable import TandemRetention
 

@@ -7,7 +7,7 @@ import TandemStorage
 import TestSelection
 import XCTest
 
-@testable import TandemNode
+@testable import TandemNodeRuntime
 @testable import TandemReplica
 @testable import TandemRetention
 

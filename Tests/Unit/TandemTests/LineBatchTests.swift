@@ -4,7 +4,7 @@ import XCTest
 
 @testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// How `tandem send` batches lines, and splits a rejected batch.
 final class LineBatchTests: XCTestCase {

@@ -1,11 +1,11 @@
 import ArgumentParser
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import XCTest
 
 @testable import TandemCommandSupport
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 @testable import tandem
 
 final class SecurityOptionsTests: XCTestCase {

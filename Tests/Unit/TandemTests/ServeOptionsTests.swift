@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import TandemClient
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemStorage
@@ -10,7 +10,7 @@ import XCTest
 
 @testable import TandemClientCommands
 @testable import TandemCommandSupport
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 @testable import tandem
 
 /// The parsing, validation and help of the `tandem serve` options, and the resulting configuration.

@@ -59,7 +59,7 @@ final class BoundaryTests: XCTestCase {
     func testTheClientCommandsDoNotImportTheNodeEvenIndirectly() throws {
         let modules = try modules(reachedFrom: "TandemClientCommands")
         XCTAssertTrue(modules.contains("TandemClient"))
-        XCTAssertFalse(modules.contains("TandemNode"))
+        XCTAssertFalse(modules.contains("TandemNodeRuntime"))
     }
 
     func testTheClientLibrariesDoNotImportTheBrokerEvenIndirectly() throws {
@@ -72,9 +72,9 @@ final class BoundaryTests: XCTestCase {
 
     func testTheGatewayImportsNoClusterModuleEvenIndirectly() throws {
         let modules = try modules(reachedFrom: "tandem-gateway")
-        XCTAssertTrue(modules.contains("TandemHTTPAPI"))
+        XCTAssertTrue(modules.contains("TandemSharedAPI"))
         let cluster: Set = [
-            "CTandemConsole", "TandemMessageIndex", "TandemNode", "TandemNodeAPI", "TandemRaft", "TandemReplica",
+            "CTandemConsole", "TandemMessageIndex", "TandemNodeRuntime", "TandemNodeAPI", "TandemRaft", "TandemReplica",
             "TandemRetention", "TandemStateMachine", "TandemStorage",
         ]
         XCTAssertEqual(modules.intersection(cluster), [])

@@ -1,7 +1,7 @@
 import ArgumentParser
 import TandemClient
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 extension ConsumerCommand {
     /// `tandem queue create`

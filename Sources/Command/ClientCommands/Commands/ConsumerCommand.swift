@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemBroker
 package import TandemClient
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// `tandem queue`, or `tandem consumer`
 struct ConsumerCommand: AsyncParsableCommand {

@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemBroker
 import TandemClient
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// `tandem send`
 struct Send: AsyncParsableCommand {

@@ -2,7 +2,7 @@ import ArgumentParser
 import Glibc
 import TandemClient
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// `tandem status`
 struct Status: AsyncParsableCommand {

@@ -1,5 +1,5 @@
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// What an operator should do next, and what that can lose.
 struct RecoveryStep: Sendable {

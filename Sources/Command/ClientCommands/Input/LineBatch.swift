@@ -1,5 +1,5 @@
 import TandemClient
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Lines that are sent together. Does no I/O.
 ///

@@ -1,5 +1,5 @@
 import TandemClient
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The status of a node or a gateway, or why it did not respond.
 struct NodeReport: Encodable, Sendable {

@@ -1,4 +1,4 @@
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Gateways and their partitions as human-readable tables.
 struct GatewayTable {

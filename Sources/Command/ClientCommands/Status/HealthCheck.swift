@@ -1,6 +1,6 @@
 import TandemClient
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The result of `tandem status --check`.
 struct HealthCheck {

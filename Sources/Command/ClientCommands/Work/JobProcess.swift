@@ -5,7 +5,7 @@ import Glibc
 import Synchronization
 import TandemClient
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Runs the command of `tandem work` as a child process.

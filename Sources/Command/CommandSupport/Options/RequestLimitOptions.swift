@@ -1,6 +1,6 @@
 package import ArgumentParser
-package import TandemHTTPAPI
 import TandemHTTPServer
+package import TandemSharedAPI
 
 /// How much a server accepts from its clients.
 package struct RequestLimitOptions: ParsableArguments {

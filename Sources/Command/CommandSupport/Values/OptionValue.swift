@@ -1,6 +1,6 @@
 package import ArgumentParser
 package import TandemAPI
-package import TandemHTTPAPI
+package import TandemSharedAPI
 
 /// An option type whose parser can explain why a value is invalid, which `ExpressibleByArgument` can't do.
 package protocol OptionValue: Sendable {

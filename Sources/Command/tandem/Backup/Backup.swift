@@ -5,7 +5,7 @@ import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
 import TandemLibC
-import TandemNode
+import TandemNodeRuntime
 
 /// `tandem backup`
 struct Backup: AsyncParsableCommand {

@@ -3,7 +3,7 @@ import Glibc
 import TandemClientCommands
 import TandemCommandSupport
 import TandemLibC
-import TandemNode
+import TandemNodeRuntime
 import TandemStorage
 
 /// The destination of a backup. A file gets its name only once it is complete and durable.

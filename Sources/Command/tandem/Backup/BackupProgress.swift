@@ -1,6 +1,6 @@
 import Glibc
 import TandemCommandSupport
-import TandemNode
+import TandemNodeRuntime
 
 /// A progress bar on standard error, if that is a terminal.
 struct BackupProgress {

@@ -5,7 +5,7 @@ import TandemBroker
 import TandemClientCommands
 import TandemCommandSupport
 import TandemFormat
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemStorage
 

@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemCommandSupport
-import TandemNode
+import TandemNodeRuntime
 
 extension RetentionPause {
     /// Lines that tell the operator how to start retention again.

@@ -5,8 +5,8 @@ import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
 import TandemFormat
-import TandemHTTPAPI
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// `tandem apply`
 struct Apply: AsyncParsableCommand {

@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// `tandem migrate`
 struct Migrate: AsyncParsableCommand {

@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemClientCommands
 import TandemCommandSupport
 import TandemMessageIndex
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemStorage
 

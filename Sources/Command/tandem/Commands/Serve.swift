@@ -5,14 +5,14 @@ import TandemAPI
 import TandemClientCommands
 import TandemCommandSupport
 import TandemFormat
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemSQS
 import TandemSecurity
+import TandemSharedAPI
 import TandemStorage
 
 /// `tandem serve`: runs one node until it is stopped.

@@ -3,7 +3,7 @@ import Synchronization
 import TandemBroker
 import TandemClient
 import TandemClientCommands
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Copies a cluster to a gateway.
 ///

@@ -2,8 +2,8 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// What a cluster has, and which of it a gateway can't take over.
 struct MigrationPlan {

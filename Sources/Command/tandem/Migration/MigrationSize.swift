@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemClient
 import TandemClientCommands
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The space that the copies will use on a gateway, and the limits that they exceed.
 struct MigrationSize: Sendable {

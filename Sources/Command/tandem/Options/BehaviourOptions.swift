@@ -1,6 +1,6 @@
 import ArgumentParser
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 extension APIConfiguration.NotPrimaryMode: ExpressibleByArgument {}
 

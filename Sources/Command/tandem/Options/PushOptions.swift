@@ -1,7 +1,7 @@
 import ArgumentParser
 import FoundationEssentials
 import TandemCommandSupport
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Where push consumers may send requests, and how they get there.
 struct PushOptions: ParsableArguments {

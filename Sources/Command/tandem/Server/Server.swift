@@ -1,17 +1,17 @@
 import Dispatch
 import Logging
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemHTTPClient
 import TandemHTTPServer
 import TandemMessageIndex
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
 import TandemPlanning
 import TandemPush
 import TandemRaft
 import TandemReplica
 import TandemSecurity
+import TandemSharedAPI
 import TandemStorage
 import TandemThreads
 

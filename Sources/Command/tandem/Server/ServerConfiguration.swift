@@ -1,6 +1,6 @@
-import TandemHTTPAPI
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemStorage
 
 /// A node's startup configuration.

@@ -1,7 +1,7 @@
 import Logging
 import TandemHTTPClient
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 

@@ -1,8 +1,8 @@
 import TandemBroker
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemNodeAPI
 import TandemPlanning
+import TandemSharedAPI
 
 /// A rename whose entry under `removed` names no queue. The old queue would stay, and both would get every job.
 struct MisspelledRemoval {

@@ -1,6 +1,6 @@
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemNodeAPI
+import TandemSharedAPI
 
 extension ResourceKind {
     /// Its key in a set-up file.

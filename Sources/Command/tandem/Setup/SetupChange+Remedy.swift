@@ -1,6 +1,6 @@
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemNodeAPI
+import TandemSharedAPI
 
 extension SetupChange {
     private static let limitOptions: [(field: String, option: String)] = [

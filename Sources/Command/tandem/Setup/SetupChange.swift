@@ -1,8 +1,8 @@
 import HTTPTypes
 import TandemCoding
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// The difference between an entry of the file and the cluster, with the request that removes it.
 struct SetupChange {

@@ -1,7 +1,7 @@
 import Glibc
 import TandemCommandSupport
-import TandemHTTPAPI
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// One queue, rule, hook or recurring message of a set-up file, or its retention policy.
 struct SetupEntry {

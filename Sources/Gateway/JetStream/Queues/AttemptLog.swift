@@ -1,5 +1,5 @@
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Tells attempts from deliveries. NATS counts every delivery, also one that is released or that reaches no worker.

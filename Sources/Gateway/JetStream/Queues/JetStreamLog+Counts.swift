@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-package import TandemHTTPAPI
+package import TandemSharedAPI
 import TandemThreads
 
 extension JetStreamLog {

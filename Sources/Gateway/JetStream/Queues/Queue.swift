@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// A Tandem consumer, which is a durable pull consumer of its recipient's stream.
 ///

@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 extension Queue {
     fileprivate var lastDeliveredID: UInt64 { mailbox.partition.id(of: info.delivered.streamSeq) }

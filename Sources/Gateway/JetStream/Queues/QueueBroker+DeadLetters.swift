@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 extension QueueBroker {

@@ -2,8 +2,8 @@ import Logging
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPTransport
+import TandemSharedAPI
 import TandemThreads
 
 extension QueueBroker {

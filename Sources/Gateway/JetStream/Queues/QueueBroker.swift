@@ -1,7 +1,7 @@
 import Logging
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Grants and ends leases through NATS consumers.

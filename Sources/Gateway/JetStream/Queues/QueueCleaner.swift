@@ -3,7 +3,7 @@ import Logging
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Applies `removeHandled`: it purges a recipient's messages up to the first one that is too young, or that any

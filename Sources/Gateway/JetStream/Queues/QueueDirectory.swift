@@ -1,7 +1,7 @@
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Finds, stores and removes the NATS consumers.

@@ -1,9 +1,9 @@
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
+import TandemSharedAPI
 import TandemThreads
 
 /// The actions on a consumer: lease, ack, nack, release, extend and cancel.

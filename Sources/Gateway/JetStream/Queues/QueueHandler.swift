@@ -1,8 +1,8 @@
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-package import TandemHTTPAPI
 import TandemHTTPServer
+package import TandemSharedAPI
 
 extension JetStreamLog {
     package func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route] {

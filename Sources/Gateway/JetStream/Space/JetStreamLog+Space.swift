@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 extension JetStreamLog {
     /// By how much a result may exceed its job and still count as small. It covers the longer envelope.

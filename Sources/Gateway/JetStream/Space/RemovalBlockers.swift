@@ -1,6 +1,6 @@
 import Synchronization
 import TandemBroker
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The jobs that keep handled ones in a partition that lacks space. NATS purges a recipient only from the start.
 final class RemovalBlockers: Sendable {

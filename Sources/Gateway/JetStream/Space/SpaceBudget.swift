@@ -1,4 +1,4 @@
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Decides whether a write fits into its partition, the partition's servers and the account.
 ///

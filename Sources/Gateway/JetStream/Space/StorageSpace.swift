@@ -1,5 +1,5 @@
 import Synchronization
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Keeps the end of the storage free. A full NATS server stops its streams, and a job must store its result or its dead

@@ -1,4 +1,4 @@
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// One of the streams that hold the messages.
 struct Partition: Hashable, Sendable {

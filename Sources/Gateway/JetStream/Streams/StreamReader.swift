@@ -1,8 +1,8 @@
 import Dispatch
 import FoundationEssentials
 import Synchronization
-import TandemHTTPAPI
 import TandemMessageQueries
+import TandemSharedAPI
 import TandemThreads
 
 /// Reads one partition's stream from its leader.

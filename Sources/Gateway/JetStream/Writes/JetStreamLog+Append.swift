@@ -1,9 +1,9 @@
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-package import TandemHTTPAPI
 import TandemHTTPServer
 import TandemSecurity
+package import TandemSharedAPI
 import TandemThreads
 
 /// `POST /messages`.

@@ -1,7 +1,7 @@
 import Dispatch
 import Logging
 import Synchronization
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 extension JetStreamLog {

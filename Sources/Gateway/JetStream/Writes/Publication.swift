@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 import TandemThreads
 
 /// Messages that NATS stores together or not at all.

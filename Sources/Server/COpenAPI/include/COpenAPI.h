@@ -1,5 +1,5 @@
 /* Embeds openapi.yaml in the program. SwiftPM's embedInCode generates an array literal, which the compiler would
-   type-check for several seconds after every change to HTTPAPI. */
+   type-check for several seconds after every change to SharedAPI. */
 #ifndef COPENAPI_H
 #define COPENAPI_H
 

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-package import TandemHTTPAPI
 import TandemSecurity
+package import TandemSharedAPI
 
 /// The scopes for hooks. A hook lets anyone with its secret write, so an application's ordinary users can't have one.
 extension Caller {

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-package import TandemHTTPAPI
 import TandemSecurity
+package import TandemSharedAPI
 
 /// The scopes for scheduled and recurring messages. Changing one needs the scopes for sending its message.
 extension Caller {

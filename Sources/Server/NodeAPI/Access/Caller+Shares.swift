@@ -1,7 +1,7 @@
 import TandemBroker
 package import TandemConsumers
-package import TandemHTTPAPI
 import TandemSecurity
+package import TandemSharedAPI
 
 /// Shares of the consumer state for applications. They are checked against a recent snapshot, so concurrent requests
 /// can exceed them slightly.

@@ -1,9 +1,9 @@
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 
 /// Attributes a consumer's copies to `deadTo` to the limited caller that last leased from it. The primary makes them on
 /// its own, also when a lease expires, so they belong to no request.

@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// No request stores an occurrence, so a recurring message must fit the daily allowances when it is set. A limit of 0
 /// means none.

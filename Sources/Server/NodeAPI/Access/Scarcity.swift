@@ -1,10 +1,10 @@
 import Synchronization
 import TandemAPI
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemSecurity
+import TandemSharedAPI
 
 /// Tells whether the cluster is running out of what a daily allowance protects.
 final class Scarcity: Sendable {

@@ -1,6 +1,6 @@
 import Dispatch
 import TandemAPI
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// `GET /usage`: the largest users of a resource on this node.
 struct UsageHandler: RouteHandler {

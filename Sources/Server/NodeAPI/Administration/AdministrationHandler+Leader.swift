@@ -1,9 +1,9 @@
 import TandemAPI
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 import TandemThreads
 
 /// `POST /leader`: a planned leadership transfer.

@@ -1,10 +1,10 @@
 import HTTPTypes
 import TandemAPI
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 
 /// `GET`, `POST` and `DELETE /members`, `DELETE /members/{id}`: the members of the cluster.
 extension AdministrationHandler {

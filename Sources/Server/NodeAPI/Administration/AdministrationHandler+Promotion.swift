@@ -1,10 +1,10 @@
 import TandemAPI
 import TandemCoding
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 
 /// `POST /promote`: force-promotes this node. Unlike the other administrative calls, it is never forwarded, because
 /// there is no primary.

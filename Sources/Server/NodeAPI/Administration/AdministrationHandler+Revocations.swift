@@ -1,9 +1,9 @@
 import TandemAPI
 import TandemBroker
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemReplica
 import TandemSecurity
+import TandemSharedAPI
 
 /// `GET` and `POST /revocations`.
 extension AdministrationHandler {

@@ -1,6 +1,6 @@
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemReplica
+import TandemSharedAPI
 
 /// Administrative requests: membership, leadership and revocations.
 struct AdministrationHandler: RouteHandler {

@@ -1,7 +1,7 @@
 import HTTPTypes
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// `GET /backup`. It is never forwarded: a node that can't serve it names the primary.
 struct BackupHandler: RouteHandler {

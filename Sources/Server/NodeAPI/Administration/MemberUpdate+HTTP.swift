@@ -1,7 +1,7 @@
 import TandemAPI
-import TandemHTTPAPI
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 
 // The body of `POST /members`, and its errors.
 extension MemberUpdate {

@@ -2,10 +2,10 @@ package import TandemAPI
 package import TandemBroker
 package import TandemConsumers
 import TandemFormat
-package import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+package import TandemSharedAPI
 package import TandemThreads
 
 /// A list of changes that has passed its checks and its rehearsal.

@@ -2,8 +2,8 @@ import TandemAPI
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// Compares the `expected` of listed changes with the current definitions.
 struct Expectation {

@@ -1,6 +1,6 @@
 import TandemBroker
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 /// One request in the body of `POST /preview` or `POST /changes`.
 struct ListedChange {

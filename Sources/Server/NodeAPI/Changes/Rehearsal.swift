@@ -2,11 +2,11 @@ import TandemAPI
 import TandemBroker
 package import TandemConsumers
 import TandemFormat
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
 import TandemSecurity
+import TandemSharedAPI
 
 /// Applies requests to a copy of the set-up, with the parsers, scopes and decisions of the real routes.
 final class Rehearsal {

@@ -1,7 +1,7 @@
 package import TandemBroker
 package import TandemConsumers
 import TandemFormat
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
 

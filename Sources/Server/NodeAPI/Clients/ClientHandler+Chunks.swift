@@ -1,10 +1,10 @@
 import Dispatch
 import HTTPTypes
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
 import TandemMessageQueries
 import TandemReplica
+import TandemSharedAPI
 
 /// Streams on a witness or a stalled node, which lacks the messages: it relays chunks from the primary in sequence.
 extension ClientHandler {

@@ -3,12 +3,12 @@ import Synchronization
 import TandemBroker
 import TandemConsumers
 import TandemFormat
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {

@@ -1,11 +1,11 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemSecurity
+import TandemSharedAPI
 
 /// The routes of messages. `MessageHandler` serves them; this adds what needs a cluster: schedules, reads of a
 /// consumer and a witness's streams.

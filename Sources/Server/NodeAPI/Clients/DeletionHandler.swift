@@ -1,10 +1,10 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemSecurity
+import TandemSharedAPI
 
 /// Deletes one message, or all messages of a name.
 struct DeletionHandler: RouteHandler {

@@ -1,8 +1,8 @@
 import HTTPTypes
 import TandemBroker
 import TandemCoding
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 extension MessageBody {
     /// Rewrites a request as uncompressed JSON. During a rolling upgrade, the primary may understand nothing else.

@@ -1,8 +1,8 @@
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 import TandemThreads
 
 extension ReplicaLog {

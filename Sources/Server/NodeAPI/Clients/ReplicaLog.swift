@@ -1,9 +1,9 @@
 import TandemBroker
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 import TandemThreads
 
 /// A node's replica as a `MessageLog`. It relays requests that the replica can't serve to the primary.

@@ -1,8 +1,8 @@
 import CTandemConsole
 import HTTPTypes
 import TandemAPI
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 /// Serves the web console. Its files are public; the page sends a token with its API requests.
 enum Console {

@@ -1,6 +1,6 @@
 import TandemAPI
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// The web origins of the cluster's members. A console that one member served also calls the others, to show their
 /// status and to survive that member's failure.

@@ -1,9 +1,9 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 
 /// What an adapter's background work may do. Unlike a request, it is never forwarded to the primary.
 package struct BackgroundAccess: Sendable {

@@ -1,7 +1,7 @@
 import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 package import TandemMessageQueries
+import TandemSharedAPI
 package import TandemThreads
 
 /// The messages of a consumer that wait for a worker.

@@ -1,7 +1,7 @@
 import Synchronization
 package import TandemBroker
 package import TandemConsumers
-import TandemNode
+import TandemNodeRuntime
 package import TandemReplica
 
 /// What this node has seen of workers, hooks and pushes. It exists only in memory.

@@ -1,6 +1,6 @@
 import HTTPTypes
-package import TandemHTTPAPI
 package import TandemHTTPServer
+package import TandemSharedAPI
 
 /// A protocol adapter whose requests a node serves with its consumers.
 package protocol ConsumerAdapter: ProtocolAdapter {

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
+import TandemSharedAPI
 
 /// The work of one group in a consumer.
 private struct GroupLoad {

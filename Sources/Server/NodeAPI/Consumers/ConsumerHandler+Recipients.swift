@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 extension ConsumerHandler {
     func showRecipients(_ call: RoutedRequest) throws(Problem) {

@@ -3,11 +3,11 @@ import TandemBroker
 import TandemCoding
 import TandemConsumers
 import TandemFormat
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemSecurity
+import TandemSharedAPI
 
 /// Creates, inspects and removes consumers.
 struct ConsumerHandler: RouteHandler {

@@ -1,11 +1,11 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention
+import TandemSharedAPI
 
 /// The consumers in `/status`.
 struct ConsumerSummary: Sendable {

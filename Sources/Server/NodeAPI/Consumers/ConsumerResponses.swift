@@ -2,9 +2,9 @@ import HTTPTypes
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 package import TandemHTTPServer
 import TandemSecurity
+import TandemSharedAPI
 
 extension Response {
     static var noContent: Response { Response(status: .noContent) }

@@ -1,8 +1,8 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// What has become of one job in one consumer.

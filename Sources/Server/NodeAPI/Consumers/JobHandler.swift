@@ -1,10 +1,10 @@
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// `GET /consumers/{name}/messages/{id}` and `POST /consumers/{name}/cancel`.

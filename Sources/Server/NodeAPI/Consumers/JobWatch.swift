@@ -1,8 +1,8 @@
 import Synchronization
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Wakes the requests that wait for a job to finish. Each of them has a connection, which bounds their number.

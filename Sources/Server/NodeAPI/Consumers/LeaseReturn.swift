@@ -2,11 +2,11 @@ import HTTPTypes
 import Logging
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 import TandemThreads
 
 /// Releases the leases of a response that did not reach its client, so that they don't count as attempts.

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
+import TandemSharedAPI
 
 /// Selects failed or open messages by their state, their group, and a text in their reason.
 struct FailureSelection: Sendable {

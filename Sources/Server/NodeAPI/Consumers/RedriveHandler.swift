@@ -1,9 +1,9 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// Retries or discards dead letters, including those that were moved to `deadTo`.
 struct RedriveHandler: RouteHandler {

@@ -2,7 +2,7 @@ import TandemAPI
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The body of `POST /consumers/{name}/redrive`.
 struct RedriveRequest: Sendable {

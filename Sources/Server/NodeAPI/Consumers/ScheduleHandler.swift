@@ -2,10 +2,10 @@ import HTTPTypes
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
 import TandemSecurity
+import TandemSharedAPI
 
 /// Schedules messages, and inspects and cancels them.
 struct ScheduleHandler: RouteHandler, MessageScheduler {

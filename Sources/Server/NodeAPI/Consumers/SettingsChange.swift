@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 
 /// The body of `PUT` or `PATCH /consumers/{name}`, including its `push`.
 struct SettingsChange: Sendable {

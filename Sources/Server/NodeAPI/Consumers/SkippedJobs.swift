@@ -1,9 +1,9 @@
 import Logging
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// The stored jobs that a new queue does not get, because it continues removed queues with other names. That is right
 /// after a rename or a split, but not after an audit queue, and only the operator can tell those apart.

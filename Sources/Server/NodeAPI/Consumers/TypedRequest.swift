@@ -1,7 +1,7 @@
 package import TandemBroker
 package import TandemConsumers
 import TandemCron
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// A `ConsumerRequest` together with the type of its result, so that a handler can't read another kind of result.
 ///

@@ -1,10 +1,10 @@
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemSecurity
+import TandemSharedAPI
 
 /// The actions on a consumer: lease, ack, nack, release, extend and seek.
 struct WorkHandler: RouteHandler {

@@ -1,11 +1,11 @@
 import HTTPTypes
 import Synchronization
-import TandemHTTPAPI
 package import TandemHTTPClient
 import TandemHTTPServer
 package import TandemHTTPTransport
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 
 /// Sends HTTP requests: an `HTTPClient`, or a fake in tests.
 package protocol RequestSending: Sendable {

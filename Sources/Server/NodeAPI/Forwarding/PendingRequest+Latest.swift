@@ -1,6 +1,6 @@
 import HTTPTypes
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 // A long poll with `after=latest` is forwarded in two steps: without `wait`, to get the position, and then with
 // `after=ID`. Otherwise the next primary would start at its own latest message, and skip those stored meanwhile.

@@ -1,7 +1,7 @@
 import HTTPTypes
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
+import TandemSharedAPI
 import TandemThreads
 
 /// A client request that only the primary can serve.

@@ -1,6 +1,6 @@
 import Synchronization
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 

@@ -1,10 +1,10 @@
 import HTTPTypes
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemSecurity
+import TandemSharedAPI
 import TandemThreads
 
 /// Handles requests that this node's replica did not accept.

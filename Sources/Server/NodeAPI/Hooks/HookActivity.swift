@@ -1,7 +1,7 @@
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Counts the requests to each hook that this node has decided. The counts are not replicated, because a forged request
 /// must not cause a write.

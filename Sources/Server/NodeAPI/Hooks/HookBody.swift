@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The body of `PUT /hooks/NAME`.
 struct HookBody: Sendable {

@@ -2,8 +2,8 @@ import HTTPTypes
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
+import TandemSharedAPI
 
 /// A verified webhook, as the log stores it.
 struct HookEvent: Sendable {

@@ -1,9 +1,9 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 
 /// `POST /hooks/NAME`.
 ///

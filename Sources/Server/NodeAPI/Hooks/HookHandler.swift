@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// Creates, inspects and removes hooks. The primary answers reads too, because it has the counts.
 struct HookHandler: RouteHandler {

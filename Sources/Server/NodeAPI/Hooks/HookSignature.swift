@@ -2,9 +2,9 @@ import FoundationEssentials
 import HTTPTypes
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemSecurity
+import TandemSharedAPI
 
 /// The HMAC-SHA256 signatures in a provider's request. Its errors quote nothing from the request.
 struct HookSignature {

@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// Selects the consumers that have their own backlog metrics, so that the size of a scrape is bounded.
 ///

@@ -2,7 +2,7 @@ import Logging
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 import TandemThreads
 
 /// Keeps the `BacklogTable` current, at a cost that does not grow with the number of consumers.

@@ -1,12 +1,12 @@
 import TandemAPI
 import TandemBroker
 import TandemCoding
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention
+import TandemSharedAPI
 
 /// `GET /metrics` for Prometheus and similar tools.
 struct MetricsHandler: RouteHandler {

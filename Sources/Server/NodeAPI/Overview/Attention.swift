@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// Why an operator should look at a consumer. The most urgent reason is first.
 enum Attention: String, CaseIterable, Sendable {

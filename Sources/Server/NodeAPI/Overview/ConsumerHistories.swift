@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The histories of the consumers that workers have called, and the rates of all consumers together.
 struct ConsumerHistories: Sendable {

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemSecurity
+import TandemSharedAPI
 import TandemThreads
 
 /// Searches, sorts and sums all consumers in one scan. It keeps only the rows up to the end of the requested page.

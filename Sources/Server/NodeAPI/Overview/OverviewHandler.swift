@@ -1,10 +1,10 @@
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
+import TandemSharedAPI
 import TandemThreads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.

@@ -1,6 +1,6 @@
 import TandemBroker
 import TandemCoding
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// How many messages were leased, were acknowledged and failed: in total, and in each step of the last minutes.
 struct Rates: Sendable {

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
+import TandemSharedAPI
 import TandemThreads
 
 /// Selects the errors of one consumer that a response may show. An error can quote its job, so it goes with the job.

@@ -1,9 +1,9 @@
 import HTTPTypes
 import TandemAPI
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
+import TandemSharedAPI
 
 /// Handles peer requests: replication, votes and bootstrap.
 struct PeerHandler: Sendable {

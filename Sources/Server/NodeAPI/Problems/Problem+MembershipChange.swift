@@ -1,7 +1,7 @@
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
+import TandemSharedAPI
 
 extension Problem {
     /// Names the unreachable voters if the cluster has a majority, which only the change would cost it.

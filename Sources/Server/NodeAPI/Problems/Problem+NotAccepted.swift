@@ -2,12 +2,12 @@ import HTTPTypes
 import TandemAPI
 import TandemConsumers
 import TandemFormat
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention
+import TandemSharedAPI
 
 extension NotAccepted {
     /// The same reason, with the primary's URL as the request's client must use it.

@@ -3,8 +3,8 @@ import HTTPTypes
 import Synchronization
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 package import TandemHTTPTransport
+import TandemSharedAPI
 
 /// Counts webhook requests, and keeps each push consumer's last success and failure while this node is the primary.
 package final class PushHistory: Sendable {

@@ -1,7 +1,7 @@
 import FoundationEssentials
 import HTTPTypes
 import TandemConsumers
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The `push` in the body of `PUT` or `PATCH /consumers/{name}`. Its errors quote neither the URL nor a header's value.
 struct PushPatch: Sendable {

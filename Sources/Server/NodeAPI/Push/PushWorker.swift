@@ -1,4 +1,4 @@
-package import TandemHTTPAPI
+package import TandemSharedAPI
 
 /// Sends the messages of push consumers to their webhooks, while its node is the primary.
 package protocol PushWorker: Sendable {

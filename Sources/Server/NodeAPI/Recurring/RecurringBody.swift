@@ -2,7 +2,7 @@ import TandemBroker
 import TandemCoding
 import TandemConsumers
 import TandemCron
-import TandemHTTPAPI
+import TandemSharedAPI
 
 /// The body of `PUT` or `PATCH /recurring/NAME`. A nil value keeps the current one, which only `PATCH` can do.
 struct RecurringBody: Sendable {

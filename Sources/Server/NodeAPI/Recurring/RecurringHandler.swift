@@ -3,10 +3,10 @@ import TandemBroker
 import TandemCoding
 import TandemConsumers
 import TandemCron
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemSecurity
+import TandemSharedAPI
 
 /// Creates, inspects, runs and removes recurring messages.
 struct RecurringHandler: RouteHandler {

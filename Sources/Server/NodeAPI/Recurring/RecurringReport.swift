@@ -1,8 +1,8 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// The recurring messages in `/status` and `/metrics`. It visits all of them.
 struct RecurringReport {

@@ -1,8 +1,8 @@
 import TandemBroker
 import TandemConsumers
 import TandemCron
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 
 /// A `PUT` or `PATCH` of a recurring message, checked against the state that the primary has just read.
 ///

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
+import TandemSharedAPI
 import TandemThreads
 
 /// Finds the consumers that have unhandled messages of a recipient.

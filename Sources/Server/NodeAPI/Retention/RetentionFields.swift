@@ -1,7 +1,7 @@
 import TandemAPI
 import TandemBroker
 import TandemCoding
-import TandemHTTPAPI
+import TandemSharedAPI
 
 // Parses the bodies of `PUT /retention`, and of `PUT` and `PATCH /retention/rules/{name}`.
 

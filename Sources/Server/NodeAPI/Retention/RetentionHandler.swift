@@ -4,12 +4,12 @@ import TandemAPI
 import TandemBroker
 import TandemConsumers
 import TandemFormat
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention
+import TandemSharedAPI
 
 /// `/retention`: the cluster's policy, its rules, and the disk usage of recipients.
 struct RetentionHandler: RouteHandler {

@@ -1,6 +1,6 @@
 import TandemAPI
 import TandemBroker
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
 

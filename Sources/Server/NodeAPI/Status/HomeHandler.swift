@@ -1,9 +1,9 @@
 import HTTPTypes
 import TandemAPI
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemSecurity
+import TandemSharedAPI
 
 /// `GET /`: the console for browsers, and a short introduction for other clients.
 struct HomeHandler: RouteHandler {

@@ -1,6 +1,6 @@
-import TandemHTTPAPI
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 
 extension ReplicaStatus {
     func readinessChecks(_ probe: PrimaryProbe) -> [HealthHandler.Check] {

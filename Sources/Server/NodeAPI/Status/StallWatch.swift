@@ -1,7 +1,7 @@
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
+import TandemSharedAPI
 
 /// Ends the requests that wait on a stalled node, so that their clients continue on another one. Each request gets the
 /// response of its timeout: 504 for a write, whose outcome is unknown, and an empty page for a long poll.

@@ -1,8 +1,8 @@
 import TandemAPI
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
+import TandemSharedAPI
 
 /// `/status`. Every node responds immediately, in any state.
 struct StatusHandler: RouteHandler {

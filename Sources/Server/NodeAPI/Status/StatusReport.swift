@@ -1,6 +1,6 @@
 import TandemAPI
 import TandemFormat
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention

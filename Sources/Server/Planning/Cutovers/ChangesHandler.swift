@@ -1,8 +1,8 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// `POST /changes`: commits a list of changes as one batch of the log.
 struct ChangesHandler: RouteHandler {

@@ -1,9 +1,9 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// Turns a list of changes into the steps of one transaction, in which every move is a cutover.
 struct CutoverPlan {

@@ -1,11 +1,11 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Reads the messages of a `ScanPlan` within a time limit, and adds up their effects.

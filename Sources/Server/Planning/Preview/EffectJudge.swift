@@ -1,11 +1,11 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemNodeAPI
 import TandemReplica
 import TandemRetention
 import TandemSecurity
+import TandemSharedAPI
 
 /// One way in which changes affect a message.
 enum MessageEffect: Hashable {

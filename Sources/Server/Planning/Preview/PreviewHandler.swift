@@ -1,9 +1,9 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemNodeAPI
+import TandemSharedAPI
 
 /// `POST /preview`: counts what changes would do to messages. It works on a snapshot, outside the replica's turns.
 struct PreviewHandler: RouteHandler {

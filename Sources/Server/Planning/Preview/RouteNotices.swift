@@ -1,12 +1,12 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
 import TandemSecurity
+import TandemSharedAPI
 
 /// Says what changes mean for the messages that no queue has: those that a new queue finds in the log, and the future
 /// ones of a recipient that loses its queue.

@@ -1,9 +1,9 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemNodeAPI
 import TandemSecurity
+import TandemSharedAPI
 import TandemThreads
 
 /// Finds the ways in which some changes put future jobs at risk. It omits the risks that the cluster already has,

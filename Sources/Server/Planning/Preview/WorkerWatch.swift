@@ -1,8 +1,8 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemNode
 import TandemNodeAPI
+import TandemNodeRuntime
 import TandemThreads
 
 /// Finds the queues that changes would remove while workers still poll them. Most workers create a missing queue when

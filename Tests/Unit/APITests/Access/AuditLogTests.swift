@@ -9,7 +9,7 @@ import TandemSecurity
 import TestSelection
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class AuditLogTests: SecuredTestCase {
     private let log = LogLines()

@@ -5,14 +5,14 @@ import TandemBroker
 import TandemHTTPServer
 import TandemHTTPTransport
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemSecurity
 import TestSelection
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class AuthorizationTests: SecuredTestCase {
     private static let publicPaths = [

@@ -7,8 +7,8 @@ import TestSelection
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 final class ConsumerShareTests: SecuredTestCase {
     private func caller(_ change: (inout TokenClaims) -> Void) throws -> Caller {

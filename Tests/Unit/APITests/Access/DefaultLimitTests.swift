@@ -1,14 +1,14 @@
 import APITestSupport
 import HTTPTypes
 import TandemBroker
-import TandemNode
+import TandemNodeRuntime
 import TandemReplica
 import TandemSecurity
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
+@testable import TandemSharedAPI
 
 /// The default allowances and response charges, which version 0.2.0 did not have.
 final class DefaultLimitTests: SecuredTestCase {

@@ -2,15 +2,15 @@ import APITestSupport
 import HTTPTypes
 import TandemBroker
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemSecurity
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
+@testable import TandemSharedAPI
 
 /// Calls that settle leases are never refused. What they cost delays the next lease.
 final class LeaseDebtTests: SecuredTestCase {

@@ -1,7 +1,7 @@
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class OldSecretUsersTests: XCTestCase {
     private let users = OldSecretUsers()

@@ -9,8 +9,8 @@ import TandemSecurity
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
+@testable import TandemSharedAPI
 
 final class QuotaTests: SecuredTestCase {
     private func send(_ bytes: Int, as name: String, _ change: (inout TokenClaims) -> Void = { _ in }) throws

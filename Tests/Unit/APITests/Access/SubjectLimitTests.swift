@@ -2,13 +2,13 @@ import APITestSupport
 import HTTPTypes
 import TandemBroker
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class SubjectLimitTests: SecuredTestCase {
     func testRateLimitAllowsATenSecondBurstAndRefills() throws {

@@ -3,13 +3,13 @@ import HTTPTypes
 import TandemBroker
 import TandemHTTPServer
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 final class TokenLifetimeTests: SecuredTestCase {
     private func waitUntil(line: UInt = #line, _ condition: () -> Bool) {

@@ -9,9 +9,9 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemHTTPAPI
 @testable import TandemHTTPServer
 @testable import TandemNodeAPI
+@testable import TandemSharedAPI
 
 /// Sends requests to a server with a fake replica: directly, or over a socket if a subclass sets `isLive`.
 class APITestCase: XCTestCase {

@@ -4,13 +4,13 @@ import TandemAPI
 import TandemBroker
 import TandemHTTPServer
 import TandemHTTPTransport
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemSecurity
 import XCTest
 
-@testable import TandemHTTPAPI
+@testable import TandemSharedAPI
 
 /// A server with a secret and a stopped clock. Requests arrive over TLS unless a test changes `transport`.
 class SecuredTestCase: APITestCase {

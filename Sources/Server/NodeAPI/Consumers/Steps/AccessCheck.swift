@@ -1,9 +1,9 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
-import TandemNode
+import TandemNodeRuntime
 import TandemSecurity
+import TandemSharedAPI
 
 /// Enforces the caller's scopes, shares and daily allowances.
 package struct AccessCheck: AttemptPart {

@@ -3,10 +3,10 @@ import Synchronization
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemHTTPAPI
 import TandemHTTPServer
 import TandemReplica
 import TandemSecurity
+import TandemSharedAPI
 
 /// Responds to an ack, and adds the deliveries for its `next`.
 ///

@@ -1,7 +1,7 @@
 package import TandemConsumers
-import TandemHTTPAPI
 package import TandemHTTPServer
 import TandemMessageQueries
+import TandemSharedAPI
 import TandemThreads
 
 /// The steps as `async` functions, for every route but sends, leases and acks, which can't afford a task.

@@ -2,13 +2,13 @@ import HTTPTypes
 package import TandemBroker
 package import TandemConsumers
 import TandemFormat
-package import TandemHTTPAPI
 package import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
 package import TandemReplica
 import TandemSecurity
+package import TandemSharedAPI
 
 /// One attempt at a request that may need the primary, shared by the native API and protocol adapters.
 ///

@@ -1,9 +1,9 @@
 import Logging
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Finds the jobs of a queue that a rule's limit hides, so that each one counts as dropped only once.

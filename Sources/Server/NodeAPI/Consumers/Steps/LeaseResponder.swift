@@ -1,11 +1,11 @@
 import HTTPTypes
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 package import TandemHTTPServer
 import TandemHTTPTransport
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Sends leased messages to a worker, within the memory budget.

@@ -1,8 +1,8 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Deletes stored messages, and the copies that queues have moved to `deadTo`. The caller checks the scopes.

@@ -1,10 +1,10 @@
 package import TandemBroker
 package import TandemConsumers
-package import TandemHTTPAPI
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemSecurity
+package import TandemSharedAPI
 
 /// Stores, schedules and moves messages on behalf of the caller.
 package struct MessageWriter: AttemptPart {

@@ -2,10 +2,10 @@ import Logging
 package import TandemBroker
 package import TandemConsumers
 import TandemFormat
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
 import TandemRaft
+import TandemSharedAPI
 import TandemThreads
 
 /// Counts the unread messages that a request will skip.

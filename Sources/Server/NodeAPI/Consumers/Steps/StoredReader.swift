@@ -1,8 +1,8 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPAPI
 import TandemMessageQueries
-import TandemNode
+import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Reads stored messages, schedules and backlogs for a request.
