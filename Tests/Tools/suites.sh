@@ -1,4 +1,4 @@
-# What each pytest suite of Tests/Integration needs. Sourced, not run.
+# What each pytest suite of Tests/Pytest needs. Sourced, not run.
 # shellcheck shell=bash disable=SC2034 source=Tests/Tools/install.sh
 source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 
@@ -88,7 +88,7 @@ prepare_integrations() {
     # Caddy retries after a 503 since 2.11.3.
     need_debian_program forky caddy
     need_conda_tools traefik traefik=3
-    options=("$root/Tests/Integration/languages/test_interpreted.py")
+    options=("$root/Tests/Pytest/languages/test_interpreted.py")
 }
 
 prepare_kubernetes() {
@@ -106,7 +106,7 @@ prepare_links() { options=(--timeout 900); }
 prepare_monitoring() {
     need_prometheus
     promtool check rules --lint-fatal "$root/deploy/monitoring/alerts.yaml"
-    promtool test rules "$root/Tests/Integration/monitoring/alerts-test.yaml"
+    promtool test rules "$root/Tests/Pytest/monitoring/alerts-test.yaml"
 }
 
 prepare_sqs() {
@@ -115,4 +115,4 @@ prepare_sqs() {
 }
 
 # The suite shares the helpers of the web example's tests.
-prepare_swift-chat() { options=(-o "pythonpath='$root/Tests/Integration/integrations'"); }
+prepare_swift-chat() { options=(-o "pythonpath='$root/Tests/Pytest/integrations'"); }

@@ -1,7 +1,7 @@
 import Foundation
 import TandemClient
 
-/// The Swift subscriber for Tests/Integration/clients/subscriptions.yaml, which describes what it does.
+/// The Swift subscriber for Tests/Pytest/clients/subscriptions.yaml, which describes what it does.
 enum ScenarioSubscriber {
     private struct TokenUnavailable: Error {}
 

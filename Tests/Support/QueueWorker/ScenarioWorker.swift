@@ -1,7 +1,7 @@
 import Foundation
 import TandemClient
 
-/// The Swift worker for Tests/Integration/clients/scenarios.yaml, which describes what it does. If `CREATE_FOR`
+/// The Swift worker for Tests/Pytest/clients/scenarios.yaml, which describes what it does. If `CREATE_FOR`
 /// lists recipients, it first creates its queue for them.
 enum ScenarioWorker {
     private struct Script: Decodable {

@@ -1,7 +1,7 @@
 import Foundation
 import TandemClient
 
-/// The Swift caller for Tests/Integration/callers.py, which describes what it does.
+/// The Swift caller for Tests/Pytest/callers.py, which describes what it does.
 enum SingleCall {
     private struct Ping: TandemJob {}
 

@@ -2,7 +2,7 @@ import Foundation
 import Logging
 import TandemClient
 
-/// The Swift side of Tests/Integration/clients/test_swift_jobs.py.
+/// The Swift side of Tests/Pytest/clients/test_swift_jobs.py.
 enum TypedWorker {
     private struct Echo: TandemJob, Equatable {
         typealias Output = Echo

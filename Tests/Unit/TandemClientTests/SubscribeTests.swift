@@ -5,7 +5,7 @@ import TandemClient
 import TestSelection
 import XCTest
 
-/// Subscriptions with states. Tests/Integration/clients/subscriptions.yaml has the faults of real nodes and links.
+/// Subscriptions with states. Tests/Pytest/clients/subscriptions.yaml has the faults of real nodes and links.
 class SubscribeTests: TandemClientTestCase {
     private struct NoToken: Error {}
 

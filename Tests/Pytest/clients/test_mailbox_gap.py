@@ -25,7 +25,7 @@ def test_python_logs_the_gap(node: Node, gap: int, caplog: pytest.LogCaptureFixt
 
 def test_javascript_logs_the_gap(sandbox: Sandbox, node: Node, gap: int) -> None:
     script = f"""
-        import {{ Tandem }} from {json.dumps(str(ROOT / "Tests/Integration/clients/javascript/support.mjs"))};
+        import {{ Tandem }} from {json.dumps(str(ROOT / "Tests/Pytest/clients/javascript/support.mjs"))};
         console.warn = console.log;
         const messages = new Tandem({{ url: "{node.url}" }}).messages({{ consumer: "bob", limit: 1 }});
         for await (const each of messages) console.log(each.content);

@@ -22,7 +22,7 @@ def create_dead_letter(node):
 
 def test_every_alert_has_a_test_and_a_remedy():
     names = [rule["alert"] for rule in RULES]
-    tests = yaml.safe_load((ROOT / "Tests/Integration/monitoring/alerts-test.yaml").read_text())["tests"]
+    tests = yaml.safe_load((ROOT / "Tests/Pytest/monitoring/alerts-test.yaml").read_text())["tests"]
     assert set(names) <= {test["name"] for test in tests}
     assert re.findall(r"(?m)^### (.+)", (ROOT / "docs/operate/alerts.md").read_text()) == names
     for rule in RULES:

@@ -14,8 +14,8 @@ from harness import ROOT, TANDEM, TIMEOUT
 
 PROGRAMS: dict[str, list[str | Path]] = {
     "swift": [Path(TANDEM).with_name("queue-worker"), "call"],
-    "python": [os.environ.get("TESTED_PYTHON", sys.executable), ROOT / "Tests/Integration/clients/caller.py"],
-    "javascript": [os.environ.get("TESTED_NODE", "node"), ROOT / "Tests/Integration/clients/javascript/caller.mjs"],
+    "python": [os.environ.get("TESTED_PYTHON", sys.executable), ROOT / "Tests/Pytest/clients/caller.py"],
+    "javascript": [os.environ.get("TESTED_NODE", "node"), ROOT / "Tests/Pytest/clients/javascript/caller.mjs"],
 }
 CLIENTS = [*PROGRAMS, "command"]
 
