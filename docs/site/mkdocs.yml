@@ -77,7 +77,6 @@ nav:
       - reference/gateway-behavior.md
       - reference/chats-at-scale.md
       - reference/glossary.md
-      - reference/upgrade-notes.md
       - CHANGELOG.md
   - Contributing:
       - CONTRIBUTING.md
@@ -114,7 +113,6 @@ extra:
     reference/guarantees.md: 1.2
     reference/limits.md: 1
     reference/options.md: 0.3
-    reference/upgrade-notes.md: 0.3
     use/sending.md: 1.2
     use/sqs.md: 0.7
 
