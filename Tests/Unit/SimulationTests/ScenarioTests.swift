@@ -53,7 +53,7 @@ final class ScenarioTests: XCTestCase {
         for text in ["", "0", "6", "3+w", "2+x", "2+w+w", "w"] { XCTAssertNil(Topology(text), text) }
     }
 
-    /// Each file reproduces a past bug, and explains it in its first line.
+    /// Each file begins with a comment that states the invariant that it protects.
     func testRegressionScenariosPass() throws {
         try skipUnlessExhaustive()
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".txt") }
@@ -70,7 +70,7 @@ final class ScenarioTests: XCTestCase {
     private func replay(_ names: [String]) throws {
         for name in names {
             let text = try String(contentsOf: folder.appendingPathComponent(name), encoding: .utf8)
-            XCTAssertTrue(text.hasPrefix("# "), "\(name) does not say what it once broke")
+            XCTAssertTrue(text.hasPrefix("# "), "\(name) does not state its invariant")
             XCTAssertEqual(World(try Scenario(text: text)).run(), [], name)
         }
     }
