@@ -79,7 +79,10 @@ let package = Package(
         library("Sources/Server/MessageQueries", ["CTandemUnistring", "TandemBroker"]),
         library(
             "Sources/Server/MessageIndex",
-            ["CTandemIndexVFS", "TandemBroker", "TandemCoding", "TandemLibC", "TandemRaft", "TandemStorage", heap]
+            [
+                "CTandemIndexVFS", "TandemBroker", "TandemCoding", "TandemHTTPTransport", "TandemLibC", "TandemRaft",
+                "TandemStorage", heap,
+            ]
         ),
         library(
             "Sources/Server/Security",

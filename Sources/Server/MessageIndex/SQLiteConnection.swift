@@ -1,4 +1,5 @@
 import CTandemIndexVFS
+import TandemHTTPTransport
 
 struct SQLiteError: Error, CustomStringConvertible {
     /// The extended result code.
@@ -50,8 +51,7 @@ final class SQLiteConnection {
     /// - Parameter isImmutable: whether the file has no writer. SQLite then needs neither locks nor a WAL.
     init(path: String, isWriter: Bool, isImmutable: Bool = false) throws {
         try check(Self.registration)
-        let escaped = path.utf8.map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
-        let uri = "file:\(escaped)?immutable=\(isImmutable ? 1 : 0)"
+        let uri = "file:\(path.percentEncoded())?immutable=\(isImmutable ? 1 : 0)"
         let access = isWriter ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY
         let code = sqlite3_open_v2(uri, &handle, access | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI, nil)
         // Opening reads the first page, and only the extended code says that it is corrupt.

@@ -18,6 +18,13 @@ final class AddressTests: XCTestCase {
         }
     }
 
+    func testAddressesArePrintedInTheirStandardForm() throws {
+        for text in ["192.0.2.1", "::1", "2001:db8::1:0:0:1", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:fffe"] {
+            XCTAssertEqual(try address(text).text, text)
+        }
+        XCTAssertEqual(try address("::ffff:10.1.2.3").text, "10.1.2.3")
+    }
+
     func testIPv6SubnetSharesOneLimitAndGetsOnlyAFewConnectionsBeyondIt() throws {
         let limiter = AddressLimiter(limit: 1)
         var permits = try (1...20).compactMap { limiter.permit(for: try address("fd00::\($0)"), isSurplus: false) }

@@ -10,21 +10,11 @@ struct IPAddress: Hashable, Sendable {
     var client: IPAddress { isIPv4 ? self : IPAddress(bits: (bits >> 64) << 64) }
 
     var text: String {
-        if isIPv4 { return text(groups: 4, of: UInt8.self, radix: 10, separator: ".") }
-        return text(groups: 8, of: UInt16.self, radix: 16, separator: ":")
-    }
-
-    /// The last `count` groups of bits as numbers, starting with the most significant.
-    private func text<Group: FixedWidthInteger>(groups count: Int, of _: Group.Type, radix: Int, separator: String)
-        -> String
-    {
-        var numbers: [String] = []
-        for position in (0..<count).reversed() {
-            let shift: Int = position * Group.bitWidth
-            let group = Group(truncatingIfNeeded: bits >> shift)
-            numbers.append(String(group, radix: radix))
-        }
-        return numbers.joined(separator: separator)
+        var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+        let bytes: [UInt8] = withUnsafeBytes(of: bits.bigEndian) { Array($0.suffix(isIPv4 ? 4 : 16)) }
+        // It can't fail, because the buffer holds any address of either family.
+        _ = inet_ntop(isIPv4 ? AF_INET : AF_INET6, bytes, &text, socklen_t(INET6_ADDRSTRLEN))
+        return String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }
 

@@ -1,5 +1,5 @@
-import FoundationEssentials
 import TandemConsumers
+import TandemSecurity
 
 // Secrets are stored as they are given, in the form that a provider shows or that a file has.
 extension Hook.Provider {
@@ -56,9 +56,7 @@ extension Hook.Provider {
     /// Decodes base64 in either alphabet, with or without padding. Supabase shows its secrets as `v1,whsec_…`.
     private static func standardKey(_ secret: Substring) -> [UInt8]? {
         let encoded = secret.trimmingPrefix("v1,").trimmingPrefix("whsec_")
-        var text = String(encoded).replacing("-", with: "+").replacing("_", with: "/")
-        while !text.utf8.count.isMultiple(of: 4) { text += "=" }
-        guard let key = Data(base64Encoded: text), key.count >= standardKeyBytesMin else { return nil }
-        return Array(key)
+        guard let key = [UInt8](anyBase64: encoded.utf8), key.count >= standardKeyBytesMin else { return nil }
+        return key
     }
 }

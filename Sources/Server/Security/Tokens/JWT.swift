@@ -102,20 +102,12 @@ package enum JWT {
     }
 
     package static func base64URL(_ bytes: [UInt8]) -> String {
-        let text = Data(bytes).base64EncodedData().prefix { $0 != UInt8(ascii: "=") }.map {
-            $0 == UInt8(ascii: "+") ? UInt8(ascii: "-") : $0 == UInt8(ascii: "/") ? UInt8(ascii: "_") : $0
-        }
-        return String(decoding: text, as: UTF8.self)
+        Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
     }
 
     /// Accepts only the canonical encoding, so that each token has a single spelling.
     static func decoded(_ text: ArraySlice<UInt8>) -> [UInt8]? {
-        var standard = text.map {
-            $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
-        }
-        standard += repeatElement(UInt8(ascii: "="), count: -text.count & 3)
-        guard !text.contains(UInt8(ascii: "=")), let data = Data(base64Encoded: Data(standard)) else { return nil }
-        let bytes = Array(data)
-        return base64URL(bytes).utf8.elementsEqual(text) ? bytes : nil
+        guard let bytes = [UInt8](anyBase64: text), base64URL(bytes).utf8.elementsEqual(text) else { return nil }
+        return bytes
     }
 }
