@@ -61,9 +61,9 @@ final class ClientCommandTests: XCTestCase {
     func testInterruptedSendReportsItsProgress() {
         var lines = InterruptedSend.Lines()
         XCTAssertEqual(lines.report, "No line was acknowledged.")
-        lines.sent = .init(number: 500, text: .success(""))
+        lines.sent = .init(number: 500, text: "")
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500.")
-        lines.inFlight = .init(number: 1000, text: .success(""))
+        lines.inFlight = .init(number: 1000, text: "")
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500. Input up to line 1000 may have been stored.")
         (lines.inFlight, lines.hasRefused) = (nil, true)
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500, except those listed above.")

@@ -12,7 +12,7 @@ final class LineBatchTests: XCTestCase {
         var batch = LineBatch()
         for number in 1...count {
             let message = OutgoingMessage(sender: "a", recipient: "b", content: "\(number)")
-            batch.add(message, of: TextLines.Line(number: number, text: .success("\(number)")))
+            batch.add(message, of: TextLines.Line(number: number, text: "\(number)"))
         }
         return batch
     }
@@ -51,7 +51,7 @@ final class LineBatchTests: XCTestCase {
                 content: expires,
                 expires: .init(lenient: expires)
             )
-            batch.add(message, of: TextLines.Line(number: index + 1, text: .success("")))
+            batch.add(message, of: TextLines.Line(number: index + 1, text: ""))
         }
         let now = try XCTUnwrap(Timestamp(lenient: "2020-01-03"))
         let response = Problem.invalidField("expires", PastExpiry.rule(at: now)).response(instance: nil, outcome: nil)

@@ -88,7 +88,7 @@ final class MessageInputTests: XCTestCase {
     }
 
     func testElementsOfAnArrayAreDecodedOnlyWhenTheyAreNeeded() {
-        input.add([TextLines.Line(number: 1, text: .success(#" [ {"content":"1"} , {"content":"2","colour":1} ] "#))])
+        input.add([TextLines.Line(number: 1, text: #" [ {"content":"1"} , {"content":"2","colour":1} ] "#)])
         XCTAssertEqual(try input.next()?.message.get().content, "1")
         XCTAssertEqual(input.warnings, [])
         XCTAssertEqual(read(#"{"content":"3"}"#), ["s r 2", "s r 3"])

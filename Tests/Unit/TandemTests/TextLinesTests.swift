@@ -5,7 +5,7 @@ import XCTest
 
 /// Splitting standard input into lines, with various encodings and line endings.
 final class TextLinesTests: XCTestCase {
-    /// Each line's text, or its probable encoding if it is not UTF-8.
+    /// Each line's text, or "not text" if it is not UTF-8.
     private func lines(_ bytes: [UInt8], inPiecesOf count: Int = 1000) -> [String] {
         var lines = TextLines()
         var read: [TextLines.Line] = []
@@ -14,12 +14,7 @@ final class TextLinesTests: XCTestCase {
         }
         read += lines.end()
         XCTAssertEqual(read.map(\.number), read.isEmpty ? [] : Array(1...read.count))
-        return read.map { line in
-            switch line.text {
-            case .success(let text): text
-            case .failure(let reason): "not text: \(reason.encoding)"
-            }
-        }
+        return read.map { $0.text ?? "not text" }
     }
 
     func testLinesAreIndependentOfChunkBoundaries() {
@@ -38,29 +33,38 @@ final class TextLinesTests: XCTestCase {
         XCTAssertEqual(lines(Array("\u{FEFF}one\n\u{FEFF}two\u{FEFF}\n".utf8)), ["one", "two\u{FEFF}"])
     }
 
-    func testInputInAnEncodingOtherThanUTF8IsDetected() {
-        func encoded(_ encoding: String.Encoding, mark: [UInt8] = []) -> String? {
-            "häl\nlo\n".data(using: encoding).flatMap { lines(mark + Array($0)).first }
+    /// With `--keep-going`, each readable line would be sent.
+    func testNoLineOfAnotherEncodingIsText() throws {
+        func encoded(_ text: String, _ encoding: String.Encoding) throws -> Set<String> {
+            Set(lines(Array(try XCTUnwrap(text.data(using: encoding)))))
         }
-        XCTAssertEqual(encoded(.isoLatin1), "not text: WINDOWS-1252")
-        XCTAssertEqual(encoded(.windowsCP1252), "not text: WINDOWS-1252")
-        for mark in [true, false] {
-            XCTAssertEqual(encoded(.utf16LittleEndian, mark: mark ? [0xFF, 0xFE] : []), "not text: UTF-16LE")
-            XCTAssertEqual(encoded(.utf16BigEndian, mark: mark ? [0xFE, 0xFF] : []), "not text: UTF-16BE")
-            XCTAssertEqual(encoded(.utf32LittleEndian, mark: mark ? [0xFF, 0xFE, 0, 0] : []), "not text: UTF-32LE")
-            XCTAssertEqual(encoded(.utf32BigEndian, mark: mark ? [0, 0, 0xFE, 0xFF] : []), "not text: UTF-32BE")
+        XCTAssertEqual(try encoded("häl\n", .isoLatin1), ["not text"])
+        for encoding in [String.Encoding.utf16LittleEndian, .utf16BigEndian, .utf32LittleEndian, .utf32BigEndian] {
+            for text in ["\u{FEFF}häl\nlo\n", "one\r\n\r\ntwo, and a longer line\r\n", "Привет\nмир", "1"] {
+                XCTAssertEqual(try encoded(text, encoding), ["not text"], "\(text) in \(encoding.rawValue)")
+            }
         }
+    }
+
+    /// PowerShell 5 appends UTF-16 to any file.
+    func testUTF16AfterUTF8IsNotText() {
+        XCTAssertEqual(lines(Array("one\nt\0w\0o\0\r\0\n\0".utf8)), ["one", "not text", "not text"])
+    }
+
+    func testStrayControlCharactersAreText() {
+        let texts = ["a\0bc", "ls\0-l\0", "\u{1B}[1m\ta\t\t", String(repeating: "\0", count: 100) + "restarted"]
+        XCTAssertEqual(lines(Array(texts.joined(separator: "\n").utf8)), texts)
     }
 
     func testInvalidLineDoesNotAffectOtherLines() {
         let bytes = Array("one\n".utf8) + [0x63, 0xE9, 0x0A] + Array("three".utf8)
-        XCTAssertEqual(lines(bytes), ["one", "not text: WINDOWS-1252", "three"])
+        XCTAssertEqual(lines(bytes), ["one", "not text", "three"])
     }
 }
 
 /// The error messages and exit status of `tandem send` with standard input.
 final class LineTallyTests: XCTestCase {
-    private func line(_ number: Int) -> TextLines.Line { TextLines.Line(number: number, text: .success("")) }
+    private func line(_ number: Int) -> TextLines.Line { TextLines.Line(number: number, text: "") }
 
     private func failure(_ body: () throws -> Void) throws -> CommandFailure {
         var failure: CommandFailure?

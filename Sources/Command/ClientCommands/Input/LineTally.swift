@@ -1,3 +1,4 @@
+import TandemCoding
 import TandemCommandSupport
 
 /// Tracks the outcome of the input lines, so that the user can resume without duplicates or gaps.
@@ -44,15 +45,8 @@ struct LineTally {
 }
 
 extension TextLines.Line {
-    var isUnreadable: Bool {
-        if case .failure = text { true } else { false }
-    }
+    var isUnreadable: Bool { text == nil }
 
-    /// Why the line can't be sent, if it is not text.
-    var failure: CommandFailure {
-        guard case .failure(let reason) = text else {
-            return CommandFailure(status: .refused, message: "unknown error")
-        }
-        return CommandFailure(status: .refused, message: "the input is \(reason.explanation)")
-    }
+    /// Why an unreadable line can't be sent.
+    var failure: CommandFailure { CommandFailure(status: .refused, message: "the input \(UTF8Text.refusal)") }
 }

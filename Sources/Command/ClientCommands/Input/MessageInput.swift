@@ -84,7 +84,7 @@ struct MessageInput {
     var isOverfull: Bool { file.pendingBytes > StandardInput.lineBytesMax }
 
     private mutating func values(of line: TextLines.Line) -> [Unread] {
-        guard case .success(let text) = line.text else {
+        guard let text = line.text else {
             // Also fail the JSON value that contains this line. The line may name the recipient, and without it the
             // message would go to the default recipient.
             return file.finish().map(Self.value(of:)) + [.item((line, .failure(line.failure)))]
@@ -95,7 +95,7 @@ struct MessageInput {
     }
 
     private static func value(of record: MessageFile.Record) -> Unread {
-        let line = TextLines.Line(number: record.line, text: .success(""))
+        let line = TextLines.Line(number: record.line, text: "")
         switch record.document {
         case .failure(let error):
             let place = error.line == record.line ? "column \(error.column): \(error.reason)" : "\(error)"

@@ -1,6 +1,4 @@
-import TandemBroker
 import TandemCoding
-import TandemCommandSupport
 
 /// Splits bytes into lines of UTF-8 text. Does no I/O.
 ///
@@ -10,7 +8,8 @@ struct TextLines {
     struct Line: Equatable {
         /// The line's number, from 1.
         var number: Int
-        var text: Result<String, InvalidUTF8>
+        /// Nil if the line is not UTF-8.
+        var text: String?
         /// The position of a message in the JSON array that starts on this line, from 1.
         var element: Int?
 
@@ -48,13 +47,6 @@ struct TextLines {
 
     private mutating func line(_ bytes: ArraySlice<UInt8>) -> Line {
         count += 1
-        if count == 1, let encoding = WideEncoding(startOf: bytes) {
-            return Line(number: count, text: .failure(InvalidUTF8(encoding: encoding.rawValue)))
-        }
-        let text = String(validating: bytes, as: UTF8.self)
-        return Line(
-            number: count,
-            text: text.map { .success($0) } ?? .failure(InvalidUTF8(encoding: InvalidUTF8.western))
-        )
+        return Line(number: count, text: UTF8Text.decode(bytes))
     }
 }

@@ -1,6 +1,6 @@
 import Glibc
+import TandemCoding
 import TandemCommandSupport
-import TandemSecurity
 
 /// Reads tokens from options and files, and keeps them out of error messages.
 enum TokenText {
@@ -9,9 +9,11 @@ enum TokenText {
 
     /// The token without surrounding whitespace, or nil if the text can't be a token.
     static func trimmed(_ text: String) -> String? {
-        let words = text.split { $0.isWhitespace || $0 == "\u{FEFF}" }
+        let words = text.split(whereSeparator: isPadding)
         return words.count == 1 && words[0].utf8.allSatisfy { 0x21...0x7E ~= $0 } ? String(words[0]) : nil
     }
+
+    private static func isPadding(_ character: Character) -> Bool { character.isWhitespace || character == "\u{FEFF}" }
 
     /// Reads a file or a pipe. Only a file can be read again.
     static func read(_ path: String) throws(CommandFailure) -> (token: String, isRereadable: Bool) {
@@ -24,11 +26,13 @@ enum TokenText {
         var bytes = [UInt8](repeating: 0, count: bytesMax)
         let count = Int(fread(&bytes, 1, numericCast(bytesMax), file))
         guard ferror(file) == 0 else { throw unreadable() }
-        if let defect = KeyFile.defect(of: Array(bytes[..<count])) {
-            throw CommandFailure(status: .refused, message: "the token file \(path) \(defect): it \(rule)")
+        func refusal(_ cause: String) -> CommandFailure {
+            CommandFailure(status: .refused, message: "the token file \(path) \(cause)")
         }
-        guard count < bytesMax, let token = trimmed(String(decoding: bytes[..<count], as: UTF8.self)) else {
-            throw CommandFailure(status: .refused, message: "the token file \(path) \(rule)")
+        guard count < bytesMax else { throw refusal(rule) }
+        guard let text = UTF8Text.decode(bytes[..<count]) else { throw refusal(UTF8Text.refusal) }
+        guard let token = trimmed(text) else {
+            throw refusal(text.allSatisfy(isPadding) ? "is empty: it \(rule)" : rule)
         }
         return (token, ftell(file) >= 0)
     }

@@ -19,8 +19,8 @@ package enum RawArguments {
     private static func text(at word: UnsafePointer<CChar>, of place: String) throws -> String {
         guard let text = String(validatingCString: word) else {
             let shown = PlainText.line(String(cString: word))
-            let explanation = InvalidUTF8(encoding: InvalidUTF8.western).explanation
-            throw CommandFailure(status: .usage, message: "\(place), \"\(shown)\", is \(explanation)")
+            let message = "\(place), \"\(shown)\", is not UTF-8. Set the terminal to UTF-8, or save the script as UTF-8"
+            throw CommandFailure(status: .usage, message: message)
         }
         // ArgumentParser compares and hashes every argument many times.
         guard !text.hasTooManyMarks else {

@@ -146,9 +146,8 @@ struct SetupFile {
             bytes += part
             guard bytes.count <= bytesMax else { throw failure("it is larger than \(bytesMax >> 20) MiB. Split it") }
         }
-        let wide = WideEncoding(startOf: bytes)
-        guard wide == nil, let text = String(validating: bytes[...].withoutByteOrderMark, as: UTF8.self) else {
-            throw failure("it is \(InvalidUTF8(encoding: wide?.rawValue ?? InvalidUTF8.western).explanation)")
+        guard let text = UTF8Text.decode(bytes[...].withoutByteOrderMark) else {
+            throw failure("it \(UTF8Text.refusal)")
         }
         return text
     }

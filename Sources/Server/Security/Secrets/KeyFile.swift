@@ -1,6 +1,5 @@
 import CTandemGnuTLS
 import Glibc
-import TandemBroker
 import TandemCoding
 import TandemLibC
 
@@ -29,10 +28,12 @@ package enum KeyFile {
         let count = Glibc.read(descriptor, &bytes, bytes.count)
         guard count >= 0 else { throw failure(errno) }
         bytes.removeLast(bytes.count - count)
-        if let defect = defect(of: bytes) { throw SecurityError("the \(kind) \(path) \(defect): \(remedy)") }
         let text = LineSequence(bytes).map(trimmed).filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
+        guard text != "\n" else { throw SecurityError("the \(kind) \(path) is empty: \(remedy)") }
+        // The comments around PEM blocks may be in any encoding.
         if bytes.contains(where: { $0 < UInt8(ascii: "\t") }), !text.contains("-----BEGIN") {
-            throw SecurityError("the \(kind) \(path) is binary, such as DER or PKCS #12, and not PEM text: \(remedy)")
+            let advice = "save it as UTF-8, or convert DER or PKCS #12 to PEM"
+            throw SecurityError("the \(kind) \(path) is not UTF-8 text (\(advice)): \(remedy)")
         }
         return text
     }
@@ -58,14 +59,6 @@ package enum KeyFile {
     package static func isUnsupported(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && (status.st_mode & S_IFMT == S_IFIFO || status.st_size > bytesMax)
-    }
-
-    /// Why these bytes can't be a credential, phrased to follow the file's name in an error message.
-    package static func defect(of bytes: [UInt8]) -> String? {
-        if let encoding = WideEncoding(startOf: bytes)?.rawValue {
-            return "is \(encoding), not UTF-8 (convert it with iconv -f \(encoding) -t UTF-8)"
-        }
-        return bytes.contains(where: isVisibleASCII) || !trimmed(bytes[...]).isEmpty ? nil : "is empty"
     }
 
     private static func isVisibleASCII(_ byte: UInt8) -> Bool { (0x21...0x7E).contains(byte) }

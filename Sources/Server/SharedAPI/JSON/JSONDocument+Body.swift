@@ -20,7 +20,8 @@ extension JSONDocument {
         _ scan: ([UInt8]) throws(JSONSyntaxError) -> Parsed
     ) throws(Problem) -> Parsed {
         guard !body.isEmpty else { throw Problem(.emptyBody, "The body is empty; send an object such as \(example).") }
-        let text = try BodyText.bytes(of: body, otherwise: .malformedJSON)
+        // Copy only a body that may have a byte order mark.
+        let text = body.first == 0xEF ? Array(body[...].withoutByteOrderMark) : body
         do throws(JSONSyntaxError) {
             return try scan(text)
         } catch {
@@ -31,8 +32,8 @@ extension JSONDocument {
 
     /// Advice for a body with the wrong encoding or half of a character, or whose quotes a shell has changed.
     static func advice(forMalformed body: [UInt8], _ error: JSONSyntaxError) -> String? {
-        guard String(validating: body, as: UTF8.self) != nil else { return BodyText.advice(forNonUTF8: body[...]) }
-        if error.reason.contains("surrogate") { return BodyText.cutAdvice }
+        guard UTF8Text.decode(body[...]) != nil else { return BodyText.advice(forNonUTF8: body[...]) }
+        if error.reason.contains("surrogate") { return UTF8Text.cutAdvice }
         let text = String(decoding: body.prefix(1024), as: UTF8.self).drop(while: \.isWhitespace)
         let inside: Substring = text.hasPrefix("{") ? text.dropFirst().drop(while: \.isWhitespace) : ""
         let start = text.prefix(40)

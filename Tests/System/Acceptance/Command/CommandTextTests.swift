@@ -9,8 +9,8 @@ final class CommandTextTests: CommandTestCase {
     func testTextThatIsNotUTF8StoresNothing() throws {
         for (script, status, words) in [
             (#"printf 'ok\ncaf\xe9\n' | "$TANDEM" send --from a --to "$PARTY""#, 1, "line 2: the input is not UTF-8"),
-            (#""$TANDEM" send --from a --to "$PARTY" < <(printf 'ok\n' | iconv -t UTF-16)"#, 1, "iconv -f UTF-16LE"),
-            (#""$TANDEM" send --from a --to "$PARTY" $'caf\xe9'"#, 2, "iconv -f WINDOWS-1252"),
+            (#""$TANDEM" send --from a --to "$PARTY" < <(printf 'ok\n' | iconv -t UTF-16)"#, 1, "Save it as UTF-8"),
+            (#""$TANDEM" send --from a --to "$PARTY" $'caf\xe9'"#, 2, "is not UTF-8"),
             (#"printf '😀' | head -c 2 | "$TANDEM" send --from a --to "$PARTY""#, 1, "cut inside a character"),
             (#"TANDEM_FROM=$'\xe9' "$TANDEM" send --to "$PARTY" x"#, 2, "TANDEM_FROM"),
             (

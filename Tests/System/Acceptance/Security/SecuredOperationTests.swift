@@ -74,10 +74,10 @@ final class SecuredOperationTests: SecuredClusterTestCase {
             let status = "tandem status \(options)"
             try shell("sed '\(edits)' \(file) >edited; \(status)", says: "primary")
             try shell("echo >edited; \(status)", status: 1, says: "edited is empty")
-            try shell("iconv -t UTF-16 \(file) >edited; \(status)", status: 1, says: "edited is UTF-16")
+            try shell("iconv -t UTF-16 \(file) >edited; \(status)", status: 1, says: "edited is not UTF-8")
         }
         let binary = "openssl x509 -in tandem.secret.ca.pem -outform DER -out edited"
-        try shell("\(binary); tandem status --ca edited --token-file token", status: 1, says: "edited is binary")
+        try shell("\(binary); tandem status --ca edited --token-file token", status: 1, says: "convert DER")
         try shell("tandem status --ca token --token-file token", status: 1, says: "contains no certificate")
     }
 

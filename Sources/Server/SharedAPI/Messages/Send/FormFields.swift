@@ -6,7 +6,7 @@ import TandemHTTPServer
 enum FormFields {
     /// Parses at most `limit` fields of `application/x-www-form-urlencoded`.
     static func urlEncoded(_ body: [UInt8], limit: Int) throws(Problem) -> JSONDocument {
-        let text = try BodyText.bytes(of: body, otherwise: .invalidBody)
+        let text = Array(try BodyText.string(body[...].withoutByteOrderMark).utf8)
         // JSON arrives here only if it is compressed, and then needs its own type.
         let isForm = text.contains(UInt8(ascii: "=")) && !BodyFormat.isMeantAsJSON(text)
         guard isForm else { throw BodyFormat.unsupported(MediaType.form) }
@@ -16,7 +16,7 @@ enum FormFields {
                 throw Problem(
                     .invalidBody,
                     "A form field has an invalid percent escape or %00, or is not UTF-8. With curl, use "
-                        + "--data-urlencode; in HTML, set accept-charset=\"utf-8\". \(BodyText.cutAdvice)"
+                        + "--data-urlencode; in HTML, set accept-charset=\"utf-8\". \(UTF8Text.cutAdvice)"
                 )
             }
             members.append(try member(name, value))

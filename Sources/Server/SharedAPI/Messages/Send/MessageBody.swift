@@ -39,7 +39,7 @@ package struct MessageBody: Sendable {
             try add(content: isPlainText ? body[...].withoutByteOrderMark : body[...], in: envelope, limits)
         case .contentLines(let envelope):
             isBatch = true
-            for line in LineSequence(try BodyText.bytes(of: body, otherwise: .invalidBody)) where !line.isBlank {
+            for line in LineSequence(body) where !line.isBlank {
                 try add(content: line, in: envelope, limits)
             }
         }
@@ -119,7 +119,7 @@ package struct MessageBody: Sendable {
                 }
             }
         }
-        for (index, line) in LineSequence(try BodyText.bytes(of: body, otherwise: .malformedJSON)).enumerated() {
+        for (index, line) in LineSequence(body).enumerated() {
             try addAll(file.read(line, number: index + 1))
         }
         try addAll(file.finish())

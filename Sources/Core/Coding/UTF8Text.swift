@@ -1,0 +1,20 @@
+/// Turns the bytes of a file or a request into text.
+package enum UTF8Text {
+    /// The one error for all other encodings. It follows the name of the input: "the file ...".
+    package static let refusal =
+        "is not UTF-8 text. Save it as UTF-8 (in PowerShell: Out-File -Encoding utf8). \(cutAdvice)"
+    package static let cutAdvice =
+        "If the text was shortened, it may have been cut inside a character, such as an emoji."
+
+    private static let sampleBytes = 16
+
+    /// The bytes as a string, unchanged. Nil if they are not UTF-8 text.
+    package static func decode(_ bytes: ArraySlice<UInt8>) -> String? {
+        // UTF-16 without a byte order mark can be valid UTF-8, in which every second byte is a control character. A
+        // stray NUL is still text, and so is a run of them, as in a log file after a crash.
+        let sample = bytes.prefix(sampleBytes)
+        let controls = sample.count { $0 < UInt8(ascii: "\t") }
+        guard controls * 3 <= sample.count || controls == sampleBytes else { return nil }
+        return String(validating: bytes, as: UTF8.self)
+    }
+}
