@@ -188,11 +188,14 @@ class Driver(Workers):
             after = self.random.choice([self.position(), self.random.choice([1, *started]) - 1])
             position = self.call("GET", f"/consumers/{consumer.name}")["after"]
             opened = consumer.having("leased", "waiting", "dead")
+            self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after}, also=422)
+            if self.status == 422:
+                self.check_refused_seek(consumer, after)
+                continue
             consumer.rewind(position, min((job.message.id - 1 for job in opened), default=position), after)
             draining = [each for each in self.model.consumers.values() if each.is_draining]
             if after < position and any(overlaps(each.settings, consumer.settings) for each in draining):
                 consumer.may_have_hidden_period = True
-            self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after})
             self.model.seek(consumer, after, self.kept_by_seek(consumer, position, after))
             self.reconfigured()
 

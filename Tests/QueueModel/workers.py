@@ -107,16 +107,32 @@ class Workers(Session):
             self.settle(consumer, [job for job in jobs if job not in failing], "ack")
         require(False, "progress", f"{consumer.name} does not get {ids(owed)} while {ids(failing)} keep failing")
 
+    def repeated_by_seek(self, consumer: Consumer, after: int) -> list[Job]:
+        """The jobs that a seek certainly runs again, which makes it a seek back."""
+        started = [job for job in consumer.having("leased", "waiting", "dead") if not job.doubts]
+        return [job for job in started if job.message.id > after and not self.model.may_have_expired(job.message)]
+
+    def check_refused_seek(self, consumer: Consumer, after: int) -> None:
+        """A seek is refused only if it repeats no job, and might drop one."""
+        earlier = [job for job in consumer.jobs.values() if job.message.id <= after]
+        may_drop = any(job.state in PENDING or job.doubts for job in earlier)
+        is_unclear = may_drop and not self.repeated_by_seek(consumer, after)
+        require(is_unclear, "seek", f"the seek of {consumer.name} to {after} is refused")
+
     def kept_by_seek(self, consumer: Consumer, position: int, after: int) -> list[Job]:
         """Called after a seek from `position`. A seek back keeps the earlier jobs, unless it goes to the beginning."""
         report = self.call("GET", f"/consumers/{consumer.name}")
         has_kept = report["after"] < after or any(report[state] for state in PENDING - {"unread"})
         earlier = [job for job in consumer.having(*PENDING) if job.message.id <= after]
         opened = [job for job in consumer.having("leased", "waiting", "dead") if job.message.id > after]
-        # Tolerance: a seek between the positions of two groups may count as backward or forward, because the API does
-        # not show how far the queue has read ahead.
+        # Tolerance: a seek that repeats only handled jobs of a faster group may count as backward or forward, because
+        # the model does not know whether a cleanup has removed them.
         is_backward = after > 0 and (after <= position or bool(opened))
         owed = [job for job in earlier if not job.doubts]
+        later = [each for each in self.model.stored() if each.id > after]
+        jobs = [consumer.jobs.get(each.id) for each in later if each.id in consumer.jobs or consumer.matches(each)]
+        may_repeat = bool(consumer.former) or any(not job or job.state != "unread" or job.doubts for job in jobs)
+        require(may_repeat or not (has_kept and owed), "seek", f"the seek of {consumer.name} does not skip {ids(owed)}")
         require(has_kept or not (is_backward and owed), "loss", f"the seek of {consumer.name} drops {ids(owed)}")
         require(not has_kept or 0 < after <= self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
         # The seek passes the removed messages of the current filter, and with them some jobs of a former one.

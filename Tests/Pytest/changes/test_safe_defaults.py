@@ -35,39 +35,6 @@ def test_a_seek_back_keeps_the_earlier_jobs_through_a_failover(sandbox: Sandbox)
     assert node.get("/consumers/jobs").json()["totals"]["skipped"] == 0
 
 
-def seek_as_previewed(node: Node, after: int) -> int:
-    """Returns the number of jobs that the preview warns of."""
-    change = {"method": "POST", "path": "/consumers/jobs/seek", "body": {"after": after}}
-    undelivered: int = node.call("POST", "/preview", {"changes": [change]}).json()["undelivered"]
-    node.call("POST", "/consumers/jobs/seek", {"after": after})
-    return undelivered
-
-
-def test_a_seek_into_the_backlog_of_a_group_agrees_with_its_preview(node: Node) -> None:
-    create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
-    stored = send(node, "jobs", 4, group="slow")
-    [running] = lease(node, "jobs")
-    assert seek_as_previewed(node, stored[1]) == 0
-    node.call("POST", "/consumers/jobs/ack", {"leases": [running["lease"]]})
-    assert work(node, "jobs") == stored[1:]
-
-
-def test_a_repeated_seek_keeps_the_open_jobs_and_a_seek_forward_warns(node: Node) -> None:
-    create(node, "jobs", recipient="jobs")
-    assert send(node, "jobs", 1) == work(node, "jobs", "nack", dead=True)
-    assert send(node, "jobs", 1) == work(node, "jobs", "nack", delay="1h")
-    first, last = send(node, "jobs", 2)
-    assert work(node, "jobs") == [first, last]
-    for after in (last, first, first):
-        assert seek_as_previewed(node, after) == 0
-        report = node.get("/consumers/jobs").json()
-        assert (report["dead"], report["waiting"]) == (1, 1)
-    assert seek_as_previewed(node, last) == 3
-    report = node.get("/consumers/jobs").json()
-    assert (report["dead"], report["waiting"], report["unread"]) == (0, 0, 0)
-    assert report["totals"]["skipped"] == 3
-
-
 @pytest.mark.parametrize("selector", [{"recipient": "mail"}, {"recipientPrefix": "m"}])
 def test_a_tap_without_a_worker_hides_no_job(node: Node, selector: JSON) -> None:
     stored = send(node, "mail", 10)

@@ -73,6 +73,15 @@ final class SeekTests: LaneTestCase {
         XCTAssertEqual(queue.replica.core.consumers.snapshot.departures(of: "q"), Departures())
     }
 
+    func testASeekIntoTheBacklogDropsTheEarlierJobs() throws {
+        let queue = try ConsumerFixture { ($0.ordered, $0.keep) = (true, true) }
+        let ids = try send("a1 a2 a3", to: queue)
+        XCTAssertEqual(try lease(from: queue), "a1")
+        try queue.run(.seek(.after(ids[1]), isIntoBacklog: true, unread: Departures(skipped: 1)))
+        XCTAssertEqual(try lease(from: queue), "a3")
+        XCTAssertEqual(queue.replica.core.consumers.snapshot.departures(of: "q"), Departures(skipped: 2))
+    }
+
     func testOnlyTheOutcomesOfReplayedJobsChange() throws {
         let queue = try ConsumerFixture { $0.keep = true }
         let ids = try fill(queue)

@@ -16,17 +16,17 @@ extension ConsumerAdmin {
     func seek(
         _ consumer: Consumer,
         to position: ConsumerOperation.Position,
+        _ isIntoBacklog: Bool,
         hiddenThrough: UInt64,
         unread: Departures,
         _ basis: ConsumerSnapshot?
     ) throws(ConsumerError) {
         let target = try resolve(position, for: consumer.settings)
         let start = max(target, hiddenThrough)
-        // A seek to the frontier counts as backward, so that repeating a seek drops nothing. Only the state decides, so
-        // that a preview and a list of changes agree with the route.
+        // The state does not show whether a job before the frontier has run. Unless the caller knows, all stay.
         let isBackward =
             if case .after(let id) = position { 0 < id && id <= context.frontier(of: consumer) } else { false }
-        guard isBackward, context.state.retentionHold(of: consumer.name) < target else {
+        guard isBackward, !isIntoBacklog, context.state.retentionHold(of: consumer.name) < target else {
             return seek(consumer.name, after: start, unread: unread, basis)
         }
         try replay(consumer, after: start, keepingThrough: target)

@@ -325,10 +325,10 @@ package final class ConsumerDispatcher {
             }
         case .remove: try admin.allowingTakeovers(from: consumer) { admin.removeRemembering(consumer) }
         case .retire: admin.retire(consumer)
-        case .seek(.latest, let unread, _, let basis) where early.isPending(consumer.after):
+        case .seek(.latest, _, let unread, _, let basis) where early.isPending(consumer.after):
             admin.seek(name, after: consumer.after, unread: unread, basis)
-        case .seek(let position, let unread, let hidden, let basis):
-            try admin.seek(consumer, to: position, hiddenThrough: hidden.through, unread: unread, basis)
+        case .seek(let position, let isIntoBacklog, let unread, let hidden, let basis):
+            try admin.seek(consumer, to: position, isIntoBacklog, hiddenThrough: hidden.through, unread: unread, basis)
             admin.recordHiddenReplays(hidden.replays, of: name)
         case .purge(let numbers, let unread, let basis):
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.

@@ -67,9 +67,11 @@ package enum ConsumerOperation: Sendable {
     case retire
     /// Moves the position and drops all open messages, except that a seek back to an id other than 0 keeps the earlier
     /// jobs. The caller counts the `unread` messages that this passes. It also finds the last of the hidden jobs with
-    /// which a replay would begin, and the `HiddenReplays` after that.
+    /// which a replay would begin, and the `HiddenReplays` after that. With `isIntoBacklog`, it has found that the seek
+    /// goes forward, although the queue has read ahead to the id.
     indirect case seek(
         Position,
+        isIntoBacklog: Bool = false,
         unread: Departures = Departures(),
         hidden: (through: UInt64, replays: [UInt64]) = (0, []),
         countedIn: ConsumerSnapshot? = nil

@@ -33,7 +33,9 @@ package struct ChangeList: Sendable {
     private let resources: Set<Resource>
     private let retentionIndex: UInt64
 
-    package init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) throws {
+    package init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt)
+        async throws
+    {
         let status = step.replica.status
         if isAtomic, status.format?.allows(.atomicChanges) == false { throw Problem(.notKnownToAll(.atomicChanges)) }
         let limit = isAtomic ? SetupTransaction.changesMax : Self.previewedMax
@@ -42,7 +44,7 @@ package struct ChangeList: Sendable {
             isAtomic
             ? try Self.verify(changes, Expectation(snapshot: snapshot, status: status, caller: step.caller)) : []
         let rehearsal = Rehearsal(from: Setup(snapshot, status), isAtomic: isAtomic, step)
-        difference = try rehearsal.run(changes.filter { $0.method != "GET" })
+        difference = try await rehearsal.run(changes.filter { $0.method != "GET" })
         notices = rehearsal.notices
         requests = rehearsal.requests
         directives = rehearsal.directives

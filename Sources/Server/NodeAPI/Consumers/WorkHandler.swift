@@ -128,12 +128,19 @@ struct WorkHandler: RouteHandler {
                 let handled = snapshot.state.retentionHold(of: name)
                 try call.caller.requireEarlierFilters(of: consumer, after: max(last, handled))
             }
+            let direction = try await SeekDirection(of: name, to: position, in: snapshot, step)
             let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
-            var seek = ConsumerOperation.seek(position, unread: unread, countedIn: snapshot)
+            var hidden: (UInt64, [UInt64]) = (0, [])
             if position != .latest, let consumer = snapshot[name] {
-                let (after, hidden) = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
-                seek = .seek(position, unread: unread, hidden: (after, hidden), countedIn: snapshot)
+                hidden = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
             }
+            let seek = ConsumerOperation.seek(
+                position,
+                isIntoBacklog: direction == .intoBacklog,
+                unread: unread,
+                hidden: hidden,
+                countedIn: snapshot
+            )
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.usableConsumers)).copies
             return .noContent.stored(copies: copies)
         }

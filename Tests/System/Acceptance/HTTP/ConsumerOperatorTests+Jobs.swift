@@ -158,21 +158,18 @@ extension ConsumerOperatorTests {
 
         try await node.expect(200, "PATCH \(path)", #"{"match":{"tier":"gold"}}"#)
         try await assertTotals("unread 4, expired 1, deleted 1, discarded 1, skipped 1")
-        // The group has made the queue read ahead, so this counts as a seek back.
         try await node.expect(204, "POST \(path)/seek", #"{"after":\#(ids[3])}"#)
-        try await assertTotals("unread 4, expired 1, deleted 1, discarded 1, skipped 1")
-        try await node.expect(204, "POST \(path)/ack", #"{"through":\#(ids[3])}"#)
-        try await assertTotals("unread 3, expired 1, deleted 1, discarded 1, skipped 1")
+        try await assertTotals("unread 3, expired 1, deleted 1, discarded 1, skipped 2")
         try await node.expect(200, "PATCH \(path)", #"{"match":null,"recipients":["\#(party)","\#(party)-more"]}"#)
         try await node.expect(200, "PATCH \(path)", #"{"sender":"shop"}"#)
-        try await assertTotals("unread 3, expired 1, deleted 1, discarded 1, skipped 1")
+        try await assertTotals("unread 3, expired 1, deleted 1, discarded 1, skipped 2")
         try await node.expect(204, "POST \(path)/seek", #"{"after":"latest"}"#)
-        try await assertTotals("unread 0, expired 1, deleted 1, discarded 1, skipped 4")
+        try await assertTotals("unread 0, expired 1, deleted 1, discarded 1, skipped 5")
 
         let passed = try await sendJobs([#","expires":"50ms""#])[0]
         try await node.expect(200, "GET \(path)/messages/\(passed)?wait=20s")
         try await node.expect(204, "POST \(path)/ack", #"{"through":\#(passed)}"#)
-        try await assertTotals("unread 0, expired 2, deleted 1, discarded 1, skipped 4")
+        try await assertTotals("unread 0, expired 2, deleted 1, discarded 1, skipped 5")
     }
 
     func testActivityShowsWaitingWorkers() async throws {
