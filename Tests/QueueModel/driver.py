@@ -187,12 +187,9 @@ class Driver(Workers):
             started = ids(consumer.having("acked", "leased", "waiting", "dead"))
             after = self.random.choice([self.position(), self.random.choice([1, *started]) - 1])
             position = self.call("GET", f"/consumers/{consumer.name}")["after"]
-            opened = consumer.having("leased", "waiting", "dead")
-            self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after}, also=422)
-            if self.status == 422:
-                self.check_refused_seek(consumer, after)
+            if not self.request_seek(consumer, after):
                 continue
-            consumer.rewind(position, min((job.message.id - 1 for job in opened), default=position), after)
+            consumer.rewind(position, after)
             draining = [each for each in self.model.consumers.values() if each.is_draining]
             if after < position and any(overlaps(each.settings, consumer.settings) for each in draining):
                 consumer.may_have_hidden_period = True

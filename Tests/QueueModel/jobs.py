@@ -184,8 +184,9 @@ class Consumer:
         id = message.id or math.inf
         return selects(next((earlier for last, earlier in self.periods if id <= last), self.settings), message)
 
-    def rewind(self, position: int, handled: float, target: int) -> None:
+    def rewind(self, position: int, target: int) -> None:
         """A backward seek applies the current filter to the periods that the consumer has finished."""
+        handled = min((job.message.id - 1 for job in self.having("leased", "waiting", "dead")), default=position)
 
         def is_finished(period: tuple[float, JSON]) -> bool:
             last, earlier = period

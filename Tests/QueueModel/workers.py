@@ -107,17 +107,16 @@ class Workers(Session):
             self.settle(consumer, [job for job in jobs if job not in failing], "ack")
         require(False, "progress", f"{consumer.name} does not get {ids(owed)} while {ids(failing)} keep failing")
 
-    def repeated_by_seek(self, consumer: Consumer, after: int) -> list[Job]:
-        """The jobs that a seek certainly runs again, which makes it a seek back."""
-        started = [job for job in consumer.having("leased", "waiting", "dead") if not job.doubts]
-        return [job for job in started if job.message.id > after and not self.model.may_have_expired(job.message)]
-
-    def check_refused_seek(self, consumer: Consumer, after: int) -> None:
-        """A seek is refused only if it repeats no job, and might drop one."""
-        earlier = [job for job in consumer.jobs.values() if job.message.id <= after]
-        may_drop = any(job.state in PENDING or job.doubts for job in earlier)
-        is_unclear = may_drop and not self.repeated_by_seek(consumer, after)
-        require(is_unclear, "seek", f"the seek of {consumer.name} to {after} is refused")
+    def request_seek(self, consumer: Consumer, after: int) -> bool:
+        """Returns False if the seek is refused, which it may be only if it repeats no job, and might drop one."""
+        self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after}, also=422)
+        if self.status != 422:
+            return True
+        may_drop = any(job.state in PENDING or job.doubts for id, job in consumer.jobs.items() if id <= after)
+        started = [job.message for job in consumer.having("leased", "waiting", "dead") if not job.doubts]
+        repeats = any(each.id > after and not self.model.may_have_expired(each) for each in started)
+        require(may_drop and not repeats, "seek", f"the seek of {consumer.name} to {after} is refused")
+        return False
 
     def kept_by_seek(self, consumer: Consumer, position: int, after: int) -> list[Job]:
         """Called after a seek from `position`. A seek back keeps the earlier jobs, unless it goes to the beginning."""

@@ -155,3 +155,21 @@ def test_the_rename_of_an_ordered_queue_with_a_backlog_is_refused(node: Node, se
         queue(node, "create", "mailer", "--to=unused", "--paused=true")
     apply(node, renamed, "--prune", *(["--force"] if remedy == "force" else []))
     assert names(node) == ["mail", "mailer"]
+
+
+def test_a_removal_says_whether_the_dead_letters_stay_protected(node: Node) -> None:
+    create(node, "jobs", recipient="jobs", deadTo="failed")
+    send(node, "jobs")
+    work(node, "jobs", "nack", dead=True)
+    node.wait_for(2, "failed")
+    removal = {"changes": [{"method": "DELETE", "path": "/consumers/jobs"}]}
+    assert "(2 now), until retention removes them" in json.dumps(node.call("POST", "/preview", removal).json())
+    create(node, "failed", recipient="failed")
+    assert "stay in failed (2 now). " in json.dumps(node.call("POST", "/preview", removal).json())
+
+
+def test_a_policy_that_holds_the_log_names_the_option_that_drops_jobs(node: Node) -> None:
+    create(node, "jobs", recipient="jobs", removeHandled=None, keep=True)
+    change = {"method": "PUT", "path": "/retention", "body": {"maxBytes": 1 << 30, "keep": "log"}}
+    [notice] = node.call("POST", "/preview", {"changes": [change]}).json()["notices"]
+    assert "set its keep to messages" in notice["detail"]

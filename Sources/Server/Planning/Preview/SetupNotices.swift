@@ -16,6 +16,7 @@ struct SetupNotices {
         case heldOnlyWithSpace
         case unkept(rule: ExactText?, RetentionPolicy)
         case dropping(rule: ExactText?, RetentionPolicy)
+        case droppingHeldLog(RetentionPolicy)
         case uncleaned(rule: ExactText)
         case deadToCovered(ExactText, by: ExactText)
     }
@@ -96,10 +97,22 @@ struct SetupNotices {
             let owner =
                 needsSuccessor ? "Only a queue with their recipient and that deadTo can" : "That queue can still"
             return left.map { recipient, count in
-                let detail = "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now)."
-                return SetupPreview.Notice("moved-dead-letters", "\(detail) \(owner) redrive them.")
+                let detail = "The dead letters of \(queue.name.text) stay in \(recipient.text) (\(count) now)"
+                let remedy = "To keep them, create a queue for \(recipient.text)."
+                let end = keepsDeadLetters(of: queue, in: recipient) ? "." : ", until retention removes them. \(remedy)"
+                return SetupPreview.Notice("moved-dead-letters", "\(detail)\(end) \(owner) redrive them.")
             }
         }
+    }
+
+    /// Whether a queue with `keep` still protects them from the policy after the changes.
+    private func keepsDeadLetters(of queue: QueueChange, in recipient: ExactText) -> Bool {
+        let after = difference.after.consumers
+        let owners = ([queue.name] + after.state.queues(withDeadTo: recipient)).compactMap { after[$0] }
+        let receivers = after.consumers(receiving: recipient, limit: Self.checkedMin).filter {
+            $0.settings.filter.includes(recipient: recipient.text)
+        }
+        return (owners + receivers).contains { $0.settings.keep && isVisible($0) }
     }
 
     /// Says whether the draining queues that the changes concern get new jobs.
@@ -179,7 +192,9 @@ struct SetupNotices {
             if let rule, settings.removeHandled != nil, !rule.untilHandled { risks.insert(.uncleaned(rule: rule.name)) }
             let limits = setup.limits(of: rule, isKept: settings.keep, isExpendable: rule?.untilHandled == true)
             guard !limits.isUnlimited else { continue }
-            risks.insert(settings.keep ? .dropping(rule: rule?.name, limits) : .unkept(rule: rule?.name, limits))
+            let holdsLog = rule == nil && setup.options.keepsPerMessage == false
+            let dropping: Risk = holdsLog ? .droppingHeldLog(limits) : .dropping(rule: rule?.name, limits)
+            risks.insert(settings.keep ? dropping : .unkept(rule: rule?.name, limits))
         }
         return risks
     }
@@ -235,6 +250,12 @@ struct SetupNotices {
                 "limit-drops",
                 "\(title(rule)) drops unhandled jobs of \(queues) at its size limit, in spite of keep.",
                 "To refuse their senders instead, set its whenFull to refuse."
+            )
+        case .droppingHeldLog:
+            return notice(
+                "limit-drops",
+                "\(title(nil)) drops unhandled jobs of \(queues) at its size limit, because its keep is log.",
+                "To refuse their senders instead, set its keep to messages, and its whenFull to refuse."
             )
         case .uncleaned(let rule):
             return notice(
