@@ -3769,7 +3769,9 @@ components:
     before:
       name: before
       in: query
-      description: Return only messages with a lower ID. Must be greater than `after`.
+      description: >-
+        Return only messages with a lower ID. Must be greater than `after`. In a list of messages, a recent Unix time
+        that is far above the last ID gets 400: use `until`.
       schema: { type: integer, format: int64, minimum: 1 }
     order:
       name: order

@@ -64,6 +64,11 @@ struct Listing: Sendable {
 
     /// Turns the times of the selection into IDs.
     private func findRange(_ proceed: @escaping @Sendable (Listing) -> Void) {
+        if let id = read.selection.before,
+            let problem = Problem.unixTime(asBefore: id, in: view, now: handler.source.time)
+        {
+            return read.exchange.refuse(problem)
+        }
         findStart { listing in
             guard let until = listing.read.selection.until else { return proceed(listing) }
             listing.find(until, proceed) { [view = listing.view] in $0.end(at: $1, in: view) }

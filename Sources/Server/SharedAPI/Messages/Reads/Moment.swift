@@ -28,6 +28,20 @@ extension Query {
     }
 }
 
+extension Problem {
+    /// The error for a `before` that is a Unix time; nil if it may be an id, or a large number that means "no bound".
+    static func unixTime(asBefore id: UInt64, in view: LogView, now: Timestamp) -> Problem? {
+        let year: UInt64 = 365 * 86_400
+        let seconds = now.millisecondsSinceEpoch / 1000
+        // The lower limit keeps small numbers out even if the clock is not set.
+        let start = max(seconds, 50 * year) - 10 * year
+        let recent = start...(start + 11 * year)
+        // A log whose own ids have reached that size makes such a number an ordinary bound.
+        guard view.isUnassigned(id / 2), recent.contains(id) || recent.contains(id / 1000) else { return nil }
+        return Query.invalid("before", "\(id)", "a message id, not a Unix time. For a time, use until")
+    }
+}
+
 extension Duration {
     /// Parses a duration, or a number of seconds without any unit.
     init?(_ text: String) { self.init(shortForm: text.contains(where: \.isLetter) ? text : text + "s") }
