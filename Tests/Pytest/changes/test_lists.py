@@ -1,5 +1,6 @@
 """Where a list ends, and how it reports the messages that retention has removed."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -93,6 +94,29 @@ def test_a_mailbox_that_has_lost_everything_waits_and_keeps_its_gap(sandbox: San
     received = sandbox.attempt(TANDEM, "receive", "--url", node.url, "--consumer", "bob")
     assert received == (0, "tandem: retention may have removed unread messages\n")
     assert "gap" not in node.get("/messages?consumer=bob").json()
+
+
+def test_the_command_warns_only_the_mailbox_that_has_lost_messages(sandbox: Sandbox, node: Node) -> None:
+    for name in "user:bob", "user:carol":
+        node.call("PUT", f"/consumers/{name}", {"recipient": name})
+    send(node, ["user:carol"] + ["user:bob"] * 10)
+    node.call("PUT", "/retention/rules/users", {"recipientPrefix": "user:", "maxMessages": 2})
+    compact(node, 3)
+    receive = [TANDEM, "receive", "--url", node.url, "--consumer"]
+    assert sandbox.attempt(*receive, "user:carol") == (0, "")
+    assert sandbox.attempt(*receive, "user:bob") == (0, "tandem: retention may have removed unread messages\n")
+
+
+def test_a_unix_time_in_before_names_until(sandbox: Sandbox) -> None:
+    nodes = sandbox.cluster(2, witness=True)
+    sent = send(nodes[0], ["bob"] * 2)
+    now = int(time.time())
+    for node in nodes:
+        for before in sent[-1] + 1, sent[-1] + 10_000, 10**9, 2**31 - 1, 10**10 - 1, 10**12, 2**53 - 1, 2**63 - 1:
+            assert ids(node.read(f"/messages?before={before}").json()["messages"]) == sent
+        for before in now, now - 400 * 86_400, now + 86_400, now * 1000:
+            response = node.request("GET", f"/messages?before={before}&order=desc")
+            assert response.status_code == 400 and "use until" in response.json()["detail"]
 
 
 def test_a_bounded_list_reports_a_gap_although_its_last_message_survives(node: Node) -> None:

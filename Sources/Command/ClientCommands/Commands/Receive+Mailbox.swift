@@ -7,6 +7,7 @@ extension Receive {
         var left = limit ?? .max
         var unacknowledged: UInt64?
         // The position before the latest read. A seek can move it at any time, and no ack may undo that.
+        // A seek to this very position changes nothing, so the page in progress counts as its replay.
         var position: UInt64?
         while true {
             do {
@@ -23,8 +24,8 @@ extension Receive {
                 if follow, messages.isEmpty { continue }
                 let status = try await mailbox.status()
                 try Self.check(status)
-                // Check for a gap before each ack, because the ack clears it.
-                if hasGap || status.gap { StandardError.write("tandem: retention may have removed unread messages") }
+                // `status.gap` would also count the losses of other recipients.
+                if hasGap { StandardError.write("tandem: retention may have removed unread messages") }
                 guard !messages.isEmpty else { return }
                 guard status.after == position else {
                     position = status.after
