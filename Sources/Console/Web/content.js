@@ -9,6 +9,8 @@ const JSON_ESCAPE = /(?:\\u[dD][89abAB][\da-fA-F]{2})?\\u[\da-fA-F]{4}|\\["\\/bf
 const JSON_SPACES = /(?<=":) +|(?<=,) +(?=")/g
 /** Without its escape, such a character would be invisible, or would change the JSON around it. */
 const NEEDS_ESCAPE = /["\\\p{Control}\p{Surrogate}\p{Bidi_Control}]/u
+/** A run of ASCII, or one character with those that combine with it, such as accents and Korean vowels. */
+const PIECE = /[\0-\x7f]+(?![\p{M}\u1160-\u11ff\uff9e\uff9f])|[^][\p{M}\u1160-\u11ff\uff9e\uff9f]{0,30}/gu
 /** How many characters a row shows before a match that is far from the start. */
 const LEAD = 12
 const EXCERPT_MAX = 200
@@ -75,6 +77,23 @@ function escapedPattern(text) {
   })
 }
 
+/**
+ * A piece as a node compares it. JavaScript has no case folding, but a round trip through upper case comes close.
+ * @param {string} piece
+ */
+const fold = (piece) => piece.normalize("NFKC").toLowerCase().toUpperCase().toLowerCase().normalize("NFKC")
+  .replace(/i\u0307+/g, "i").replace(/[‘-‛]/g, "'").replace(/[“-‟]/g, '"')
+
+/**
+ * The pieces of a text, each with its folded form.
+ * @param {string} text
+ */
+function foldedPieces(text) {
+  const pieces = text.match(PIECE) ?? []
+  const forms = new Map([...new Set(pieces)].map((piece) => [piece, fold(piece)]))
+  return { pieces, folded: pieces.map((piece) => forms.get(piece) ?? piece) }
+}
+
 /** Readable content, with the matches of a search. A match that only the node finds stays unmarked. */
 export class MarkedText {
   /** @param {Content} message @param {string} searchText */
@@ -83,12 +102,30 @@ export class MarkedText {
     /** For each index of `text`, 1 if it is part of a match. */
     this.marks = new Uint8Array(this.text.length)
     if (!searchText) return
-    this.mark(literalPattern(searchText))
-    if (!resemblesJSON(message)) return
-    for (const wanted of new Set([searchText, searchText.replace(JSON_SPACES, "")])) {
-      this.mark(escapedPattern(wanted))
-      this.mark(literalPattern(decodeEscapes(wanted)))
+    const asJSON = resemblesJSON(message) ? [...new Set([searchText, searchText.replace(JSON_SPACES, "")])] : []
+    this.markFolded([searchText, ...asJSON.map(decodeEscapes)])
+    for (const wanted of asJSON) this.mark(escapedPattern(wanted))
+  }
+
+  /** @param {string[]} searchTexts */
+  markFolded(searchTexts) {
+    const { pieces, folded } = foldedPieces(this.text)
+    const text = folded.join("")
+    const found = new Uint8Array(text.length)
+    for (const searchText of new Set(searchTexts)) {
+      const wanted = foldedPieces(searchText).folded.join("")
+      for (let index = text.indexOf(wanted); index >= 0; index = text.indexOf(wanted, index + wanted.length)) {
+        found.fill(1, index, index + wanted.length)
+      }
     }
+    let [start, foldedStart] = [0, 0]
+    pieces.forEach((piece, index) => {
+      const marks = found.subarray(foldedStart, foldedStart += folded[index].length)
+      // A piece whose length has changed is marked as a whole.
+      if (marks.length === piece.length) this.marks.set(marks, start)
+      else if (marks.includes(1)) this.marks.fill(1, start, start + piece.length)
+      start += piece.length
+    })
   }
 
   /** @param {string} pattern */

@@ -68,6 +68,25 @@ def test_matches_are_highlighted(page, node, content, text, marked):
         assert "".join(page.locator(f"{place} mark").all_text_contents()) == marked
 
 
+def test_matches_that_need_folding_are_highlighted(page, node):
+    words = {
+        "Müller": "Mu\u0308ller",
+        "strasse": "Straße",
+        "fuß": "FUSS",
+        "ışık": "Işık",
+        "can't": "can\u2019t",
+        "17 €": "17\u00a0€",
+        "민준": "\u1106\u1175\u11ab\u110c\u116e\u11ab",
+        "ガス": "\uff76\uff9e\uff7d",
+        "cafe": "CAFE",
+    }
+    node.send("cafe\u0301 " + " ".join(words.values()))
+    page.goto(f"{node.url}/#messages")
+    for text, marked in words.items():
+        search(page, text)
+        expect(page.locator("summary mark")).to_have_text([re.compile(f"^{marked}$")])
+
+
 @pytest.mark.parametrize("size", [20_000, 100_000, 1_000_000])
 @pytest.mark.parametrize("width", [1280, 360])
 def test_a_match_at_the_end_of_a_long_message_is_shown(page, node, size, width):
