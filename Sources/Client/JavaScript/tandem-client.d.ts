@@ -265,7 +265,7 @@ export interface Queue<C = any, R = any> {
   enqueue(content: C, options?: EnqueueOptions): Promise<JobHandle<R>>;
   /** Stores all jobs or none. */
   enqueueMany(contents: C[], options?: EnqueueOptions): Promise<JobHandle<R>[]>;
-  /** The handle of a job that was enqueued elsewhere. Clusters up to 0.4.0 also need the `due` of a delayed job. */
+  /** The handle of a job that was enqueued elsewhere. `due` marks a delayed job, for a gateway. */
   job(id: number, due?: string | null): JobHandle<R>;
   status(options?: CallOptions): Promise<QueueStatus>;
   /**

@@ -2,9 +2,9 @@ public import Messaging
 
 /// The state of a node and its cluster, as the node sees it: `GET /status`.
 public struct ClusterStatus: Hashable, Codable, Sendable {
-    /// `ok`, `warning` if something needs attention, or `unavailable` if writes fail. Nil from older nodes.
+    /// `ok`, `warning` if something needs attention, or `unavailable` if writes fail.
     public package(set) var health: String?
-    /// One sentence for people that explains `health`, or nil from older nodes.
+    /// One sentence for people that explains `health`.
     public package(set) var summary: String?
     /// The responding node.
     public package(set) var node: Node = Node()
@@ -20,18 +20,18 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public package(set) var leader: Leader?
     /// The last entry in the node's log.
     public package(set) var lastIndex: UInt64 = 0
-    /// The term of the last entry, or nil from older nodes. Compare logs by `lastTerm`, then by `lastIndex`.
+    /// The term of the last entry. Compare logs by `lastTerm`, then by `lastIndex`.
     public package(set) var lastTerm: UInt64?
     /// The last entry that is known to be committed.
     public package(set) var commitIndex: UInt64 = 0
     /// The id after which a promotion of this node can lose acknowledged messages. Nil if every commit needed this
-    /// node, and from older nodes.
+    /// node.
     public package(set) var mayLackAfter: UInt64?
-    /// Whether the node is catching up from a snapshot, so that it may lack messages with any id. Nil from older nodes.
+    /// Whether the node is catching up from a snapshot, so that it may lack messages with any id.
     public package(set) var snapshotIncomplete: Bool?
     /// The last entry that is visible to reads on this node.
     public package(set) var appliedIndex: UInt64 = 0
-    /// The progress of a node that has joined, restarted or been away. Nil if it is up to date, and from older nodes.
+    /// The progress of a node that has joined, restarted or been away. Nil if it is up to date.
     public package(set) var catchUp: CatchUp?
     /// The id of the oldest retained message, if any.
     public package(set) var firstId: UInt64?
@@ -47,11 +47,11 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public package(set) var clock: Clock = Clock()
     /// The node's disk.
     public package(set) var storage: Storage = Storage()
-    /// The state of TLS and tokens, or nil from older nodes.
+    /// The state of TLS and tokens.
     public package(set) var security: Security?
     /// Problems that need an operator's attention. Empty if the node is healthy.
     public package(set) var problems: [Problem] = []
-    /// Conditions of a healthy node that an operator should know, such as a full recipient. Nil from older nodes.
+    /// Conditions of a healthy node that an operator should know, such as a full recipient.
     public package(set) var notices: [Problem]?
 
     package init() {}
@@ -60,7 +60,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public struct Node: Hashable, Codable, Sendable {
         /// The node's name, such as `a`.
         public package(set) var id: String = ""
-        /// The random id of the data directory, or nil from older nodes.
+        /// The random id of the data directory.
         public package(set) var incarnation: String?
         /// The advertised URL.
         public package(set) var url: String = ""
@@ -78,7 +78,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var id: String?
         /// Increases with each forced promotion.
         public package(set) var epoch: UInt64 = 0
-        /// The newest data format that all members support, or nil from older nodes.
+        /// The newest data format that all members support.
         public package(set) var format: UInt8?
     }
 
@@ -122,7 +122,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var url: String = ""
         /// `voter`, `learner` or `witness`.
         public package(set) var kind: String = ""
-        /// The random id of its data directory, or nil from older nodes.
+        /// The random id of its data directory.
         public package(set) var incarnation: String?
         /// The last entry known to be on its disk.
         public package(set) var matchIndex: UInt64?
@@ -164,9 +164,9 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var liveBytes: UInt64?
         /// Whether compaction is freeing space. Only the primary knows.
         public package(set) var cleaning: Bool?
-        /// The first entry in the node's log, or nil from older nodes.
+        /// The first entry in the node's log.
         public package(set) var oldestIndex: UInt64?
-        /// The node has erased the content that was removed up to this entry. Nil from a witness or an older node.
+        /// The node has erased the content that was removed up to this entry. Nil from a witness.
         public package(set) var erasedThrough: UInt64?
         /// The p99 fsync latency, in milliseconds.
         public package(set) var fsyncMsP99: Double?

@@ -51,7 +51,7 @@ extension MessageRetention {
         public var paused: Bool
         private var report = Report()
 
-        /// The state that the cluster reported, or nil up to version 0.3.0. Comparisons ignore it.
+        /// The state that the cluster reported, or nil in a rule that you created. Comparisons ignore it.
         public package(set) var state: State? {
             get { report.state }
             set { report.state = newValue }

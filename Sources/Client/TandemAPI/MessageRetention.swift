@@ -25,7 +25,7 @@ public struct MessageRetention: Hashable, Codable, Sendable {
     public enum Keep: String, CaseIterable, Codable, Sendable {
         /// A `keep` consumer protects only its own unhandled messages.
         case messages
-        /// A `keep` consumer protects the whole log from its first unhandled message on, as in version 0.2.0.
+        /// A `keep` consumer protects the whole log from its first unhandled message on.
         case log
     }
 

@@ -34,21 +34,6 @@ public struct RetentionUsage: Hashable, Codable, Sendable {
 
         package init(recipient: String) { self.recipient = recipient }
 
-        /// Accepts the reports of earlier versions, which lack the held and the scheduled messages.
-        public init(from decoder: any Decoder) throws {
-            let container = try decoder.container(keyedBy: CodingKeys.self)
-            recipient = try container.decode(String.self, forKey: .recipient)
-            messages = try container.decode(Int.self, forKey: .messages)
-            bytes = try container.decode(Int.self, forKey: .bytes)
-            unhandledMessages = try container.decode(Int.self, forKey: .unhandledMessages)
-            unhandledBytes = try container.decode(Int.self, forKey: .unhandledBytes)
-            rule = try container.decodeIfPresent(String.self, forKey: .rule)
-            heldMessages = try container.decodeIfPresent(Int.self, forKey: .heldMessages) ?? 0
-            heldBy = try container.decodeIfPresent([String].self, forKey: .heldBy) ?? []
-            scheduledMessages = try container.decodeIfPresent(Int.self, forKey: .scheduledMessages) ?? 0
-            scheduledBytes = try container.decodeIfPresent(Int.self, forKey: .scheduledBytes) ?? 0
-        }
-
         /// Encodes an absent rule as null.
         public func encode(to encoder: any Encoder) throws {
             var container = encoder.container(keyedBy: CodingKeys.self)
@@ -89,20 +74,4 @@ public struct RetentionUsage: Hashable, Codable, Sendable {
     public var recipients: [Recipient] = []
 
     package init(measuredAt: Timestamp) { self.measuredAt = measuredAt }
-
-    /// Accepts the reports of earlier versions, which lack the held and the scheduled messages.
-    public init(from decoder: any Decoder) throws {
-        let container = try decoder.container(keyedBy: CodingKeys.self)
-        measuredAt = try container.decode(Timestamp.self, forKey: .measuredAt)
-        messages = try container.decode(Int.self, forKey: .messages)
-        bytes = try container.decode(Int.self, forKey: .bytes)
-        unhandledMessages = try container.decode(Int.self, forKey: .unhandledMessages)
-        unhandledBytes = try container.decode(Int.self, forKey: .unhandledBytes)
-        heldMessages = try container.decodeIfPresent(Int.self, forKey: .heldMessages) ?? 0
-        scheduledMessages = try container.decodeIfPresent(Int.self, forKey: .scheduledMessages) ?? 0
-        scheduledBytes = try container.decodeIfPresent(Int.self, forKey: .scheduledBytes) ?? 0
-        storedBytes = try container.decode(Int.self, forKey: .storedBytes)
-        liveBytes = try container.decode(Int.self, forKey: .liveBytes)
-        recipients = try container.decode([Recipient].self, forKey: .recipients)
-    }
 }

@@ -54,7 +54,7 @@ package struct SetupPreview: Codable, Sendable {
     /// The largest effects of each kind.
     package var effects: [Effect] = []
     package var notices: [Notice] = []
-    /// The id of the last message that was stored at the time of the count. Nil before version 0.7.0.
+    /// The id of the last message that was stored at the time of the count.
     package var lastMessage: UInt64?
 
     package init() {}

@@ -14,7 +14,7 @@ extension TandemClient {
         public var healthCheckInterval: Duration? = .milliseconds(1250)
         /// How often a node sends a keep-alive on an idle subscription, in whole seconds from 1 to 3600. The
         /// subscription reconnects if one is late by two seconds or by a third of the interval, whichever is longer.
-        /// A long interval saves battery, and delays that. Nodes before version 0.8.0 always use 15 seconds.
+        /// A long interval saves battery, and delays that.
         public var keepAlive: Duration = .seconds(2)
         /// The polling interval of `follow` if the server version does not support streams.
         public var pollInterval: Duration = .milliseconds(200)

@@ -50,8 +50,6 @@ extension TandemClient {
     /// for conversation in page.conversations { print(conversation.name, conversation.unread) }
     /// ```
     ///
-    /// It requires nodes of version 0.8.0 or newer.
-    ///
     /// - Parameters:
     ///   - filter: One participant, its rooms as `recipients`, and the attributes of the messages that count.
     ///   - partnerPrefix: Only the names that start with it are partners of direct conversations.

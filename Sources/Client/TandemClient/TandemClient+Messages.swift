@@ -17,8 +17,7 @@ extension TandemClient {
     ///   - recipient: 1 to 256 bytes, no control characters.
     ///   - content: Any text up to the cluster's `--max-message`.
     ///   - copies: The number of voters that must be available to store a copy, or nil for the cluster's default.
-    ///   - idempotencyKey: Deduplicates retries, even across processes. A cluster without key support rejects it. If
-    ///     nil, the client generates a key when the cluster supports keys.
+    ///   - idempotencyKey: Deduplicates retries, even across processes. If nil, the client generates a key.
     /// - Returns: The stored message, with its id and timestamp.
     /// - Throws: `.outcomeUnknown` if the message may have been stored. Any other code means that it was not.
     @discardableResult
@@ -118,7 +117,7 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
     public var recipient: String
     /// Any text up to the cluster's `--max-message`.
     public var content: String
-    /// When delivery of the message stops, or nil for never. Servers without expiry support reject this field.
+    /// When delivery of the message stops, or nil for never.
     public var expires: Expiry?
     /// `application/json` if `content` is the text of a JSON value, or nil for plain text.
     public var contentType: String?
@@ -161,7 +160,6 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
 extension Call {
     /// Uses the caller's key, or generates one.
     mutating func useKey(_ key: String?) {
-        isKeyOptional = key == nil
         idempotencyKey =
             key ?? (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 16) }.joined(separator: "-")
     }

@@ -99,7 +99,7 @@ extension TandemClient {
     /// ```
     ///
     /// The call searches until it has a match, or for about `Configuration.timeout`. A page can therefore be short or
-    /// empty while `hasMore` is true: continue with `next`. It requires nodes of version 0.14.0 or newer.
+    /// empty while `hasMore` is true: continue with `next`.
     ///
     /// A search covers the messages that are still stored, and throws no error for those that retention has removed.
     ///
@@ -133,7 +133,7 @@ extension TandemClient {
     /// ```
     ///
     /// To continue, repeat the call with `after: page.next`, or in descending order with `before: page.next`. An
-    /// `after` other than 0 replaces `since`. The call requires nodes of version 0.15.0 or newer.
+    /// `after` other than 0 replaces `since`.
     ///
     /// The other parameters are those of ``messages(matching:contains:after:limit:consistency:order:before:)``.
     public func messages(
@@ -305,7 +305,6 @@ private struct ListCall {
         }
         call.query("since", since)
         call.query("until", until)
-        // Omit `order` and `before` unless needed, because earlier releases don't support them.
         if since == nil, order == .ascending || after != "0" { call.query("after", after) }
         call.query("before", before)
         if order != .ascending { call.query("order", order.rawValue) }

@@ -108,15 +108,13 @@ public final class TandemClient: Sendable {
             try await writeCheck.check(PlannedWrite(call.method, call.target, body: call.body), using: self)
         }
         let deadline = ContinuousClock.now + (call.timeout ?? configuration.timeout) + call.wait
-        var call = call
-        if call.isKeyOptional, !nodes.knowsKeys { call.idempotencyKey = nil }
         var plan = CallPlan(call, nodes: call.isAboutNode ? nodes.listedInOrder : nodes.inOrder)
         var url = plan.firstURL
         if call.wait == .zero { onProgress?(.began(node: Nodes.base(of: url))) }
         while true {
             let step: CallPlan.Step
             do throws(TandemError) {
-                let result = try await attempt(plan.call, at: url, before: deadline) { plan.record($0) }
+                let result = try await attempt(call, at: url, before: deadline) { plan.record($0) }
                 step = plan.step(after: result, from: url)
             } catch {
                 onProgress?(.waits(because: error))
@@ -124,7 +122,6 @@ public final class TandemClient: Sendable {
             }
             switch step {
             case .deliver(let response):
-                if call.idempotencyKey != nil, plan.call.idempotencyKey == nil { nodes.noteLackOfKeys() }
                 let node = Nodes.base(of: url)
                 nodes.prefer(node)
                 onProgress?(.ended(isDone: true))

@@ -55,7 +55,7 @@ function sections(monitor, status) {
 
 /** @param {Monitor} monitor @param {Status} status */
 export function healthLine(monitor, status) {
-  return [badge(...health(monitor, status)), status.summary && h("span", "muted", status.summary)]
+  return [badge(...health(monitor, status)), h("span", "muted", status.summary)]
 }
 
 /** @param {Monitor} monitor @param {Status} status @returns {[import("./widgets.js").Tone, string]} */
@@ -63,7 +63,7 @@ function health(monitor, status) {
   if (monitor.isOffline) return ["neutral", "Last known state"]
   if (monitor.isUnavailable) return ["bad", "Unavailable"]
   // A backup can have a problem that the primary does not know.
-  const isWarned = [...monitor.reports.values()].some((report) => (report.status.health ?? "ok") !== "ok")
+  const isWarned = [...monitor.reports.values()].some((report) => report.status.health !== "ok")
   if (isWarned || status.problems.length > 0) return ["warn", "Warning"]
   return ["good", status.role === "primary" ? "Healthy" : "Healthy (partial view)"]
 }

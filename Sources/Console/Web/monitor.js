@@ -18,8 +18,8 @@ import { may } from "./session.js"
 
 /**
  * @typedef {object} Status The response of `GET /status`.
- * @property {string} [health] Versions before 0.6.0 have neither this nor `summary`.
- * @property {string} [summary]
+ * @property {string} health
+ * @property {string} summary
  * @property {{id: string, url: string, version: string, uptimeSeconds: number}} node
  * @property {{id: string | null, epoch: number}} cluster
  * @property {string} role

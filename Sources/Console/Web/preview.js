@@ -18,7 +18,7 @@ async function consequences(change) {
   } catch (error) {
     if (!(error instanceof APIError)) throw error
     // The change itself will be refused too, and reports the cause.
-    if ([403, 404, 409, 422].includes(error.status) && !error.type.endsWith("/no-such-path")) return []
+    if ([403, 404, 409, 422].includes(error.status)) return []
     return [notice("warn", "Can't count what this does to jobs.", error.message)]
   }
 }

@@ -11,7 +11,7 @@ class Link:
         self.port = port
         self.url = f"http://127.0.0.1:{port}"
         self.upstream = upstream
-        # The node then acts like one before 0.8.0.
+        # It removes the header Prefer, as some proxies do.
         self.hides_keep_alive = False
         # It holds back the responses that are streams, as a proxy does that waits for their end.
         self.buffers_streams = False

@@ -164,7 +164,7 @@
     - send: [b]
     - receives: [b]
 
-- name: a node that ignores the interval does not look silent
+- name: a node does not look silent if a proxy removes the interval
   link: {hides_keep_alive: true}
   steps:
     - start: {timeout: 15}

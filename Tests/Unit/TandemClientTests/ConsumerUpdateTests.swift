@@ -29,15 +29,7 @@ final class ConsumerUpdateTests: TandemClientTestCase {
         XCTAssertEqual(try lastBody(of: node), #"{"maxLeased":1000,"push":{"url":"u"}}"#)
     }
 
-    func testAFilterChangeReportsThatTheClusterNeedsAnUpgrade() async throws {
-        let node = try node { number, _ in number == 1 ? .json(Self.status) : .problem(400, "not-supported-yet") }
-        let consumer = client(node.url).consumer("jobs")
-        let error = try await failure { () throws(TandemError) in try await consumer.update { $0.sender = "shop" } }
-        XCTAssertEqual(error.problem?.name, "not-supported-yet")
-        XCTAssertEqual(node.lines.map { $0.prefix { $0 != " " } }, ["GET", "PATCH"])
-    }
-
-    func testCreateAcceptsAConsumerThatAppearsMeanwhileOnAnOlderNode() async throws {
+    func testCreateAcceptsAConsumerThatAppearsMeanwhile() async throws {
         let answers: [ScriptedNode.Answer] = [
             .problem(404, "no-such-consumer"), .problem(412, "precondition-failed"), .json(Self.status),
         ]
@@ -67,28 +59,5 @@ final class ConsumerUpdateTests: TandemClientTestCase {
         XCTAssertEqual(rule, MessageRetention.Rule(name: "a", scope: .recipient("a"), untilHandled: true))
         try await client(node.url).setRetentionRule(rule)
         XCTAssertFalse(try lastBody(of: node).contains("state"))
-    }
-
-    func testUsageOfAnOlderNodeHasNoHeldMessages() throws {
-        let counts = #""messages":1,"bytes":2,"unhandledMessages":0,"unhandledBytes":0"#
-        let json = """
-            {"measuredAt":"2026-12-26T17:51:42.513Z",\(counts),"storedBytes":3,"liveBytes":2,\
-            "recipients":[{"recipient":"a",\(counts),"rule":null}]}
-            """
-        let usage = try JSONDecoder().decode(RetentionUsage.self, from: Data(json.utf8))
-        XCTAssertEqual(usage.heldMessages, 0)
-        XCTAssertEqual(usage.recipients.map(\.heldBy), [[]])
-    }
-
-    func testAnUpdateReplacesAllSettingsOnANodeWithoutPatch() async throws {
-        for (status, name) in [(405, "method-not-allowed"), (400, "not-supported-yet")] {
-            let node = try node { _, request in
-                request.line.hasPrefix("PATCH") ? .problem(status, name) : .json(Self.status)
-            }
-            try await client(node.url).consumer("jobs").update { $0.paused = true }
-            XCTAssertEqual(node.lines.map { $0.prefix { $0 != " " } }, ["GET", "PATCH", "PUT"])
-            let body = try lastBody(of: node)
-            XCTAssertTrue(body.contains(#""attempts":3"#) && body.contains(#""paused":true"#), body)
-        }
     }
 }

@@ -117,28 +117,6 @@ class SendTests: TandemClientTestCase {
         XCTAssertEqual(node.lines.count, 2)
     }
 
-    /// If a node rejects keys, the client omits its generated key, and no longer retries unknown outcomes.
-    func testGeneratedKeyIsOmittedIfTheServerRejectsKeys() async throws {
-        let node = try node { number, request in
-            if request.field("Idempotency-Key") != nil {
-                return .problem(400, "not-supported-yet", outcome: "not-accepted")
-            }
-            return number == 2 ? .created(.example(id: 7)) : .problem(504, "timed-out", outcome: "unknown")
-        }
-        let client = client(node.url)
-        let message = try await client.send(from: "alice", to: "bob", content: "hello")
-        XCTAssertEqual(message.id, 7)
-        let error = try await failure { () throws(TandemError) in
-            try await client.send(from: "alice", to: "bob", content: "hello")
-        }
-        XCTAssertEqual(error.code, .outcomeUnknown)
-        XCTAssertEqual(node.lines.count, 3, "with a key, without, and without at once")
-        let refusal = try await failure { () throws(TandemError) in
-            try await client.send(from: "alice", to: "bob", content: "hello", idempotencyKey: "mine")
-        }
-        XCTAssertEqual(refusal.code, .rejected)
-    }
-
     func testTimeoutAfterSendingIsAnUnknownOutcome() async throws {
         let node = try node { _, _ in .silence }
         let client = client(node.url) {

@@ -267,27 +267,11 @@ final class WorkerTests: TandemClientTestCase {
         XCTAssertEqual(requests.all.last, "release L2")
     }
 
-    func testAcksOmitNextAfterAnOldClusterRejectsIt() async throws {
-        let worker = try startWorker(slots: 1) { request, count in
-            switch (request, count) {
-            case ("lease", 1): Self.deliveries(["L1": 1])
-            case ("ack L1", 1): .problem(422, "invalid-field", members: #","field":"next""#)
-            case ("lease", 2): Self.deliveries(["L2": 2])
-            default: nil
-            }
-        } handler: { _ in
-        }
-        let outcomes = try await stop(worker, after: "ack L2")
-        XCTAssertEqual(outcomes, ["ack L1", "ack L1", "ack L2"])
-        XCTAssertEqual(nexts.all, ["1", "none", "none"])
-        XCTAssertEqual(events.all, [])
-    }
-
-    func testNackOmitsItsDetailAfterAnOldClusterRejectsIt() async throws {
+    func testNackOmitsItsDetailAfterAProxyRejectsItsSize() async throws {
         let worker = try startWorker { request, count in
             switch (request, count) {
             case ("lease", 1): Self.delivery("L1")
-            case ("nack L1", 1): .problem(422, "invalid-field", members: #","field":"detail""#)
+            case ("nack L1", 1): .problem(413, "body-too-large")
             default: nil
             }
         } handler: { _ in
@@ -311,21 +295,6 @@ final class WorkerTests: TandemClientTestCase {
         }
         let outcomes = try await stop(worker, after: "ack L2")
         XCTAssertEqual(outcomes, ["ack L2"])
-    }
-
-    func testReleaseBecomesANackIfTheClusterIsTooOld() async throws {
-        let worker = try startWorker { request, count in
-            switch (request, count) {
-            case ("lease", 1): Self.delivery("L1")
-            case ("release L1", _): .problem(404, "no-such-path")
-            default: nil
-            }
-        } handler: { _ in
-            throw TandemConsumer.Release("not now")
-        }
-        let outcomes = try await stop(worker, after: "nack L1")
-        XCTAssertEqual(outcomes, ["release L1", "nack L1"])
-        XCTAssertTrue(events.all.contains { $0.contains("the attempt counts") }, "\(events.all)")
     }
 
     func testExtensionRenewsItsTokenWhileHandlersBlockEveryThread() async throws {

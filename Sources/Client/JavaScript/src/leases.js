@@ -1,7 +1,6 @@
 import { Rejected, Unavailable } from "./errors.js";
 import { isFull, isRefusal } from "./failures.js";
 import { store } from "./messages.js";
-import { now } from "./timers.js";
 import { duration, seconds } from "./values.js";
 
 /**
@@ -12,8 +11,6 @@ import { duration, seconds } from "./values.js";
 export const leasesMax = 1000;
 /** A shorter lease could not be extended in time. */
 const secondsMin = 1;
-/** How often to check whether an old cluster has been upgraded. */
-const upgradeCheckInterval = 60;
 
 /** The requests of one worker. An ack also leases a job for each slot that it frees. */
 export class Leases {
@@ -40,7 +37,6 @@ export class Leases {
     this.unsent = undefined;
     /** @type {Promise<unknown>} */
     this.lastAck = Promise.resolve();
-    this.nextRejectedAt = -Infinity;
     /** @type {Set<AbortController>} One for each request, because Node.js warns of a signal with many listeners. */
     this.requests = new Set();
     /** @type {Error | undefined} */
@@ -129,27 +125,16 @@ export class Leases {
     }
   }
 
-  /**
-   * @param {Ack[]} acks
-   * @returns {Promise<void>}
-   */
+  /** @param {Ack[]} acks */
   async ackAll(acks) {
     const results = acks.flatMap(({ result }) => result ?? []);
-    const wantsNext = this.wantsJobs() && now() > this.nextRejectedAt + upgradeCheckInterval;
     const body = {
       leases: acks.map(({ lease }) => lease),
       send: results.length > 0 ? results : undefined,
-      next: wantsNext ? this.request(acks.length) : undefined,
+      next: this.wantsJobs() ? this.request(acks.length) : undefined,
     };
-    try {
-      // With a key, a retried ack succeeds instead of reporting a lost lease.
-      await this.deliver(this.post("ack", body, { key: acks[0].lease, headers: { Prefer: "return=minimal" } }));
-    } catch (error) {
-      const isClusterOld = wantsNext && error instanceof Rejected && error.problem?.field === "next";
-      if (!isClusterOld) throw error;
-      this.nextRejectedAt = now();
-      await this.ackAll(acks);
-    }
+    // With a key, a retried ack succeeds instead of reporting a lost lease.
+    await this.deliver(this.post("ack", body, { key: acks[0].lease, headers: { Prefer: "return=minimal" } }));
   }
 
   /**

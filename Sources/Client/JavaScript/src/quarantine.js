@@ -83,14 +83,13 @@ export class Quarantine {
   /** @param {import("../tandem-client").Job} job */
   async mayHaveCrashed(job) {
     try {
-      const { leaseExpired, reason } = await this.worker.leases.lookUp(job.message.id);
-      // Nodes up to version 0.5.0 give only a reason. A release clears it, unlike a failed handler.
-      return leaseExpired ?? (!reason || reason.startsWith("lease expired"));
+      const { leaseExpired } = await this.worker.leases.lookUp(job.message.id);
+      // A release clears the cause of the last failure, unlike a failed handler.
+      return leaseExpired ?? true;
     } catch (error) {
-      const type = error instanceof TandemError ? error.type : undefined;
       // A gateway keeps no reasons.
-      if (type === "not-on-this-engine") return true;
-      if (type !== "no-such-path") this.worker.log(explain("can't tell whether the job must run alone", error), job);
+      if (error instanceof TandemError && error.type === "not-on-this-engine") return true;
+      this.worker.log(explain("can't tell whether the job must run alone", error), job);
       return false;
     }
   }

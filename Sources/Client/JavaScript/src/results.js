@@ -80,7 +80,7 @@ export class JobHandle {
     const watch = new Watch(this, now() + this.queue.cluster.timeout, options.signal);
     // The job can change its state between the two requests.
     do {
-      const job = await watch.lookUp(this.id, false);
+      const job = await watch.lookUp(false);
       if (job.state === "done") return false;
       if (await watch.cancel(job)) return true;
       // A moved job has no attempt once its copy is gone.
@@ -131,12 +131,8 @@ class Watch {
     this.id = id;
     this.deadline = deadline;
     this.signal = signal;
-    /** @type {number | undefined} Undefined during the search for a delayed job's message. */
-    this.messageId = id;
-    /** Up to version 0.4.0, a cluster knows a delayed job only by the ID that it gets when it is due. */
-    this.mayNeedSearch = Boolean(due);
-    this.duePage = target("/messages", { recipient: recipient ?? queue.name, since: due, preview: 1, limit: 1000 });
-    /** Gateways and old clusters don't report the state of a job. */
+    this.isDelayed = Boolean(due);
+    /** Gateways don't report the state of a job. */
     this.hasStates = true;
   }
 
@@ -152,53 +148,37 @@ class Watch {
   /** @returns {Promise<JobState | undefined>} */
   async state() {
     if (!this.hasStates) return undefined;
-    if (this.messageId === undefined) {
-      const page = await this.get(this.duePage, true);
-      this.duePage = page.next;
-      this.messageId = page.messages.find((/** @type {Message} */ { scheduled }) => scheduled === this.id)?.id;
-      // Check for the result between pages, because the job's message may be removed once it is handled.
-      if (this.messageId === undefined) return undefined;
-    }
     try {
-      const job = await this.lookUp(this.messageId, true);
-      // Such a cluster reports every ID before its first message as done.
-      const isUnreliable = this.mayNeedSearch && job.state === "done" && job.outcome === undefined;
-      if (!isUnreliable) return job;
-      this.startSearch();
+      return await this.lookUp(true);
     } catch (error) {
-      if (!(error instanceof Rejected)) throw error;
-      if (error.type === "not-on-this-engine" && this.mayNeedSearch) throw new Rejected(delayedOnGateway, error);
-      const isUnsupported = /^(no-such-path|not-on-this-engine)$/.test(error.type ?? "");
-      if (error.type === "no-such-message" && this.mayNeedSearch) this.startSearch();
-      else if (isUnsupported || error.message.includes("is a scheduled message")) this.hasStates = false;
-      else throw error;
+      if (!(error instanceof Rejected) || error.type !== "not-on-this-engine") throw error;
+      if (this.isDelayed) throw new Rejected(delayedOnGateway, error);
+      this.hasStates = false;
+      return undefined;
     }
-    return undefined;
   }
 
   /**
    * Follows the job to another queue after a rename or a split.
-   * @param {number} id
    * @param {boolean} waits
    * @returns {Promise<JobState>}
    */
-  async lookUp(id, waits) {
+  async lookUp(waits) {
     try {
-      const job = await this.get(jobPath(this.owner, id), waits);
+      const job = await this.get(jobPath(this.owner, this.id), waits);
       // The queue may have started after the job. An outcome also becomes unknown as time passes.
-      if (job.outcome !== "unknown" || !(await this.follow(id))) return job;
+      if (job.outcome !== "unknown" || !(await this.follow())) return job;
     } catch (error) {
       if (!(error instanceof Rejected) || !isJobMissing(error)) throw error;
       const remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs.";
-      if (!(await this.follow(id))) throw new Rejected(`${error.message} ${remedy}`, error);
+      if (!(await this.follow())) throw new Rejected(`${error.message} ${remedy}`, error);
     }
-    return this.get(jobPath(this.owner, id), false);
+    return this.get(jobPath(this.owner, this.id), false);
   }
 
-  /** @param {number} id */
-  async follow(id) {
+  async follow() {
     const route = Route.of(this.queue.cluster, this.queue.name);
-    const owner = await route.findOwner(id, this.recipient, (path) => this.get(path, false));
+    const owner = await route.findOwner(this.id, this.recipient, (path) => this.get(path, false));
     this.owner = owner ?? this.owner;
     return owner !== undefined;
   }
@@ -217,12 +197,7 @@ class Watch {
       throw error;
     }
     // A worker may have finished the job just before the deletion.
-    return state === "moved" || (await this.lookUp(this.id, false)).outcome === "deleted";
-  }
-
-  startSearch() {
-    this.mayNeedSearch = false;
-    this.messageId = undefined;
+    return state === "moved" || (await this.lookUp(false)).outcome === "deleted";
   }
 
   /**

@@ -182,7 +182,7 @@ export class Run {
         outcome = this.lease === lease ? undefined : this.end({ action: "release" });
       } catch (error) {
         if (await this.isReplaced(lease, error)) continue;
-        // Versions up to 0.4.0 reject the field, and a proxy may reject the size or the text.
+        // A proxy may reject the size or the text of the detail.
         if (outcome?.action === "nack" && outcome.detail && error instanceof Rejected && !isLeaseLost(error)) {
           outcome = { ...outcome, detail: undefined };
           continue;

@@ -17,7 +17,7 @@ import { check, seconds } from "./values.js";
  */
 
 const defaultKeepAlive = 2;
-/** The interval of a node that confirms none, as before 0.8.0. */
+/** A node's interval if a proxy has removed the preference. */
 const fixedKeepAlive = 15;
 /** How much later than its interval a keep-alive may arrive, at least. */
 const keepAliveSlack = 2;

@@ -22,8 +22,8 @@ from ._transport import LAST_PAUSE, is_temporary, log
 from ._values import JSON, duration, seconds
 
 _COUNT = re.compile(r" \((?P<unstarted>\d{1,9}) of (?P<attempts>\d{1,9}) attempts did not start the task\)\Z")
-# Workers in Swift and of version 0.6.0 add no count.
-_UNCOUNTED_REFUSALS = ("unknown task ", "tandem_client._errors.Retry: unknown task ", "invalid arguments for ")
+# Workers in Swift add no count.
+_UNCOUNTED_REFUSALS = ("unknown task ", "invalid arguments for ")
 _POSTPONEMENT_SECONDS_MAX = 60
 
 

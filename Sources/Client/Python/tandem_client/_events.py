@@ -11,7 +11,7 @@ _SLACK_SECONDS = 2
 
 
 def applied_keep_alive(response: Response) -> int | None:
-    """The interval that the node has confirmed. Nodes before 0.8.0 confirm none."""
+    """The interval that the node has confirmed. None if a proxy has removed the preference."""
     match = re.search(r"\bkeep-alive=(\d+)", response.headers.get("preference-applied", ""))
     return int(match[1]) if match else None
 

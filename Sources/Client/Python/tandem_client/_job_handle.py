@@ -11,7 +11,6 @@ from ._transport import Transport, target
 from ._values import JSON, Duration, consumer_path, duration, result_recipient, seconds
 
 _RESULT_WAIT = 10.0
-_BLIND_SEARCH_SECONDS = 1.0
 # Each request needs a connection. Without these limits, many waiting calls would leave sends and acks no descriptor.
 _LONG_POLLS_MAX = 128
 _READS_MAX = 16
@@ -34,11 +33,6 @@ class AsyncJobHandle:
         self._queue = queue
         self._recipient = recipient
         self._has_result = has_result
-        # A delayed job becomes a message with another ID. Only for a cluster of 0.4.0 does the client search for that.
-        self._message_id = id
-        start: JSON = {"since": due} if due else {"after": id, "skip_gaps": "true"}
-        self._search = target("/messages", {"recipient": recipient or queue, **start, "preview": 1, "limit": 1000})
-        self._is_searching = False
 
     def __repr__(self) -> str:
         return f"<job {self.id} of {self._queue}>"
@@ -52,7 +46,7 @@ class AsyncJobHandle:
         if not self._has_result:
             raise ValueError(f"Job {self.id} has no result. Enqueue it with result=True.")
         deadline = time.monotonic() + seconds(timeout)
-        # This is None if the server can't tell a job's state, so that only the result can be awaited.
+        # This is None on a gateway, which can't tell a job's state, so that only the result can be awaited.
         state: JSON | None = {}
         is_last_round = False
         while True:
@@ -61,7 +55,7 @@ class AsyncJobHandle:
                 return stored["value"]
             self._check(state or {})
             if is_last_round:
-                due = (state or {}).get("due") or (self._is_searching and self.due)
+                due = (state or {}).get("due")
                 cause = f"It is due at {due}." if due else "Check that a worker runs."
                 raise ResultTimeout(f"Job {self.id} of {self._queue} has not finished in time. {cause}")
             if state is not None:
@@ -76,10 +70,10 @@ class AsyncJobHandle:
         while True:
             state = await self._read_state(deadline, waits=False)
             if state is None:
-                raise Rejected("Cancelling a job needs a cluster of version 0.5.0 or newer, not a gateway.")
+                raise Rejected("Cancelling a job needs a cluster, not a gateway.")
             if state.get("state") == "done":
                 return attempted is not None and state.get("outcome") == "deleted"
-            is_scheduled = not state or state.get("waitsFor") == "due"
+            is_scheduled = state.get("waitsFor") == "due"
             is_moved = state.get("state") == "moved"
             path = f"/scheduled/{self.id}" if is_scheduled else f"/messages/{state['id']}"
             if refusal and path == attempted:
@@ -121,37 +115,22 @@ class AsyncJobHandle:
         raise JobFailed(f"Job {self.id} of {self._queue} failed: {reason}", reason, state.get("attempt"))
 
     async def _read_state(self, deadline: float, waits: bool) -> JSON | None:
-        """The state is empty for a job that a cluster of 0.4.0 has yet to deliver."""
-        if self._is_searching and not await self._find_message(deadline, waits):
-            return {}
-        may_have_other_id = self._message_id == self.id
         try:
-            state = await self._get(self._state_path(self._queue), deadline, waits)
+            return await self._get(self._state_path(self._queue), deadline, waits)
         except TandemError as error:
-            if error.type in _ABSENT and await self._follow(deadline):
+            if error.type in _ABSENT:
+                if not await self._follow(deadline):
+                    raise _with_remedy(error) from None
                 return await self._read_state(deadline, waits)
-            if error.type == "not-on-this-engine" and self.due and waits:
+            if error.type != "not-on-this-engine":
+                raise
+            if self.due and waits:
                 cause = "A gateway runs a delayed job under a new ID, so it can't find the result."
                 raise Rejected(f"{cause} Let the handler send its value instead.", error.problem) from error
-            if error.type in ("no-such-path", "not-on-this-engine"):
-                return None
-            if error.type not in _ABSENT:
-                raise
-            if error.type == "no-such-consumer" or not may_have_other_id:
-                raise _with_remedy(error) from None
-            self._is_searching = bool(self.due) or "is a scheduled message" in str(error)
-            if not self._is_searching and not await self._was_delayed():
-                raise _with_remedy(error) from None
-        else:
-            # After compaction, version 0.4.0 reports any ID as done.
-            is_doubtful = state["state"] == "done" and "outcome" not in state
-            if not (is_doubtful and may_have_other_id and self.due):
-                return state
-            self._is_searching = True
-        return await self._read_state(deadline, waits)
+            return None
 
     def _state_path(self, queue: str) -> str:
-        return f"{consumer_path(queue)}/messages/{self._message_id}?preview=1"
+        return f"{consumer_path(queue)}/messages/{self.id}?preview=1"
 
     async def _follow(self, deadline: float) -> bool:
         """Looks for the job in the other queues of its recipient, and returns whether one has it."""
@@ -182,27 +161,6 @@ class AsyncJobHandle:
                 raise
             return False
         return True
-
-    async def _was_delayed(self) -> bool:
-        """The ID may just be wrong, so this search is brief."""
-        try:
-            return await self._find_message(time.monotonic() + _BLIND_SEARCH_SECONDS, waits=False)
-        except TandemError as error:
-            is_beyond_the_log = error.status == 410
-            if is_beyond_the_log:
-                return False
-            raise
-
-    async def _find_message(self, deadline: float, waits: bool) -> bool:
-        while True:
-            page = await self._get(self._search, deadline, waits)
-            self._search = page["next"]
-            for each in page["messages"]:
-                if each.get("scheduled") == self.id:
-                    self._message_id, self._is_searching = each["id"], False
-                    return True
-            if not page["more"] or time.monotonic() >= deadline:
-                return False
 
     async def _get(self, path: str, deadline: float, waits: bool) -> JSON:
         network = self._transport.network

@@ -82,7 +82,6 @@ class Consumer:
         self._gather_until = 0.0
         self._awaited_acks = 0
         self._has_gathered = asyncio.Event()
-        self._acks_can_lease = True
         self._acks_can_send = True
         self._recheck_at = 0.0
 
@@ -128,7 +127,7 @@ class Consumer:
         try:
             await self._persist(path, body)
         except TandemError as error:
-            # Version 0.4.0 knows no detail, and a proxy may refuse a traceback.
+            # A proxy may refuse a traceback.
             if error.status not in (400, 403, 413, 422) or not body.pop("detail", None):
                 raise
             await self._persist(path, body)
@@ -249,20 +248,16 @@ class Consumer:
         else:
             for result in results:
                 await self._send_once(result)
-        count = min(self._wanted(len(runs)), self.batch_max) if self._acks_can_lease else 0
+        count = min(self._wanted(len(runs)), self.batch_max)
         if count:
             body["next"] = {"max": count, "for": duration(self.lease_seconds)}
         try:
             # With the key, a repeated ack succeeds instead of reporting a lost lease.
             return await self._deliver(count, self._persist(f"{self.path}/ack", body, key=body["leases"][0]))
         except TandemError as error:
-            if "send" in body and error.type == "not-on-this-engine":
-                self._acks_can_send = False
-            elif "next" in body and error.problem.get("field") == "next":
-                # Version 0.2.0 can't lease in an ack.
-                self._acks_can_lease = False
-            else:
+            if "send" not in body or error.type != "not-on-this-engine":
                 raise
+            self._acks_can_send = False
         return await self._ack_and_lease(runs)
 
     def _result(self, run: Run) -> JSON:

@@ -53,8 +53,7 @@ class Lookahead:
         """How many jobs to lease beyond the slots. They should all start within half of the time limit."""
         if self._average > _SHORT_SECONDS or any(map(settings.get, _EXCLUDING_SETTINGS)):
             return 0
-        # Only clusters from 0.4.0 report this field. Older ones may lack releases, and a gateway counts a release as
-        # an attempt if NATS can't record it.
+        # Only a cluster reports this field. A gateway counts a release as an attempt if NATS can't record it.
         has_free_releases = "attention" in settings
         if not has_free_releases or not can_spare_attempt(1, settings.get("attempts")):
             return 0

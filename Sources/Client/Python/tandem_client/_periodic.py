@@ -13,8 +13,8 @@ from ._transport import Transport, is_temporary, log, target
 from ._values import JSON, without_none
 
 _RETRY_SECONDS = 5
-# Gateways and old clusters have no recurring messages.
-_UNSUPPORTED = ("no-such-path", "not-on-this-engine")
+# Gateways have no recurring messages.
+_UNSUPPORTED = "not-on-this-engine"
 
 
 async def store_periodic_tasks(transport: Transport, queue: str, status: JSON, tasks: Mapping[str, JSON]) -> None:
@@ -34,7 +34,7 @@ async def store_periodic_tasks(transport: Transport, queue: str, status: JSON, t
         try:
             await _store_through_outages(transport, names[task], {**settings, "message": job})
         except TandemError as error:
-            if error.status in (400, 422) and error.type not in _UNSUPPORTED:
+            if error.status in (400, 422) and error.type != _UNSUPPORTED:
                 raise Rejected(f"Can't store the periodic task {task} of {queue}: {error}", error.problem) from error
             _report_unscheduled(queue, task, error)
     for prefix in sorted({f"{recipient}.periodic.", f"{queue}.periodic."}):
@@ -46,7 +46,7 @@ async def store_periodic_tasks(transport: Transport, queue: str, status: JSON, t
 
 
 def _report_unscheduled(queue: str, task: str, error: TandemError) -> None:
-    remedy = " Enqueue the task from a scheduler such as cron instead." if error.type in _UNSUPPORTED else ""
+    remedy = " Enqueue the task from a scheduler such as cron instead." if error.type == _UNSUPPORTED else ""
     log.error("Can't schedule the periodic task %s of %s. The worker continues. %s%s", task, queue, error, remedy)
 
 
@@ -103,6 +103,6 @@ async def _stored_names(transport: Transport, prefix: str) -> list[str]:
             page = await transport.call("GET", page["next"])
             names += [each["name"] for each in page["recurring"]]
     except TandemError as error:
-        if error.type not in _UNSUPPORTED:
+        if error.type != _UNSUPPORTED:
             log.warning("Can't check for periodic tasks that have left the code: %s", error)
     return names

@@ -113,7 +113,7 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         ]
 
     def job(self, id: int, due: str | None = None) -> AsyncJobHandle:
-        """The handle of a job that was enqueued elsewhere. Only a cluster of 0.4.0 needs a delayed job's `due`."""
+        """The handle of a job that was enqueued elsewhere. `due` marks a delayed job, for a gateway."""
         return AsyncJobHandle(self._transport, self.name, int(id), due, has_result=True)
 
     async def work(

@@ -1,6 +1,6 @@
 """One subscription. It reads the stored messages in pages, and then waits on a stream, which needs no requests.
 
-It uses long polls while it gets no stream with keep-alives: from an older node, through a proxy that buffers
+It uses long polls while it gets no stream with keep-alives: through a proxy that buffers
 responses, or with a parameter such as `consistency`.
 """
 

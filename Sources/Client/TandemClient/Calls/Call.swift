@@ -11,9 +11,7 @@ struct Call: Hashable, Sendable {
     var body: [UInt8] = []
     /// The idempotency key, which makes a write safe to retry.
     var idempotencyKey: String?
-    /// Whether the client generated the key. Such a key is omitted if the cluster does not support keys.
-    var isKeyOptional = false
-    /// If set, the call requests an event stream. Releases without streams return a page.
+    /// If set, the call requests an event stream.
     var keepAlive: KeepAlive?
     /// Whether a rejection of the call ends a subscription.
     var isOfSubscription = false

@@ -17,7 +17,7 @@ struct CallPlan {
     static let firstPause: Duration = .milliseconds(50)
     static let lastPause: Duration = .seconds(1)
 
-    private(set) var call: Call
+    private let call: Call
     /// Whether an earlier attempt may have been stored. A later rejection can't rule that out.
     private var isInDoubt = false
     private let nodes: [String]
@@ -65,10 +65,6 @@ struct CallPlan {
         record(response)
         var error = TandemError(response, to: call, from: url)
         if error.code == .outcomeUnknown, call.isRepeatable { return doubt(because: error) }
-        if call.isKeyOptional, call.idempotencyKey != nil, !isInDoubt, error.problem?.name == "not-supported-yet" {
-            call.idempotencyKey = nil
-            return .attempt(url: url, after: .zero, because: error)
-        }
         if let target = redirection(in: response, problem: error.problem, from: url), !isRedirected {
             isRedirected = true
             return .attempt(url: target, after: .zero, because: error)

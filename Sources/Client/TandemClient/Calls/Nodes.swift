@@ -16,8 +16,6 @@ final class Nodes: Sendable {
     private let preferred: Mutex<String>
     /// The cluster id from the first response that had one.
     private let clusterID = Mutex<String?>(nil)
-    /// The time until which the cluster is assumed to lack idempotency keys. It may be upgraded afterwards.
-    private let keylessUntil = Mutex<ContinuousClock.Instant?>(nil)
 
     init(_ urls: [String], configuration: TandemClient.Configuration = .init()) {
         listed = urls.filter { !$0.allSatisfy(\.isWhitespace) }.map { Self.url(for: $0, with: configuration) }
@@ -54,12 +52,7 @@ final class Nodes: Sendable {
         }
     }
 
-    /// Whether the cluster is assumed to support idempotency keys.
-    var knowsKeys: Bool { keylessUntil.withLock { $0.map { $0 < .now } ?? true } }
-
-    func noteLackOfKeys() { keylessUntil.withLock { $0 = .now + .seconds(60) } }
-
-    /// The cluster id to send with requests, or `?` until it is known. Earlier releases ignore the header.
+    /// The cluster id to send with requests, or `?` until it is known.
     var cluster: String { clusterID.withLock { $0 } ?? "?" }
 
     func note(cluster: String?) {

@@ -7,7 +7,7 @@ protocol Pausable: Codable {
     /// The name of the problem that says that the resource does not exist.
     static var missingProblem: String { get }
     var name: String { get }
-    var paused: Bool { get set }
+    var paused: Bool { get }
     func encodeWithoutPause(to encoder: any Encoder) throws
 }
 
@@ -22,7 +22,7 @@ extension Pausable {
     }
 }
 
-/// The body of a write. It omits a rule's state, which version 0.3.0 would reject.
+/// The body of a write. It omits a rule's state, which only the cluster sets.
 private struct Definition<Resource: Pausable>: Encodable {
     let resource: Resource
     var paused: Bool?
@@ -36,17 +36,9 @@ private struct Definition<Resource: Pausable>: Encodable {
     }
 }
 
-// Version 0.3.0 lacks `PATCH` for these resources. There, the client reads the resource and writes it back.
 extension TandemClient {
     func setPaused<Resource: Pausable>(_ paused: Bool, of name: String) async throws(TandemError) -> Resource {
-        do throws(TandemError) {
-            return try await resultWithMessages(of: Resource.call(.patch, name, body: ["paused": paused]))
-        } catch {
-            guard error.isUnknownMethod else { throw error }
-        }
-        var resource: Resource = try await resultWithMessages(of: Resource.call(.get, name))
-        resource.paused = paused
-        return try await replace(resource)
+        try await resultWithMessages(of: Resource.call(.patch, name, body: ["paused": paused]))
     }
 
     func replace<Resource: Pausable>(_ resource: Resource) async throws(TandemError) -> Resource {
@@ -57,31 +49,11 @@ extension TandemClient {
     /// Creates or replaces a resource. One that is paused stays paused.
     func replaceKeepingPause<Resource: Pausable>(_ new: Resource) async throws(TandemError) -> Resource {
         guard !new.paused else { return try await replace(new) }
-        var resource = new
         do throws(TandemError) {
             return try await resultWithMessages(of: Resource.call(.patch, new.name, body: Definition(resource: new)))
         } catch {
-            if error.isUnknownMethod {
-                resource.paused = try await isStoredAsPaused(new)
-            } else if error.problem?.name != Resource.missingProblem {
-                throw error
-            }
-        }
-        return try await replace(resource)
-    }
-
-    private func isStoredAsPaused<Resource: Pausable>(_ resource: Resource) async throws(TandemError) -> Bool {
-        do throws(TandemError) {
-            let stored: Resource = try await resultWithMessages(of: Resource.call(.get, resource.name))
-            return stored.paused
-        } catch {
             guard error.problem?.name == Resource.missingProblem else { throw error }
-            return false
         }
+        return try await replace(new)
     }
-}
-
-extension TandemError {
-    /// Whether the node, or the primary to which it has forwarded the call, is too old for the method.
-    var isUnknownMethod: Bool { ["method-not-allowed", "not-supported-yet"].contains(problem?.name) }
 }

@@ -17,11 +17,10 @@ struct Quarantine {
         await withTaskGroup(of: String?.self) { group in
             for delivery in deliveries {
                 group.addTask {
-                    // Gateways and old nodes can't tell. The job then runs like any other.
+                    // A gateway can't tell. The job then runs like any other.
                     guard let job = try? await consumer.job(id: delivery.message.id) else { return nil }
-                    // Nodes up to version 0.5.0 give only a reason. A release clears it, unlike a failed handler.
-                    let mayHaveCrashed = job.leaseExpired ?? job.reason?.hasPrefix("lease expired") ?? true
-                    return mayHaveCrashed ? delivery.lease : nil
+                    // A release clears the cause of the last failure, unlike a failed handler.
+                    return job.leaseExpired == false ? nil : delivery.lease
                 }
             }
             var leases: Set<String> = []

@@ -33,12 +33,11 @@ extension TandemConsumer {
         public let until: Timestamp?
         /// Why the last attempt failed, if it is known.
         public let reason: String?
-        /// Whether that attempt ended because its lease ran out. Nodes up to version 0.5.0 return nil.
+        /// Whether that attempt ended because its lease ran out. Nil if no failure is known.
         public let leaseExpired: Bool?
         /// The detail of that failure, such as a backtrace.
         public let detail: String?
-        /// How a finished job ended: `acked`, the name of one of the `Totals`, or `unknown`. Nodes up to version 0.4.0
-        /// return nil.
+        /// How a finished job ended: `acked`, the name of one of the `Totals`, or `unknown`.
         public let outcome: String?
         /// When the latest attempt of an open job began.
         public let started: Timestamp?
@@ -54,14 +53,13 @@ extension TandemConsumer {
         public let message: Message?
     }
 
-    /// Selects open messages. A message must meet every condition that is set. Nodes up to version 0.3.0 reject any
-    /// condition.
+    /// Selects open messages. A message must meet every condition that is set.
     public struct Search: Hashable, Sendable {
         /// The message's group.
         public var group: String?
         /// Text in the reason of the last failure, in upper or lower case.
         public var reason: String?
-        /// The message's state. To redrive or cancel by it, the cluster must be newer than version 0.5.0.
+        /// The message's state.
         public var state: OpenMessage.State?
 
         /// Creates a search. Without arguments, it matches every message.
@@ -84,8 +82,7 @@ extension TandemConsumer {
     /// if job.state == .dead { print(job.reason ?? "") }
     /// ```
     ///
-    /// - Throws: `.rejected` if no message has this id, if it is not for this consumer, or if the node has version
-    ///   0.3.0 or older.
+    /// - Throws: `.rejected` if no message has this id, or if it is not for this consumer.
     public func job(id: UInt64, wait: Duration = .zero) async throws(TandemError) -> Job {
         let deadline = ContinuousClock.now + wait
         let call = Call(.get, path + "/messages/\(id)", isWrite: false)
@@ -118,8 +115,7 @@ extension TandemConsumer {
     }
 
     /// Turns jobs that run or wait for a retry into dead letters. Their workers stop them at the next extension.
-    /// It requires a cluster newer than version 0.4.0. ``TandemJobHandle/cancel(reason:)`` also cancels a job that has
-    /// not started.
+    /// ``TandemJobHandle/cancel(reason:)`` also cancels a job that has not started.
     ///
     /// - Returns: The number of jobs that were cancelled.
     @discardableResult
@@ -193,17 +189,16 @@ extension TandemConsumer {
             var group: String?
             var reason: String?
             var discard: Bool
-            var moved: Bool?
+            var moved: Bool
         }
         if ids == [] { return RedriveResult() }
-        // Omit `moved` unless it is set, because version 0.2.0 does not know it.
         let body = Body(
             ids: ids,
             state: search.state == .dead ? nil : search.state?.rawValue,
             group: search.group,
             reason: search.reason,
             discard: discard,
-            moved: moved ? true : nil
+            moved: moved
         )
         return try await client.result(of: write(.post, "/redrive", body, isIdempotent: false))
     }

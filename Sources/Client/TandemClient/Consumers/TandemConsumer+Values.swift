@@ -46,7 +46,7 @@ extension TandemConsumer {
         private var backoffTexts: [String]?
         private var delayText: String?
         private var removeHandledText: String?
-        /// Nil instead of false, because older nodes reject the field.
+        /// Nil instead of false, because responses omit the field then.
         private var collapseFlag: Bool?
 
         /// Delivers only the latest of a group's unread messages. The others count as `collapsed`.
@@ -59,7 +59,7 @@ extension TandemConsumer {
         package static let queueRemoveHandled: Duration = .seconds(86_400)
 
         /// Removes the handled jobs once they are this old and no consumer needs them. Setting it turns on
-        /// `keep`. It requires a recipient, a list or a prefix, and a cluster newer than version 0.3.0.
+        /// `keep`. It requires a recipient, a list or a prefix.
         public var removeHandled: Duration? {
             get { removeHandledText.flatMap(Duration.init(shortForm:)) }
             set {
@@ -80,7 +80,7 @@ extension TandemConsumer {
             set { leaseText = newValue?.shortForm }
         }
 
-        /// How long one attempt may take before it fails. It requires a cluster newer than version 0.4.0.
+        /// How long one attempt may take before it fails.
         public var timeout: Duration? {
             get { timeoutText.flatMap(Duration.init(shortForm:)) }
             set { timeoutText = newValue?.shortForm }
@@ -204,8 +204,7 @@ extension TandemConsumer {
         public let unread: Int?
         /// True if the node ran out of time to count, so that `unread` and `backlog` may be too low. Otherwise nil.
         public let unreadIsLowerBound: Bool?
-        /// The number of messages that are unread or wait for a retry. Nil if `unread` is nil, or the node is older
-        /// than 0.3.0.
+        /// The number of messages that are unread or wait for a retry. Nil if `unread` is nil.
         public let backlog: Int?
         /// How long the oldest message of the backlog has been available to workers.
         public let backlogAgeSeconds: Int?
@@ -217,11 +216,10 @@ extension TandemConsumer {
         public let dead: Int
         /// Whether retention may have removed unhandled messages since the last ack or seek.
         public let gap: Bool
-        /// The messages that left without an ack. Without `keep`, it is nil until there are any. Nodes up to
-        /// version 0.3.0 return nil.
+        /// The messages that left without an ack. Without `keep`, it is nil until there are any.
         public let totals: Totals?
         /// Why an operator should check the consumer, such as `dead` or `dropped`, the most urgent reason first. Later
-        /// versions may add reasons. Nodes up to version 0.3.0 return nil.
+        /// versions may add reasons. Nil from a gateway.
         public let attention: [String]?
         /// True if other queues have replaced this one, which delivers only the jobs that it already had.
         public let draining: Bool?

@@ -61,8 +61,7 @@ public struct TandemConsumer: Sendable {
         _ settings: Settings,
         start: Position = .after(0)
     ) async throws(TandemError) -> (status: Status, isNew: Bool) {
-        // Read first, because that needs fewer scopes, works on full disks, and is safe on nodes that ignore the
-        // precondition.
+        // Read first, because that needs fewer scopes and works on full disks.
         var isDraining = false
         do throws(TandemError) {
             let existing = try await status()
@@ -97,11 +96,10 @@ public struct TandemConsumer: Sendable {
     /// try await orders.update { $0.paused = true }
     /// ```
     ///
-    /// Only the differences are sent, so concurrent changes to other settings are kept. On nodes older than 0.3.0,
-    /// all settings are replaced instead.
+    /// Only the differences are sent, so concurrent changes to other settings are kept.
     ///
     /// If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only the old
-    /// filter matches count as `skipped`. That requires a cluster newer than version 0.3.0.
+    /// filter matches count as `skipped`.
     @discardableResult
     nonisolated(nonsending) public func update(_ change: (inout Settings) -> Void) async throws(TandemError) -> Status {
         let current = try await status().settings
@@ -114,14 +112,7 @@ public struct TandemConsumer: Sendable {
         if patch["match"] != nil, let match = settings.match {
             patch["match"] = .object(match.mapValues { .array($0.map(MergePatch.text)) })
         }
-        do throws(TandemError) {
-            return try await status(from: write(.patch, "", patch))
-        } catch {
-            // `PUT` can't change a filter either, and its error would hide that the cluster needs an upgrade.
-            let needsUpgrade = error.problem?.name == "not-supported-yet" && settings.filter != current.filter
-            guard error.isUnknownMethod, !needsUpgrade else { throw error }
-            return try await set(settings)
-        }
+        return try await status(from: write(.patch, "", patch))
     }
 
     /// Returns the settings, position and counts.
@@ -227,7 +218,7 @@ public struct TandemConsumer: Sendable {
 
     /// Like `ack`, but also leases up to `max` more messages in the same request. It does not wait for any.
     ///
-    /// - Throws: The errors of `ack`, and `.rejected` if the cluster has not been upgraded to version 0.3.0.
+    /// - Throws: The errors of `ack`.
     public func ackAndLease(
         _ deliveries: [Delivery],
         sending results: [OutgoingMessage] = [],
@@ -240,8 +231,7 @@ public struct TandemConsumer: Sendable {
 
     /// Returns leases without counting an attempt. Their messages are available again at once, or after `delay`.
     ///
-    /// - Throws: `.rejected` with the problem `lease-lost` if a message was leased again, or with `no-such-path` or
-    ///   `not-supported-yet` if the cluster has not been upgraded to version 0.3.0.
+    /// - Throws: `.rejected` with the problem `lease-lost` if a message was leased again.
     public func release(_ deliveries: [Delivery], delay: Duration? = nil) async throws(TandemError) {
         guard !deliveries.isEmpty else { return }
         let body = Body(leases: deliveries.map(\.lease), delay: delay?.delayText)
@@ -258,7 +248,7 @@ public struct TandemConsumer: Sendable {
         try await nack(deliveries, reason: reason, detail: nil, delay: delay, dead: dead)
     }
 
-    /// Also stores up to 8 KiB of `detail`, such as a backtrace, if the cluster can.
+    /// Also stores up to 8 KiB of `detail`, such as a backtrace, unless a proxy refuses its size.
     public func nack(
         _ deliveries: [Delivery],
         reason: String? = nil,
@@ -267,15 +257,14 @@ public struct TandemConsumer: Sendable {
         dead: Bool = false
     ) async throws(TandemError) {
         guard !deliveries.isEmpty else { return }
-        // Truncate the reason, because version 0.2.0 rejects a longer one.
+        // Cut the reason as the cluster would, so that a long one can't make the request too large.
         let reason = reason?.truncatedInTheMiddle(toBytes: 256)
         var body = Body(leases: deliveries.map(\.lease), delay: delay?.delayText, reason: reason, dead: dead)
         body.detail = detail?.truncatedInTheMiddle(toBytes: Failure.detailBytesMax)
         do throws(TandemError) {
             _ = try await client.perform(write(.post, "/nack", body))
         } catch {
-            // Versions up to 0.4.0 reject the field.
-            guard detail != nil, error.problem?.field == "detail" || error.isTooLarge else { throw error }
+            guard detail != nil, error.isTooLarge else { throw error }
             try await nack(deliveries, reason: reason, delay: delay, dead: dead)
         }
     }

@@ -34,8 +34,6 @@ actor Worker {
     /// Set if one request could lease several messages of a group that must stay in order. The cluster locks a group
     /// while any of its messages is leased, so requests for one message each keep the order.
     private var leasesSingly = false
-    /// When the cluster last rejected `next`, because a node runs version 0.2.0.
-    private var nextRejectedAt: ContinuousClock.Instant?
     private let freedSlots = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     private nonisolated let end = AsyncStream<Void>.makeStream()
     /// Nil until the worker has reached the cluster.
@@ -54,8 +52,6 @@ actor Worker {
     private static let leaseWait = Duration.seconds(1)
     /// How long a stopping worker waits for the response to its last lease request.
     private static let lastResponseTimeout = Duration.seconds(3)
-    /// How often to check whether an old cluster has been upgraded.
-    private static let upgradeCheckInterval = Duration.seconds(60)
 
     init(consumer: TandemConsumer, options: TandemConsumer.WorkOptions, handler: @escaping Handler) {
         self.consumer = consumer
@@ -368,9 +364,8 @@ actor Worker {
     {
         // Use the lease as the idempotency key, so that a retried ack succeeds instead of reporting a lost lease.
         let key = deliveries[0].lease
-        let isClusterOld = nextRejectedAt.map { .now < $0 + Self.upgradeCheckInterval } ?? false
         do throws(TandemError) {
-            guard !isStopping, !isClusterOld, !quarantine.isActive else {
+            guard !isStopping, !quarantine.isActive else {
                 try await consumer.ack(deliveries, sending: results, key: key)
                 return .success(0)
             }
@@ -379,9 +374,7 @@ actor Worker {
             await admit(next, isAlone: false)
             return .success(next.count)
         } catch {
-            guard error.problem?.field == "next" else { return .failure(error) }
-            nextRejectedAt = .now
-            return await acknowledgeAndLease(deliveries, sending: results)
+            return .failure(error)
         }
     }
 }

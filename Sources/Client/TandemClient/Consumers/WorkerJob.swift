@@ -24,11 +24,6 @@ final class WorkerJob {
             switch self {
             case .ack where error.code == .rejected && !error.isLeaseLost && !error.isTemporary:
                 ("the job failed, because the cluster rejected its result", .nack(.init("\(error)", dead: isFinal)))
-            case .release(let release) where error.needsNewerCluster:
-                (
-                    "the attempt counts, because the cluster must be upgraded before it can release a lease",
-                    .nack(.init(release.description, delay: release.delay ?? .zero))
-                )
             default: ("can't report the job's result, so the job may run again", nil)
             }
         }
@@ -89,9 +84,6 @@ extension TandemError {
 
     /// A proxy that restarts can answer with any status. A size limit, however, stays.
     var mayBeFromProxy: Bool { !isTooLarge && (lacksProblem || code == .invalidResponse) }
-
-    /// Whether the cluster lacks the route. A newer node reports `not-supported-yet` if its primary runs 0.2.0.
-    fileprivate var needsNewerCluster: Bool { ["no-such-path", "not-supported-yet"].contains(problem?.name) }
 
     /// Prefixes the error with what it means for the job. For a lost lease, it lists the possible causes instead of
     /// the server's message.

@@ -3,7 +3,7 @@ import TandemHTTPTransport
 
 /// The interval at which an idle stream carries a keep-alive. A stream that misses one has a hung node or a dead link.
 struct KeepAlive: Hashable, Sendable {
-    /// The interval of a node that ignores the preference.
+    /// A node's interval if a proxy has removed the preference.
     private static let standard = KeepAlive(.seconds(15))
     private static let shortest = KeepAlive(.seconds(1))
     private static let toleranceMin = Duration.seconds(2)

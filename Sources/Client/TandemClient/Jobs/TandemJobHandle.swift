@@ -126,14 +126,13 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
         return .failure(timedOut(cause))
     }
 
-    /// The job is nil if the server does not report the states of jobs, like a gateway, so that only the result can be
-    /// awaited.
+    /// The job is nil on a gateway, which reports no states of jobs, so that only the result can be awaited.
     private func state(wait: Duration) async throws(TandemError) -> (job: TandemConsumer.Job?, queue: TandemConsumer) {
         do throws(TandemError) {
             let (job, owner) = try await queue.locateJob(id: id, wait: wait)
             return (job, owner)
         } catch {
-            guard ["no-such-path", "not-on-this-engine"].contains(error.problem?.name) else { throw error }
+            guard error.problem?.name == "not-on-this-engine" else { throw error }
             guard mayHaveResult else { throw error.explained("to await \(self) here, set \(Job.self).resultLifetime") }
             return (nil, queue)
         }

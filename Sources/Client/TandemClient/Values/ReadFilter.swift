@@ -38,7 +38,7 @@ public struct ReadFilter: Hashable, Sendable {
     }
 
     /// Creates a filter for the conversations of one name, together with the messages to some recipients, such as
-    /// rooms. With recipients, it requires nodes of version 0.7.0 or newer.
+    /// rooms.
     public init(participant: String, recipients: [String], match: [String: [String]] = [:]) {
         self.init(recipients: recipients.isEmpty ? nil : recipients, match: match)
         participants = [participant]
