@@ -40,8 +40,6 @@ package enum ResourceKind: CaseIterable, Sendable {
     package static let pushFieldNames: [String] = PushPatch.names
     /// The largest value of a consumer's `removeHandled`.
     package static let removeHandledMax: String = ConsumerLimits.removeHandledMax.shortForm
-    /// Marks a temporary consumer of `tandem apply` 0.5.0, which protects jobs but never delivers them.
-    package static let standInLabel: String = "tandem:stand-in"
 
     /// Makes the checks that need no cluster, and returns the settings as a `GET` would show them after the `PUT`.
     ///

@@ -330,14 +330,3 @@ def test_one_selector_lists_retries_and_cancels(node: Node) -> None:
     assert work(node, "x") == ids
     for action, body in ("cancel", {}), ("cancel", {"state": "dead"}), ("redrive", {"state": "leased"}):
         assert node.request("POST", f"/consumers/x/{action}", json=body).status_code == 422
-
-
-def test_only_its_own_file_clears_an_interrupted_run_of_the_previous_release(node: Node) -> None:
-    for name in BEFORE:
-        queue(node, "create", name, "--paused=true", "--label=tandem:paused-by=apply")
-    queue(node, "create", "fast.stand-in-1", "--to=sms", "--paused=true", "--label=tandem:stand-in=apply")
-    jobs = send(node, "sms", 10)
-    apply(node, {"other": {}})
-    assert "fast.stand-in-1" in names(node) and node.get("/consumers/slow").json()["paused"]
-    apply(node, AFTER)
-    assert names(node) == ["fast", "other", "slow"] and work(node, "slow") == jobs

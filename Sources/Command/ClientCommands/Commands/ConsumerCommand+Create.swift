@@ -50,8 +50,7 @@ extension ConsumerCommand {
             do throws(TandemError) {
                 return try await consumer.create(queue(from: TandemConsumer.Settings()), start: options.start)
             } catch {
-                let isUnsupported = ["not-supported-yet", "not-on-this-engine"].contains(error.problem?.name)
-                // An older release or data format rejects the field.
+                let isUnsupported = error.problem?.name == "not-on-this-engine"
                 guard isUnsupported || error.problem?.field == "removeHandled" else { throw error }
                 let word = target.name.shellWord
                 let advice = "For a queue that frees no space, run: tandem queue set \(word) --to \(word)"

@@ -200,38 +200,28 @@ struct Receive: AsyncParsableCommand {
     private func printFirst(with client: TandemClient, progress: SearchProgress? = nil) async throws -> UInt64 {
         let start = try await startID(with: client)
         if after != .latest, last == nil { return start }
-        do {
-            let latest = try await client.latestID(matching: filter)
-            guard latest > start else { return start }
-            var messages: [Message] = []
-            var end = latest + 1
-            var hasMore = last != nil
-            while hasMore, let left = last.map({ $0 - messages.count }), left > 0 {
-                let page = try await client.nextPage(
-                    matching: filter,
-                    contains: contains,
-                    until: until,
-                    after: start,
-                    limit: min(left, Self.pageSize),
-                    order: .descending,
-                    before: end
-                )
-                messages += page.messages
-                (end, hasMore) = (page.next, page.hasMore)
-                if hasMore { progress?.show("Searched back to id \(end), found \(messages.count)") }
-            }
-            progress?.clear()
-            try printLines(messages.reversed())
-            return latest
-        } catch let error as TandemError
-            where error.code == .rejected && ["after", "before", "order"].contains(error.problem?.parameter)
-            && error.problem?.name != "not-on-this-engine"
-        {
-            throw CommandFailure(
-                status: .refused,
-                message: "\(error.message)\nThis node is too old for --last and --after latest: upgrade it."
+        let latest = try await client.latestID(matching: filter)
+        guard latest > start else { return start }
+        var messages: [Message] = []
+        var end = latest + 1
+        var hasMore = last != nil
+        while hasMore, let left = last.map({ $0 - messages.count }), left > 0 {
+            let page = try await client.nextPage(
+                matching: filter,
+                contains: contains,
+                until: until,
+                after: start,
+                limit: min(left, Self.pageSize),
+                order: .descending,
+                before: end
             )
+            messages += page.messages
+            (end, hasMore) = (page.next, page.hasMore)
+            if hasMore { progress?.show("Searched back to id \(end), found \(messages.count)") }
         }
+        progress?.clear()
+        try printLines(messages.reversed())
+        return latest
     }
 
     private func printPages(with client: TandemClient, progress: SearchProgress?) async throws {

@@ -18,15 +18,6 @@ extension Retention {
             try await client.retentionRules().reduce(into: []) { $0.append($1) }
         }
 
-        /// Like `all`, but a release without rules has none.
-        static func allIfSupported(of client: TandemClient) async throws -> [MessageRetention.Rule] {
-            do {
-                return try await all(of: client)
-            } catch let error as TandemError where ["no-such-path", "not-supported-yet"].contains(error.problem?.name) {
-                return []
-            }
-        }
-
         static func table(of rules: [MessageRetention.Rule]) -> String {
             let header: [String] = [
                 "RULE", "MATCH", "RECIPIENT", "UNTIL-HANDLED", "MAX-AGE", "MAX-MESSAGES", "MAX-BYTES", "WHEN-FULL",

@@ -88,7 +88,7 @@ extension Retention {
         /// Unlike the policy, rules need a primary and the scope `admin`, so a failure is only a warning.
         private func rules(of client: TandemClient) async throws -> [MessageRetention.Rule] {
             do {
-                return try await Rule.allIfSupported(of: client)
+                return try await Rule.all(of: client)
             } catch let error as TandemError {
                 StandardError.write("The rules are not shown: \(error.message)")
                 return []

@@ -27,9 +27,7 @@ struct ObservedNode: Sendable {
             let kind = Membership.Member.Kind(name: member.kind) ?? .voter
             return ListedNode(name: member.id, kind: kind, url: member.url, incarnation: member.incarnation)
         }
-        // Until 0.12.0, a node that repairs its log at startup reports zeros.
-        let hidesPosition = isDamaged && status.lastIndex == 0
-        guard cluster != nil, !hidesPosition else { return }
+        guard cluster != nil else { return }
         epoch = status.cluster.epoch
         lastEntry = EntryID(term: Term(status.lastTerm ?? 0), index: LogIndex(status.lastIndex))
     }
@@ -87,20 +85,11 @@ struct ObservedNode: Sendable {
     }
 
     /// Whether the node has discarded its log for a snapshot, and does not have all older messages again.
-    var isInSnapshot: Bool {
-        guard let status else { return false }
-        // Until 0.12.0, only a sentence says so.
-        return status.snapshotIncomplete
-            ?? status.problems.contains { $0.detail.contains("has not finished catching up from a snapshot") }
-    }
-
-    /// Whether the node is too old to report `mayLackAfter`.
-    var isOlderVersion: Bool { status != nil && status?.snapshotIncomplete == nil }
+    var isInSnapshot: Bool { status?.snapshotIncomplete == true }
 
     /// Whether every commit needed this node, according to its own log.
     var hasEveryCommit: Bool {
-        guard let status, kind == .voter, !isInSnapshot else { return false }
-        return isOlderVersion ? voters.count <= 2 : status.mayLackAfter == nil
+        kind == .voter && status?.snapshotIncomplete == false && status?.mayLackAfter == nil
     }
 
     /// The order of logs within one epoch.

@@ -9,10 +9,7 @@ extension RecoveryPlanner {
             return restore(because: "The directory of \(node.name) is old, so a promotion would assign ids again.")
         }
         if let step = freeingOfSpace(among: [node], advice: adviceForFullSurvivor(node)) { return step }
-        // Version 0.8.0 does not say whether a catch-up began with a snapshot.
-        let mayBeInSnapshot =
-            node.isOlderVersion && node.status?.catchUp != nil && node.status?.storage.oldestIndex != 1
-        let safe = node.isInSnapshot || mayBeInSnapshot ? 0 : node.status?.mayLackAfter ?? node.commitIndex
+        let safe = node.isInSnapshot ? 0 : node.status?.mayLackAfter ?? node.commitIndex
         let loss = RecoveryStep.Loss(after: safe)
         var lines = warnings
         lines.append(.text("Next: promote \(node.name), which has the most messages. \(Self.sentence(for: loss))"))

@@ -18,7 +18,7 @@ extension RecoveryPlanner {
         if evidence.answers.contains(where: { $0.reports(.historyDiffers) }) {
             return choose("The nodes have different entries under the same id.")
         }
-        if let step = election ?? awaitedRepair ?? inspectionOfHiddenLog { return step }
+        if let step = election ?? awaitedRepair { return step }
         if let step = losslessPromotion ?? searchForMembers { return step }
         precondition(evidence.silent.isEmpty, "a step that can lose messages, although \(evidence.silent) are silent")
         guard let best = evidence.best else { return restore(because: "No node can continue the cluster.") }
@@ -57,12 +57,8 @@ extension RecoveryPlanner {
         lines += [
             .text("Unless its data directory is an old copy, or another node was promoted earlier, run:"),
             .command(promoteCommand(for: node)),
+            joinListDuty,
         ]
-        if node.isOlderVersion {
-            lines.append(.text("If it refuses because of a change of members, it names the possible loss. Then run:"))
-            lines.append(.declaration(promoteCommand(for: node) + ["--accept-loss"]))
-        }
-        lines.append(joinListDuty)
         return step(.promote, [node.name], lines, next: callAfterPromotion(of: node))
     }
 

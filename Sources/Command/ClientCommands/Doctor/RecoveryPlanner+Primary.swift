@@ -16,7 +16,7 @@ extension RecoveryPlanner {
         guard present > primary.voters.count / 2 else {
             return startOfSilentMembers ?? wait(for: [primary.name], because: "\(primary.name) has lost its majority")
         }
-        if let step = awaitedRepair ?? inspectionOfHiddenLog { return step }
+        if let step = awaitedRepair { return step }
         if let name = nodesToReplace(under: primary).first { return replace(name, under: primary) }
         if let step = startOfSilentMembers ?? awaitedFollowers { return step }
         guard primary.outage != nil else { return nothingToRecover }

@@ -177,12 +177,6 @@ struct RecoveryPlanner {
         return nil
     }
 
-    /// An older node that repairs its log hides its position and its epoch, so it may have been promoted.
-    var inspectionOfHiddenLog: RecoveryStep? {
-        let hidden = evidence.answers.first { $0.runsWithData && $0.lastEntry == nil && !evidence.isWitness($0) }
-        return hidden.map { inspect($0) }
-    }
-
     /// Only a scan of the stopped node's directory shows all that it has lost.
     func inspect(_ node: ObservedNode) -> RecoveryStep {
         let lines: [RecoveryStep.Line] = [

@@ -53,7 +53,7 @@ extension SetupPreview {
                 throw error
             }
             let isUnsupported = TandemError.refusalNames.contains(error.problem?.name)
-            let cause = isUnsupported ? "the server is a gateway, or older than version 0.5.0" : error.message
+            let cause = error.problem?.name == "not-on-this-engine" ? "the server is a gateway" : error.message
             StandardError.write("Warning: can't count what this change does to jobs: \(PlainText.line(cause))")
             var unknown = SetupPreview()
             unknown.isLowerBound = true

@@ -25,9 +25,7 @@ struct HealthCheck {
     }
 
     private static func failure(health: String?, _ summary: String?) -> CommandFailure? {
-        guard let health, let summary else {
-            return CommandFailure(status: .refused, message: "--check needs servers of version 0.6.0 or later")
-        }
+        guard let health, let summary else { return unhealthy("no server reports its health") }
         return health == "ok" ? nil : unhealthy("the health is \(health): \(summary)")
     }
 

@@ -1,8 +1,6 @@
 package import TandemClient
 
 extension TandemError {
-    /// The problems of a token without the scope, a gateway, and an older release.
-    package static let refusalNames: [String?] = [
-        "scope-missing", "not-on-this-engine", "no-such-path", "not-supported-yet",
-    ]
+    /// The problems of a token without the scope, and of a gateway.
+    package static let refusalNames: [String?] = ["scope-missing", "not-on-this-engine"]
 }

@@ -64,7 +64,7 @@ package struct RequestLimitOptions: ParsableArguments {
     )
     package var quotaPerIssuer: [QuotaSetting] = []
 
-    /// The effective limit. A larger value is capped, not rejected, because earlier releases accepted it.
+    /// The effective limit. A larger value is capped, not rejected.
     package var contentBytesMax: Int { min(maxMessage.bytes, Self.messageBytesMax) }
 
     private var memoryMin: ByteCount {

@@ -4,7 +4,6 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemFormat
 import TandemNodeAPI
 import TandemSharedAPI
 
@@ -87,7 +86,8 @@ struct Apply: AsyncParsableCommand {
         }
         let removal = prune ? "--prune removes it" : "the next apply removes it"
         let draining = remaining + spared.filter { $0.current?.isDraining == true }.map(\.name)
-        let removesDrained = draining.isEmpty ? false : await removesDrainedQueues(current, using: client)
+        // If the policy is unknown, advise to apply the file again, which always works.
+        let removesDrained = current[.policy, ""].map { $0["eraseWithin"] == nil } ?? false
         for name in draining {
             let leavesByItself = removesDrained && current[.consumer, name]?["removeHandled"] != nil
             let end = leavesByItself ? "it disappears an hour later" : removal
@@ -98,7 +98,6 @@ struct Apply: AsyncParsableCommand {
             StandardError.write("The queue \(PlainText.line(step.name)) stays. Stop its workers, and \(removal).")
         }
         warnAboutPauses(in: current, besides: plan, of: setup)
-        if !dryRun { try await InterruptedRun.clear(current.standIns, of: setup, using: client) }
     }
 
     private func apply(_ wanted: SetupPlan, using client: TandemClient) async throws
@@ -108,7 +107,7 @@ struct Apply: AsyncParsableCommand {
         let safety = SetupGuard(plan: wanted, client: client, file: file, isForced: force)
         var atomic = try await AtomicApply(checkedBy: safety)
         let createsQueue = wanted.changes.contains { $0.entry.kind == .consumer && $0.current == nil }
-        if skipStored, createsQueue, atomic?.preview.lastMessage == nil { throw Self.cannotSkip }
+        if skipStored, createsQueue, atomic == nil { throw Self.cannotSkip }
         if let preview = atomic?.preview, let skipping = try queuesThatSkipStoredMessages(in: preview) {
             try await atomic?.skipStoredMessages(in: skipping)
         }
@@ -130,18 +129,10 @@ struct Apply: AsyncParsableCommand {
         return (draining, plan.spared)
     }
 
-    /// False if that is unknown, because the advice to apply the file again always works.
-    private func removesDrainedQueues(_ current: ClusterSetup, using client: TandemClient) async -> Bool {
-        guard let policy = current[.policy, ""], policy["eraseWithin"] == nil else { return false }
-        guard let number = try? await client.status().cluster.format else { return false }
-        return number >= Feature.removedQueues.firstFormat.rawValue
-    }
-
     // MARK: Stored messages
 
     private static var cannotSkip: CommandFailure {
-        let versions = "a cluster of version 0.7.0, no --max-format below 7"
-        let cause = "--skip-stored needs \(versions), and at most \(ResourceKind.changesMax) changes."
+        let cause = "--skip-stored needs a cluster, not a gateway, and at most \(ResourceKind.changesMax) changes."
         let remedy = "Create the queue first, with tandem queue create and --after latest."
         return CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
     }

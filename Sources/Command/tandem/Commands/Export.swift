@@ -65,7 +65,6 @@ struct Export: AsyncParsableCommand {
             // In a file, a draining queue would get new jobs again.
             let members: [SetupValue.Member] = setup.all(kind).filter { !$0.value.isDraining }.map { name, all in
                 var settings = kind.withoutDefaults(all, name: name)
-                settings["labels"]?[InterruptedRun.pauseLabel] = nil
                 if kind == .consumer {
                     for (field, _) in SetupFile.queueDefaults(of: name, missingFrom: settings) {
                         settings[field] = .null

@@ -28,8 +28,6 @@ struct MigratingQueue {
     private var handledAhead: Set<UInt64> = []
     /// The lanes in which `classify` found an unread job. A lane is read in order, so its later jobs are unread too.
     private var unreadLanes: Set<LaneKey> = []
-    /// Clusters before version 0.4.0 can't report the state of a job.
-    private var hasJobStates = true
 
     private static let usualMaxLeased: Int = 1000
 
@@ -110,30 +108,24 @@ struct MigratingQueue {
         deadLetters[id] == nil && !handledAhead.contains(id) && (id > status.after || open.contains(id))
     }
 
-    var mayRepeatJobs: Bool { !hasJobStates && unreadLanes.count > 1 }
-
     /// Finds out whether a job is handled. Call it for the messages of its recipients in order, before `needs`.
     mutating func classify(_ message: Message, in source: TandemClient) async throws(TandemError) {
         guard needs(message.id), !open.contains(message.id), !unreadLanes.contains(message.lane) else { return }
-        if hasJobStates, try await isHandled(message.id, in: source) {
+        if try await isHandled(message.id, in: source) {
             handledAhead.insert(message.id)
         } else {
             unreadLanes.insert(message.lane)
         }
     }
 
-    private mutating func isHandled(_ id: UInt64, in source: TandemClient) async throws(TandemError) -> Bool {
+    private func isHandled(_ id: UInt64, in source: TandemClient) async throws(TandemError) -> Bool {
         do throws(TandemError) {
             let job = try await source.consumer(name).job(id: id)
             // After a redrive, the job continues as a later message.
             return job.id != id || job.state == .done || job.state == .moved
         } catch {
-            switch error.problem?.name {
-            case "no-such-path": hasJobStates = false
+            guard error.problem?.name == "no-such-message" else { throw error }
             // The consumer's filter excludes the message. Copying it as a job loses nothing.
-            case "no-such-message": break
-            default: throw error
-            }
             return false
         }
     }

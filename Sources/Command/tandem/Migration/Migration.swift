@@ -74,10 +74,7 @@ struct Migration {
     }
 
     var report: [String] {
-        let repeating = plan.queues.filter { $0.refusal == nil && $0.mayRepeatJobs }.map {
-            "The queue \($0.name) may run handled jobs again: the cluster is too old to name them"
-        }
-        return Count.allCases.compactMap { kind in counts[kind].map { "\(kind.rawValue): \($0)" } } + repeating + notes
+        Count.allCases.compactMap { kind in counts[kind].map { "\(kind.rawValue): \($0)" } } + notes
     }
 
     /// Reads the cluster as a real migration does, but only counts the copies.

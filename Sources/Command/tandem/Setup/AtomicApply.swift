@@ -10,7 +10,7 @@ struct AtomicApply {
     /// What the cluster has said about the removal of the spared queues.
     private var reasonsToSpare: [SetupPreview.Notice] = []
 
-    /// Previews the plan. Nil if the server has no atomic changes, or the plan is too large for one.
+    /// Previews the plan. Nil if the server is a gateway, or the plan is too large for one request.
     init?(checkedBy safety: SetupGuard) async throws {
         guard safety.plan.count <= ResourceKind.changesMax else { return nil }
         self.safety = safety
@@ -18,7 +18,7 @@ struct AtomicApply {
             try await refresh()
         } catch {
             let problem = error.problem
-            let isUnsupported = TandemError.refusalNames.contains(problem?.name) || problem?.field == "atomic"
+            let isUnsupported = TandemError.refusalNames.contains(problem?.name)
             if problem?.position == nil, isUnsupported || problem?.status == 413 { return nil }
             throw safety.failure(error, among: steps)
         }

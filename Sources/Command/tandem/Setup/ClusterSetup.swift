@@ -14,8 +14,6 @@ struct ClusterSetup {
     private(set) var settings: [ResourceKind: [ExactText: SetupValue]] = [:]
     /// What the cluster reports of each queue, but a file does not have.
     private var queueStates: [ExactText: SetupValue] = [:]
-    /// See `InterruptedRun`. They are not in `settings`.
-    private(set) var standIns: [String] = []
     /// The names of what is paused, in order. A file has no pauses.
     private(set) var paused: [ResourceKind: [ExactText]] = [:]
     /// Why a kind is missing from `settings`.
@@ -64,10 +62,6 @@ struct ClusterSetup {
     private mutating func readStates(of queues: [ExactText: SetupValue]) {
         queueStates = queues.mapValues {
             $0.selecting(["pushCredentials", "draining", "unread", "leased", "waiting", "dead"])
-        }
-        for (name, queue) in queues where queue["labels"]?[ResourceKind.standInLabel] != nil {
-            standIns.append(name.text)
-            settings[.consumer]?[name] = nil
         }
     }
 

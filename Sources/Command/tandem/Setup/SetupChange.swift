@@ -38,7 +38,6 @@ struct SetupChange {
         body = current.map { request(changing: $0) } ?? entry.settings
         if sendsSecrets { body = try entry.addingSecrets(to: body, areRequired: storedParty == nil) }
         if sendsHeaders { body["push"]?["headers"] = try entry.pushHeaders(reading: true) }
-        if current?["labels"]?[InterruptedRun.pauseLabel] != nil { body["paused"] = SetupValue(.literal("false")) }
     }
 
     mutating func start(after id: UInt64) {

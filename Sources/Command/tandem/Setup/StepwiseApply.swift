@@ -13,13 +13,11 @@ struct StepwiseApply {
     private var plan: SetupPlan { safety.plan }
 
     func check() async throws {
-        try await checkFormat(of: plan.steps.filter { [.hook, .recurring].contains($0.kind) })
         let steps = plan.steps.filter { ![.hook, .recurring].contains($0.kind) }
         guard !steps.isEmpty else { return }
         if try plan.needsCutover() {
             let limit = ResourceKind.changesMax
-            let versions = "version 0.6.0 on every node, no --max-format below 7"
-            try safety.refuse("Moving jobs needs \(versions), and at most \(limit) changes at a time.")
+            try safety.refuse("Moving jobs needs a cluster, not a gateway, and at most \(limit) changes at a time.")
         }
         do {
             let writes = steps.map(\.write)
@@ -29,18 +27,6 @@ struct StepwiseApply {
             throw safety.failure(error, among: steps)
         }
         for step in plan.removals { try await safety.requireNoBacklog(for: step) }
-    }
-
-    /// Refuses what the cluster's data format can't store, so that `run` does not stop halfway.
-    private func checkFormat(of steps: [SetupPlan.Step]) async throws {
-        guard !steps.isEmpty else { return }
-        do throws(TandemError) {
-            _ = try await safety.client.preview(steps.map(\.write))
-        } catch {
-            // Any other failure proves nothing, because older nodes and gateways can't preview these steps.
-            guard error.problem?.name == "not-supported-yet", error.problem?.position != nil else { return }
-            throw safety.failure(error, among: steps)
-        }
     }
 
     func run() async throws {

@@ -116,10 +116,7 @@ struct EffectJudge {
         let destinations = new.filter { changes[$0] != nil && !old.contains($0) }
         let sources = old.filter { changes[$0] != nil && !new.contains($0) }
         guard destinations.isEmpty, !sources.isEmpty else { return ([], destinations) }
-        let other = new.sorted().first { name in
-            guard let visible = try? caller.consumer(name, in: difference.after.consumers) else { return false }
-            return visible.settings.labels[ResourceKind.standInLabel] == nil
-        }
+        let other = new.sorted().first { (try? caller.consumer($0, in: difference.after.consumers)) != nil }
         return (sources.map { .undelivered(by: $0, awaitedBy: other) }, [])
     }
 
@@ -137,8 +134,7 @@ struct EffectJudge {
     private func hadQueue(_ message: Message, inCutover: Bool = false) -> Bool {
         receivers.before.contains { consumer in
             if inCutover, changes[consumer.name]?.isCutover != true { return false }
-            let isStandIn = consumer.settings.labels[ResourceKind.standInLabel] != nil
-            return !isStandIn && (consumer.filter.matches(message) || consumer.settings.filter.matches(message))
+            return consumer.filter.matches(message) || consumer.settings.filter.matches(message)
         }
     }
 

@@ -29,11 +29,7 @@ struct ModelCluster {
         let kinds = Self.layouts[Int(random.next(below: UInt64(Self.layouts.count)))]
         nodes = ["a", "b", "c", "d", "e"].prefix(kinds.count).map { ModelNode(name: $0) }
         let members = zip(nodes, kinds).map { ListedNode(name: $0.name, kind: $1, url: $0.url, incarnation: "1") }
-        let isOlderVersion = draw(below: 4) == 0
-        for index in nodes.indices {
-            nodes[index].members = members
-            nodes[index].isOlderVersion = isOlderVersion
-        }
+        for index in nodes.indices { nodes[index].members = members }
         for _ in 0...draw(below: 4) { runTerm() }
         if draw(below: 6) == 0 { promoteEarlier() }
         let promoted = nodes[0]
@@ -218,7 +214,6 @@ struct ModelCluster {
     /// Starts a node with an empty directory, as a new member.
     mutating func rejoin(_ name: String, as kind: Membership.Member.Kind, under primary: Int) {
         var node = ModelNode(name: name, incarnation: self[name].incarnation + 1)
-        node.isOlderVersion = self[name].isOlderVersion
         node.epoch = nodes[primary].epoch
         let listed = ListedNode(name: name, kind: kind, url: node.url, incarnation: "\(node.incarnation)")
         nodes[primary].members = nodes[primary].members.filter { $0.name != name } + [listed]

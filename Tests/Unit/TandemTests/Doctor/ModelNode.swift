@@ -35,8 +35,6 @@ struct ModelNode {
     var fault: StoppedNode.Fault?
     /// If set, the node lacks the first message, although its log is longer.
     var isInSnapshot = false
-    /// Whether it reports only what 0.12.0 does.
-    var isOlderVersion = false
     var isApart = false
     var isFull = false
     /// Whether requests time out while the node does not run, as they do if its machine is off.
@@ -92,7 +90,6 @@ struct ModelNode {
         status.state = primary?.name == name ? "leader" : "follower"
         status.storage.damagedEntries = UInt64(holes.count)
         if !holes.isEmpty { status.problems.append(.init(name: "repairing", detail: "")) }
-        if isRepairingAtStartup, isOlderVersion { return status }
         addLog(to: &status)
         guard !isRepairingAtStartup else { return status }
         status.commitIndex = UInt64(commit)
@@ -102,8 +99,7 @@ struct ModelNode {
         } else if let primary, primary.members.contains(where: { $0.name == name }) {
             status.leader = .init(id: primary.name, url: primary.url)
         } else {
-            let detail = isInSnapshot ? "This node has not finished catching up from a snapshot" : ""
-            status.problems.append(.init(name: "no-primary", detail: detail))
+            status.problems.append(.init(name: "no-primary", detail: ""))
         }
         return status
     }
@@ -112,16 +108,14 @@ struct ModelNode {
         status.cluster.epoch = epoch
         status.lastIndex = UInt64(log.count)
         status.lastTerm = log.last ?? 0
-        status.storage.oldestIndex = isInSnapshot ? 2 : 1
         status.members = members.map { listed in
             var member = ClusterStatus.Member()
             member.id = listed.name
             member.url = listed.url
             member.kind = listed.kind.name
-            member.incarnation = isOlderVersion ? nil : listed.incarnation
+            member.incarnation = listed.incarnation
             return member
         }
-        guard !isOlderVersion else { return }
         status.mayLackAfter = mayLackAfter
         status.snapshotIncomplete = isInSnapshot
     }
