@@ -149,7 +149,7 @@ groups:
           runbook_url: docs/operate/alerts.md#tandemslowdisk
         #| The alert means that the disk's writes take 100 ms or more on average. To find rare pauses, which an
         #| average hides, look at `tandem_sync_duration_seconds`. A primary with a slow disk
-        #| [transfers leadership](../reference/guarantees.md#disk-failures) if a majority of the voters is much faster.
+        #| [transfers leadership](../reference/failures.md#disk-failures) if a majority of the voters is much faster.
 
       - alert: TandemDiskWillFill
         expr: predict_linear(tandem_storage_free_bytes[6h], 24 * 3600) < 0
