@@ -110,33 +110,34 @@ let package = Package(
         library(
             "Sources/Server/NodeAPI",
             [
-                "CTandemConsole", "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron",
-                "TandemFormat", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries",
-                "TandemNodeRuntime", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity",
-                "TandemSharedAPI", "TandemStateMachine", "TandemThreads", httpTypes, logging,
+                "CTandemConsole", "TandemAPI", "TandemBroker", "TandemCoding", "TandemFormat", "TandemHTTPClient",
+                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeRuntime", "TandemRaft",
+                "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI", "TandemStateMachine",
+                "TandemThreads", httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/Push",
             [
                 "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPClient", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemNodeAPI", "TandemNodeRuntime", "TandemReplica", "TandemSecurity",
+                "TandemHTTPTransport", "TandemNodeRuntime", "TandemQueueAPI", "TandemReplica", "TandemSecurity",
                 "TandemSharedAPI", httpTypes, logging,
             ]
         ),
         library(
-            "Sources/Server/Planning",
+            "Sources/Server/QueueAPI",
             [
-                "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPServer", "TandemMessageQueries",
-                "TandemNodeAPI", "TandemNodeRuntime", "TandemReplica", "TandemRetention", "TandemSecurity",
-                "TandemSharedAPI", "TandemThreads", httpTypes,
+                "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron", "TandemFormat",
+                "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime",
+                "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI", "TandemThreads",
+                httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/SQS",
             [
                 "TandemBroker", "TandemCoding", "TandemConsumers", "TandemHTTPServer", "TandemHTTPTransport",
-                "TandemNodeAPI", "TandemSecurity", "TandemSharedAPI", httpTypes, logging,
+                "TandemQueueAPI", "TandemSecurity", "TandemSharedAPI", httpTypes, logging,
             ]
         ),
 
@@ -199,8 +200,8 @@ let package = Package(
             [
                 "TandemAPI", "TandemBroker", "TandemClient", "TandemClientCommands", "TandemCoding",
                 "TandemCommandSupport", "TandemFormat", "TandemHTTPClient", "TandemHTTPServer", "TandemHTTPTransport",
-                "TandemLibC", "TandemMessageIndex", "TandemNodeAPI", "TandemNodeRuntime", "TandemPlanning",
-                "TandemPush", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity", "TandemSharedAPI",
+                "TandemLibC", "TandemMessageIndex", "TandemNodeAPI", "TandemNodeRuntime", "TandemPush",
+                "TandemQueueAPI", "TandemRaft", "TandemReplica", "TandemSQS", "TandemSecurity", "TandemSharedAPI",
                 "TandemStorage", "TandemThreads", "TandemYAML", argumentParser, httpTypes, logging,
             ]
         ),
@@ -291,8 +292,8 @@ let package = Package(
             [
                 "APITestSupport", "OpenAPITestSupport", "SocketTestSupport", "TandemAPI", "TandemBroker",
                 "TandemCoding", "TandemConsumers", "TandemFormat", "TandemHTTPClient", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemPlanning",
-                "TandemPush", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
+                "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemPush",
+                "TandemQueueAPI", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
                 "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
             ]
         ),
@@ -301,7 +302,7 @@ let package = Package(
             "Tests/Unit/TandemTests",
             [
                 "TandemAPI", "TandemBroker", "TandemClient", "TandemClientCommands", "TandemCommandSupport",
-                "TandemHTTPServer", "TandemNodeAPI", "TandemNodeRuntime", "TandemRaft", "TandemReplica",
+                "TandemHTTPServer", "TandemNodeRuntime", "TandemQueueAPI", "TandemRaft", "TandemReplica",
                 "TandemSecurity", "TandemSharedAPI", "TandemStorage", "tandem", argumentParser, httpTypes, logging,
             ]
         ),
@@ -310,7 +311,7 @@ let package = Package(
             [
                 "APITestSupport", "OpenAPITestSupport", "TandemAPI", "TandemBroker", "TandemConsumers",
                 "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime",
-                "TandemPlanning", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
+                "TandemQueueAPI", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
                 httpTypes, logging,
             ]
         ),
@@ -369,8 +370,8 @@ let package = Package(
             "Tests/Support/APITestSupport",
             [
                 "TandemBroker", "TandemCollections", "TandemConsumers", "TandemHTTPServer", "TandemHTTPTransport",
-                "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemRaft", "TandemReplica",
-                "TandemRetention", "TandemSharedAPI", httpTypes, logging,
+                "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemQueueAPI", "TandemRaft",
+                "TandemReplica", "TandemRetention", "TandemSharedAPI", httpTypes, logging,
             ]
         ),
         testSupport("Tests/Support/ConsumerTestSupport", ["TandemBroker", "TandemConsumers"]),
@@ -424,7 +425,7 @@ if let names = Context.environment["TANDEM_TEST_TARGETS"]?.split(separator: ",")
 // keep them. The client libraries must not depend on these modules.
 let serverModules: Set<String> = [
     "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron", "TandemSharedAPI", "TandemHTTPServer",
-    "TandemMessageIndex", "TandemMessageQueries", "TandemNodeRuntime", "TandemNodeAPI", "TandemPlanning", "TandemPush",
+    "TandemMessageIndex", "TandemMessageQueries", "TandemNodeRuntime", "TandemNodeAPI", "TandemQueueAPI", "TandemPush",
     "TandemRaft", "TandemReplica", "TandemRetention", "TandemStateMachine", "TandemStorage",
 ]
 for target in package.targets where serverModules.contains(target.name) {
@@ -450,7 +451,7 @@ if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let parsers =
         optimized + [
             "CTandemGnuTLS", "TandemConsumers", "TandemCron", "TandemSharedAPI", "TandemHTTPServer",
-            "TandemMessageQueries", "TandemNodeRuntime", "TandemNodeAPI", "TandemRaft", "TandemSQS",
+            "TandemMessageQueries", "TandemNodeRuntime", "TandemNodeAPI", "TandemQueueAPI", "TandemRaft", "TandemSQS",
         ]
     for target in package.targets where parsers.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))

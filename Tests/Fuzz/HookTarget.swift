@@ -6,7 +6,7 @@ import TandemHTTPServer
 import TandemSecurity
 import TandemSharedAPI
 
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 
 /// A webhook's signature header, time, id and body, separated by line feeds. Every kind of hook gets it twice: as a
 /// forgery, and with each `$` in the signature header replaced by a valid signature.

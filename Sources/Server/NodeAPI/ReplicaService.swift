@@ -1,6 +1,4 @@
-import Dispatch
 package import TandemBroker
-package import TandemConsumers
 package import TandemMessageQueries
 package import TandemNodeRuntime
 package import TandemRaft
@@ -9,7 +7,7 @@ package import TandemRetention
 package import TandemSharedAPI
 
 /// What the HTTP API needs from a node's replica. `NodeRuntime` documents each of these.
-package protocol ReplicaService: MessageSource, ConversationSource, ConsumerService, TokenAuthority {
+package protocol ReplicaService: MessageSource, ConversationSource, TokenAuthority {
     var status: ReplicaStatus { get }
     var readStatus: ReadStatus { get }
     func measuredStatus() -> ReplicaStatus
@@ -45,8 +43,8 @@ package protocol ReplicaService: MessageSource, ConversationSource, ConsumerServ
     func stub(at id: UInt64, completion: @escaping @Sendable (Result<KeyStub?, ReadFailure>) -> Void)
     /// Counts the messages of a query, up to its limit.
     func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void)
-    /// Like `consumers(completion:)`, but completes on a thread where slow work is allowed.
-    func consumerSnapshot(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void)
+    func hasSchedules(in ids: ClosedRange<UInt64>, completion: @escaping @Sendable (Result<Bool, ReadFailure>) -> Void)
+    var isStateHalfFull: Bool { get }
     func handleRPC(
         path: String,
         body: [UInt8],
@@ -82,10 +80,6 @@ extension NodeRuntime: ReplicaService {
 
     package func stub(at id: UInt64, completion: @escaping @Sendable (Result<KeyStub?, ReadFailure>) -> Void) {
         reader.stub(at: id, completion: completion)
-    }
-
-    package func consumerSnapshot(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void) {
-        consumers { snapshot in DispatchQueue.global().async { completion(snapshot) } }
     }
 
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {

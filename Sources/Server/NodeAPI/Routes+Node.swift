@@ -1,20 +1,30 @@
 import HTTPTypes
 import TandemAPI
+import TandemNodeRuntime
+import TandemRaft
 import TandemSecurity
 import TandemSharedAPI
 
 // The routes that only a node serves.
 extension Routes {
-    static func table(
-        _ node: NodeContext,
-        hookEvents: HookEventHandler,
-        metrics: MetricsHandler,
-        peers: PeerHandler,
-        pusher: (any PushWorker)?
-    ) -> [Route] {
-        let admin = AdministrationHandler(node: node, pusher: pusher)
-        let clients = ClientHandler(node: node)
-        let status = StatusHandler(node: node, reportedHealth: peers.reportedHealth)
+    static func router(_ node: NodeContext, peers: PeerHandler, queues: (any QueueFeature)?) -> Router {
+        var router = Router(
+            routes: table(node, peers: peers, queues: queues) + (queues?.routes ?? []),
+            hosts: HostPolicy(node.configuration),
+            origins: node.messages.origins,
+            authorizer: node.authorizer,
+            logger: node.logger,
+            cluster: { node.replica.status.clusterID?.description }
+        )
+        queues?.configure(&router)
+        return router
+    }
+
+    private static func table(_ node: NodeContext, peers: PeerHandler, queues: (any QueueFeature)?) -> [Route] {
+        let admin = AdministrationHandler(node: node, queues: queues)
+        let clients = ClientHandler(node: node, queues: queues)
+        let status = StatusHandler(node: node, queues: queues, reportedHealth: peers.reportedHealth)
+        let metrics = MetricsHandler(node: node, queues: queues, statusHandler: status)
         let health = HealthHandler(
             lifecycle: node.lifecycle,
             verdict: { status.verdict },
@@ -41,103 +51,11 @@ extension Routes {
             Route(.get, "/console/{file}", needs: .nothing, Console.file),
 
         ] + PeerPath.all.map { Route(.post, $0, needs: .peer, peers.handle) }
-            + common(health: health, version: node.configuration.version) + consumers(node) + schedules(node)
-            + deletions(DeletionHandler(node: node))
-            + overview(OverviewHandler(node: node, survey: metrics.backlogs))
-            + retention(RetentionHandler(node: node, administration: admin))
-            + hooks(HookHandler(node: node), events: hookEvents)
+            + common(health: health, version: node.configuration.version)
     }
 
     private static let conversationParameters = [
         "participant", "recipient", "attribute", "partnerPrefix", "markerPrefix", "before", "limit", "consistency",
         "content", "preview",
     ]
-
-    /// The parameters of every list of named resources.
-    private static let listing = ["prefix", "after", "limit", "consistency"]
-
-    private static func deletions(_ handler: DeletionHandler) -> [Route] {
-        let parameters = ["participant", "recipient", "after", "copies"]
-        return [
-            Route(.delete, "/messages", needs: .send, query: parameters, handler.deleteMatching),
-            Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], handler.delete),
-        ]
-    }
-
-    private static func hooks(_ hooks: HookHandler, events: HookEventHandler) -> [Route] {
-        [
-            Route(.get, "/hooks", needs: .send, query: listing + ["only"], hooks.list),
-            Route(.post, "/hooks/{name}", needs: .signature, as: .routine, events.receive),
-            Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], hooks.set),
-            Route(.get, "/hooks/{name}", needs: .send, hooks.show),
-            Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], hooks.remove),
-        ]
-    }
-
-    private static func overview(_ handler: OverviewHandler) -> [Route] {
-        let ranking = ["search", "only", "sort", "offset", "limit"]
-        return [
-            Route(.get, "/backlogs", needs: .receive, query: ranking, handler.rankConsumers),
-            Route(.get, "/consumers/{name}/activity", needs: .receive, handler.showActivity),
-        ]
-    }
-
-    private static func retention(_ handler: RetentionHandler) -> [Route] {
-        [
-            Route(.get, "/retention", needs: .scope(.status), query: ["consistency"], handler.showPolicy),
-            Route(.put, "/retention", needs: .scope(.admin), handler.setPolicy),
-            Route(.get, "/retention/rules", needs: .scope(.admin), query: listing, handler.listRules),
-            Route(.get, "/retention/rules/{name}", needs: .scope(.admin), handler.showRule),
-            Route(.put, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),
-            Route(.patch, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),
-            Route(.delete, "/retention/rules/{name}", needs: .scope(.admin), handler.removeRule),
-            Route(.get, "/retention/usage", needs: .scope(.admin), query: ["limit"], handler.showUsage),
-        ]
-    }
-
-    private static func schedules(_ node: NodeContext) -> [Route] {
-        let (schedules, recurring) = (ScheduleHandler(node: node), RecurringHandler(node: node))
-        let filter = ["recipient", "sender", "after"]
-        return [
-            Route(.get, "/scheduled", needs: .receive, query: filter + ["limit", "preview"], schedules.list),
-            Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], schedules.cancelMatching),
-            Route(.get, "/scheduled/{id}", needs: .receive, schedules.show),
-            Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], schedules.cancel),
-
-            Route(.get, "/recurring", needs: .receive, query: listing + ["preview"], recurring.list),
-            Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], recurring.set),
-            Route(.patch, "/recurring/{name}", needs: .send, query: ["copies"], recurring.set),
-            Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], recurring.show),
-            Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], recurring.remove),
-            Route(.post, "/recurring/{name}/run", needs: .send, query: ["copies"], recurring.run),
-        ]
-    }
-
-    private static func consumers(_ node: NodeContext) -> [Route] {
-        let (consumers, work) = (ConsumerHandler(node: node), WorkHandler(node: node))
-        let (jobs, redrives) = (JobHandler(node: node), RedriveHandler(node: node))
-        let (path, copies) = ("/consumers/{name}", ["copies"])
-        let openParameters = ["state", "group", "reason", "after", "limit", "preview"]
-        let jobParameters = ["wait", "preview"]
-        let polling = ["wait"] + copies
-        return [
-            Route(.get, "/consumers", needs: .receive, query: listing, consumers.list),
-            Route(.put, path, needs: .receive, query: copies, consumers.set),
-            Route(.patch, path, needs: .receive, query: copies, consumers.set),
-            Route(.get, path, needs: .receive, consumers.show),
-            Route(.delete, path, needs: .receive, query: copies, consumers.remove),
-            Route(.get, path + "/open", needs: .receive, query: openParameters, consumers.listOpen),
-            Route(.get, path + "/messages/{id}", needs: .receive, query: jobParameters, mayLast: ["wait"], jobs.show),
-            Route(.get, path + "/recipients", needs: .receive, consumers.showRecipients),
-            Route(.get, path + "/groups", needs: .receive, query: ["limit"], consumers.listGroups),
-            Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: ["wait"], work.lease),
-            Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, work.acknowledge),
-            Route(.post, path + "/nack", needs: .receive, as: .settlement, query: copies, work.change(.nack)),
-            Route(.post, path + "/release", needs: .receive, as: .settlement, query: copies, work.change(.release)),
-            Route(.post, path + "/extend", needs: .receive, as: .settlement, query: copies, work.change(.extend)),
-            Route(.post, path + "/cancel", needs: .receive, query: copies, jobs.cancel),
-            Route(.post, path + "/seek", needs: .receive, query: copies, work.seek),
-            Route(.post, path + "/redrive", needs: .receive, query: copies, redrives.redrive),
-        ]
-    }
 }

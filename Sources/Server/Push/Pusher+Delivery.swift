@@ -4,8 +4,8 @@ import TandemBroker
 import TandemConsumers
 import TandemHTTPClient
 import TandemHTTPTransport
-import TandemNodeAPI
 import TandemNodeRuntime
+import TandemQueueAPI
 import TandemReplica
 import TandemSharedAPI
 

@@ -3,8 +3,8 @@ import Synchronization
 import TandemBroker
 import TandemConsumers
 import TandemHTTPServer
-package import TandemNodeAPI
 import TandemNodeRuntime
+package import TandemQueueAPI
 import TandemReplica
 package import TandemSharedAPI
 
@@ -44,7 +44,7 @@ package actor Pusher: PushWorker {
     private static let checkInterval: Duration = .milliseconds(100)
 
     let configuration: APIConfiguration
-    let replica: any ReplicaService
+    let replica: any QueueReplica
     let activity: ConsumerActivity
     let logger: Logger
     let clients: PushClients
@@ -62,7 +62,7 @@ package actor Pusher: PushWorker {
     /// Nil if the node may push to no origin.
     package init?(
         _ configuration: APIConfiguration,
-        replica: any ReplicaService,
+        replica: any QueueReplica,
         activity: ConsumerActivity,
         lifecycle: Lifecycle,
         logger: Logger

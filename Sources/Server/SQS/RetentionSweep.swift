@@ -1,7 +1,7 @@
 import Logging
 import TandemBroker
 import TandemConsumers
-import TandemNodeAPI
+import TandemQueueAPI
 
 /// Deletes the SQS messages that are older than their queue's current `MessageRetentionPeriod`, on the primary.
 ///

@@ -4,7 +4,7 @@ import Synchronization
 package import TandemBroker
 import TandemCoding
 package import TandemHTTPServer
-package import TandemNodeAPI
+package import TandemQueueAPI
 package import TandemSecurity
 package import TandemSharedAPI
 

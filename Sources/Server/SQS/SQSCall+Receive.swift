@@ -2,7 +2,7 @@ import TandemBroker
 import TandemCoding
 import TandemConsumers
 import TandemHTTPServer
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSecurity
 import TandemSharedAPI
 

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemConsumers
 import TandemHTTPServer
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSecurity
 import TandemSharedAPI
 

@@ -1,7 +1,7 @@
 import Synchronization
 import TandemConsumers
 package import TandemMessageQueries
-import TandemNodeAPI
+import TandemQueueAPI
 package import TandemRaft
 package import TandemReplica
 package import TandemRetention
@@ -10,7 +10,7 @@ package import TandemRetention
 @testable package import TandemNodeRuntime
 
 /// A replica whose outcomes a test sets. It completes requests immediately, on the caller's thread.
-package final class FakeReplica: ReplicaService {
+package final class FakeReplica: QueueReplica {
     package struct Proposal: Equatable {
         package var payloads: [[UInt8]]
         package var key: IdempotencyKey?

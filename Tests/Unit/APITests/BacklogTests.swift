@@ -9,7 +9,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 @testable import TandemReplica
 @testable import TandemRetention
 @testable import TandemSharedAPI

@@ -7,6 +7,7 @@ import TandemBroker
 import TandemHTTPClient
 import TandemHTTPServer
 import TandemHTTPTransport
+import TandemQueueAPI
 import TandemRaft
 import TandemReplica
 import XCTest
@@ -45,7 +46,9 @@ final class ForwardingTests: XCTestCase {
             hold: .milliseconds(300),
             forwardRetryInterval: .milliseconds(10)
         )
-        let server = NodeServer(configuration: configuration, service: replica, logger: Logger(label: "test"))
+        let server = NodeServer(configuration: configuration, service: replica, logger: Logger(label: "test")) {
+            NodeQueues(node: $0, replica: replica)
+        }
         servers.append(server)
         return "http://127.0.0.1:\(try server.start())"
     }

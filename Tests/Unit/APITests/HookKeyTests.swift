@@ -5,7 +5,7 @@ import TandemConsumers
 import TandemSecurity
 import XCTest
 
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 @testable import TandemSharedAPI
 
 final class HookKeyTests: SecuredTestCase {

@@ -10,7 +10,7 @@ import XCTest
 
 @testable import TandemBroker
 @testable import TandemConsumers
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 @testable import TandemSharedAPI
 
 /// The rare cases of one job's state, of searches and of totals. `ConsumerOperatorTests` has the usual ones.

@@ -8,7 +8,7 @@ import TandemRaft
 import TandemReplica
 import XCTest
 
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 @testable import TandemSharedAPI
 
 /// What happens to a lease request while it waits, and to leases that don't reach their client.

@@ -7,7 +7,7 @@ import TandemReplica
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 @testable import TandemSharedAPI
 
 /// `GET /backlogs` and `GET /consumers/{name}/activity`.

@@ -7,8 +7,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemNodeAPI
-@testable import TandemPlanning
+@testable import TandemQueueAPI
 
 /// A plan saves reads, but it must find every harm that reading the whole log finds.
 final class ScanPlanTests: XCTestCase {

@@ -4,8 +4,8 @@ import TandemBroker
 import TandemConsumers
 import XCTest
 
-@testable import TandemNodeAPI
 @testable import TandemPush
+@testable import TandemQueueAPI
 @testable import TandemSharedAPI
 
 final class WebhookTests: APITestCase {

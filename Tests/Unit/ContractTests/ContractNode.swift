@@ -2,7 +2,7 @@ import APITestSupport
 import HTTPTypes
 import Logging
 import TandemBroker
-import TandemPlanning
+import TandemQueueAPI
 import TandemSecurity
 import XCTest
 
@@ -26,16 +26,12 @@ final class ContractNode {
 
     var transport = Transport.plain
 
-    lazy var router = NodeServer.router(
-        configuration: configuration,
-        replica: replica,
-        sender: sender,
-        waitingSender: sender,
-        peers: PeerHandler(replica: replica, limit: configuration.peerTimeout),
-        lifecycle: lifecycle,
-        moreRoutes: Routes.planning,
-        logger: Logger(label: "test")
-    )
+    lazy var router: Router = {
+        let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: sender)
+        let node = NodeContext(relay: relay, lifecycle: lifecycle, logger: Logger(label: "test"))
+        let peers = PeerHandler(replica: replica, limit: configuration.peerTimeout)
+        return Routes.router(node, peers: peers, queues: NodeQueues(node: node, replica: replica))
+    }()
 
     /// Gives the node a secret. Returns an admin token that allows one request per second.
     @discardableResult

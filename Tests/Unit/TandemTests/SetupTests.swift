@@ -1,7 +1,7 @@
 import HTTPTypes
 import TandemBroker
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 import XCTest
 
 @testable import tandem

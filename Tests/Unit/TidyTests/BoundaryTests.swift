@@ -80,6 +80,15 @@ final class BoundaryTests: XCTestCase {
         XCTAssertEqual(modules.intersection(cluster), [])
     }
 
+    func testTheNodeAPIDoesNotImportTheQueues() throws {
+        let files = try SourceTree.swiftSources().filter { $0.target == "TandemNodeAPI" }
+        XCTAssertFalse(files.isEmpty)
+        for file in files {
+            let modules = imports(of: file, onLinux: true)
+            XCTAssertEqual(modules.intersection(["TandemConsumers", "TandemCron", "TandemQueueAPI"]), [], file.path)
+        }
+    }
+
     private static let pure = [
         "TandemCoding", "TandemConsumers", "TandemRaft", "Messaging", "TandemReplica", "TandemRetention",
         "TandemSimulation", "TandemStateMachine", "TandemCollections", "TandemCron", "TandemFormat", "TandemBroker",

@@ -4,7 +4,7 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSharedAPI
 
 /// `tandem apply`

@@ -2,7 +2,7 @@ import ArgumentParser
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 
 /// `tandem export`
 struct Export: AsyncParsableCommand {

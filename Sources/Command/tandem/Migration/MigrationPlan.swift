@@ -2,7 +2,7 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSharedAPI
 
 /// What a cluster has, and which of it a gateway can't take over.

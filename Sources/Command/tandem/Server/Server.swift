@@ -6,8 +6,8 @@ import TandemHTTPServer
 import TandemMessageIndex
 import TandemNodeAPI
 import TandemNodeRuntime
-import TandemPlanning
 import TandemPush
+import TandemQueueAPI
 import TandemRaft
 import TandemReplica
 import TandemSecurity
@@ -134,14 +134,11 @@ struct Server {
 
     private func makeAPI(of replica: NodeRuntime) -> NodeServer {
         let logger = Logger(label: "http")
-        return NodeServer(
-            configuration: configuration.api,
-            service: replica,
-            adapter: configuration.adapter,
-            moreRoutes: Routes.planning,
-            makePusher: { Pusher(configuration.api, replica: replica, activity: $0, lifecycle: $1, logger: logger) },
-            logger: logger
-        )
+        return NodeServer(configuration: configuration.api, service: replica, logger: logger) { node in
+            NodeQueues(node: node, replica: replica, adapter: configuration.adapter) { activity, lifecycle in
+                Pusher(configuration.api, replica: replica, activity: activity, lifecycle: lifecycle, logger: logger)
+            }
+        }
     }
 
     /// Prints a line on standard output once the node is ready.

@@ -1,5 +1,5 @@
-import TandemNodeAPI
 import TandemNodeRuntime
+import TandemQueueAPI
 import TandemSharedAPI
 import TandemStorage
 

@@ -1,7 +1,7 @@
 import TandemBroker
 import TandemClient
 import TandemClientCommands
-import TandemNodeAPI
+import TandemQueueAPI
 
 /// Applies a plan with one `POST /changes`.
 struct AtomicApply {

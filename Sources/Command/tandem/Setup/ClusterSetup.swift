@@ -3,7 +3,7 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 
 /// The set-up that a cluster has now, as far as the token can read it.
 struct ClusterSetup {

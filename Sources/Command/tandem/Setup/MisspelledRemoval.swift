@@ -1,7 +1,6 @@
 import TandemBroker
 import TandemCommandSupport
-import TandemNodeAPI
-import TandemPlanning
+import TandemQueueAPI
 import TandemSharedAPI
 
 /// A rename whose entry under `removed` names no queue. The old queue would stay, and both would get every job.

@@ -1,5 +1,5 @@
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSharedAPI
 
 extension SetupChange {

@@ -1,7 +1,7 @@
 import HTTPTypes
 import TandemCoding
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSharedAPI
 
 /// The difference between an entry of the file and the cluster, with the request that removes it.

@@ -1,6 +1,6 @@
 import Glibc
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 import TandemSharedAPI
 
 /// One queue, rule, hook or recurring message of a set-up file, or its retention policy.

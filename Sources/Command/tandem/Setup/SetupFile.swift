@@ -4,7 +4,7 @@ import TandemClient
 import TandemClientCommands
 import TandemCoding
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 
 /// A set-up file that has passed the checks that need no cluster.
 struct SetupFile {

@@ -3,7 +3,7 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemNodeAPI
+import TandemQueueAPI
 
 /// The requests that give a cluster the set-up of a file, in an order that loses no message.
 struct SetupPlan {

@@ -3,8 +3,7 @@ import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
-import TandemNodeAPI
-import TandemPlanning
+import TandemQueueAPI
 
 /// Applies a plan one request at a time, where `AtomicApply` can't.
 struct StepwiseApply {

@@ -1,6 +1,5 @@
 import Synchronization
 import TandemAPI
-import TandemConsumers
 import TandemNodeRuntime
 import TandemReplica
 import TandemSecurity
@@ -45,8 +44,6 @@ final class Scarcity: Sendable {
         if total - state.keys[0].total >= Self.recentKeysMax { state.scarce.insert(.keys) }
         let diskProblems = status.problems.filter { $0.name == .diskFilling || $0.name == .diskFull }
         if diskProblems.contains(where: { !$0.isEarlyWarning }) { state.scarce.insert(.stored) }
-        if replica.recentConsumers.state.encodedSize >= ConsumerLimits.stateBytesMax / 2 {
-            state.scarce.formUnion([.schedules, .deletions])
-        }
+        if replica.isStateHalfFull { state.scarce.formUnion([.schedules, .deletions]) }
     }
 }

@@ -11,7 +11,7 @@ extension AdministrationHandler {
     func transfer(_ call: RoutedRequest) throws(Problem) {
         let fields = try messages.fields(of: call, ["to"], example: #"{"to":"b"}"#)
         let target = try fields.string("to").map { NodeID($0) }
-        serve(call) { step in
+        node.administer(call) { step in
             // If the target already leads, there is nothing to do, and any node can respond.
             if let target, replica.status.leader?.id == target { return report(target, to: step.request) }
             try await step.requirePrimary()
@@ -40,9 +40,9 @@ extension AdministrationHandler {
 
     /// Lets webhook requests in flight finish first, because only this primary can store their results.
     private func transferAfterPushes(to target: NodeID?, within limit: Duration) async throws -> TransferOutcome {
-        let suspension = await pusher?.suspend(for: limit, waitingAtMost: limit / 2)
+        let resume = await queues?.suspendPushes(for: limit, waitingAtMost: limit / 2)
         let outcome = try await awaiting { replica.transferLeadership(to: target, completion: $0) }
-        if let suspension { await pusher?.resume(suspension) }
+        await resume?()
         return outcome
     }
 

@@ -47,7 +47,7 @@ extension AdministrationHandler {
         _ call: RoutedRequest,
         _ named: @escaping @Sendable (String) -> Problem.Members
     ) {
-        serve(call) { step in
+        node.administer(call) { step in
             try await step.requirePrimary()
             let status = replica.status
             func report(_ member: Membership.Member, _ code: HTTPResponse.Status) -> Response {

@@ -27,7 +27,7 @@ extension AdministrationHandler {
         guard subject != nil || issuer != Issuer.builtIn else {
             throw .invalidField("subject", "is required for the issuer tandem; to revoke all tokens, rotate the secret")
         }
-        begin(call) { step in
+        node.beginAdministration(call) { step in
             step.onPrimary {
                 propose(Revocation(issuer: issuer, subject: subject, through: replica.time.seconds), for: step.pending)
             }

@@ -1,24 +1,37 @@
-import TandemHTTPServer
+package import TandemHTTPServer
 import TandemReplica
-import TandemSharedAPI
+package import TandemSharedAPI
 
 /// Administrative requests: membership, leadership and revocations.
 struct AdministrationHandler: RouteHandler {
     let node: NodeContext
-    let pusher: (any PushWorker)?
+    let queues: (any QueueFeature)?
+}
 
-    /// Like `NodeContext.begin`, but without `--min-copies`, which must not keep an operator from adding voters.
-    func begin(_ call: RoutedRequest, attempt: @escaping @Sendable (ConsumerAttempt) -> Void) {
-        let pending = PendingRequest(call.exchange, configuration: configuration) {
-            attempt(ConsumerAttempt(node: node, pending: $0, caller: call.caller, copies: 1, wait: .zero))
+/// An attempt that ignores `--min-copies`, which must not keep an operator from adding voters.
+package struct AdministrativeAttempt: RequestAttempt {
+    package let node: NodeContext
+    package let pending: PendingRequest
+
+    var request: Request { pending.exchange.request }
+}
+
+extension NodeContext {
+    /// Calls `attempt` now, and again whenever the primary may have changed.
+    func beginAdministration(_ call: RoutedRequest, attempt: @escaping @Sendable (AdministrativeAttempt) -> Void) {
+        let pending = PendingRequest(call.exchange, configuration: configuration) { [self] in
+            attempt(AdministrativeAttempt(node: self, pending: $0))
         }
-        guard !node.lifecycle.isStopping else { return node.relay.settle(pending, after: .stopping) }
+        guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
         messages.park(call.exchange)
         pending.attempt(pending)
     }
 
-    /// Like `begin`, for attempts that are written as `async` code.
-    func serve(_ call: RoutedRequest, attempt: @escaping @Sendable (ConsumerAttempt) async throws -> Response) {
-        begin(call) { step in step.respondAsync { try await attempt(step) } }
+    /// Like `beginAdministration`, for attempts that are written as `async` code.
+    package func administer(
+        _ call: RoutedRequest,
+        attempt: @escaping @Sendable (AdministrativeAttempt) async throws -> Response
+    ) {
+        beginAdministration(call) { step in step.respondAsync { try await attempt(step) } }
     }
 }

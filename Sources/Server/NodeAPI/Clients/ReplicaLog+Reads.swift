@@ -1,16 +1,16 @@
-import TandemMessageQueries
+package import TandemMessageQueries
 import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
-import TandemSharedAPI
+package import TandemSharedAPI
 import TandemThreads
 
 extension ReplicaLog {
-    typealias ViewCompletion = @Sendable (Result<LogView, ReadFailure>) -> Void
+    package typealias ViewCompletion = @Sendable (Result<LogView, ReadFailure>) -> Void
 
-    var source: any MessageSource { replica }
+    package var source: any MessageSource { replica }
 
-    func beginRead(_ read: LogRead, completion: @escaping ViewCompletion) {
+    package func beginRead(_ read: LogRead, completion: @escaping ViewCompletion) {
         let status = replica.readStatus
         guard !status.historyDiffers else { return read.exchange.refuse(.historyDiffers) }
         // A witness has no messages, so it can't serve even a stale read.

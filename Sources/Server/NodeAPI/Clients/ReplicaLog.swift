@@ -1,13 +1,13 @@
-import TandemBroker
-import TandemHTTPServer
+package import TandemBroker
+package import TandemHTTPServer
 import TandemNodeRuntime
 import TandemRaft
-import TandemReplica
-import TandemSharedAPI
+package import TandemReplica
+package import TandemSharedAPI
 import TandemThreads
 
 /// A node's replica as a `MessageLog`. It relays requests that the replica can't serve to the primary.
-final class ReplicaLog: MessageLog {
+package final class ReplicaLog: MessageLog {
     let configuration: APIConfiguration
     let replica: any ReplicaService
     let relay: Relay
@@ -22,7 +22,7 @@ final class ReplicaLog: MessageLog {
         self.lifecycle = lifecycle
     }
 
-    func append(_ write: MessageWrite) throws(Problem) {
+    package func append(_ write: MessageWrite) throws(Problem) {
         let copies = try copies(write.query)
         guard !lifecycle.isStopping else { return relay.settle(pending(write, copies: copies), after: .stopping) }
         // A fast path: most writes commit at the first attempt, and never need a `PendingRequest`.
@@ -64,7 +64,7 @@ final class ReplicaLog: MessageLog {
     /// Stores messages, or settles the request if this node does not accept them.
     ///
     /// - Parameter onRefusal: sees each refusal, and may return a problem to respond with instead.
-    func store(
+    package func store(
         _ payloads: [[UInt8]],
         key: IdempotencyKey?,
         isRepetition: Bool = false,
@@ -96,10 +96,16 @@ final class ReplicaLog: MessageLog {
     }
 
     /// Whether messages of this size must wait for the window for proposals.
-    func needsWindow(bytes: Int) -> Bool { bytes > MemoryBudget.exemptBytesMax && replica.status.role == .leader }
+    package func needsWindow(bytes: Int) -> Bool {
+        bytes > MemoryBudget.exemptBytesMax && replica.status.role == .leader
+    }
 
     /// Waits until large messages fit into the primary's window for proposals.
-    func admit(bytes: Int, of pending: PendingRequest, then next: @escaping @Sendable (MemoryReservation?) -> Void) {
+    package func admit(
+        bytes: Int,
+        of pending: PendingRequest,
+        then next: @escaping @Sendable (MemoryReservation?) -> Void
+    ) {
         guard needsWindow(bytes: bytes) else { return next(nil) }
         if let admission = proposalWindow.reserve(bytes, for: .requests) { return next(admission) }
         proposalWindow.reserve(bytes, for: .requests, within: (pending.answerBy - .now) / 2) { admission in
@@ -109,15 +115,15 @@ final class ReplicaLog: MessageLog {
     }
 
     /// Repeats the response to an earlier write with the same key.
-    func replay(_ reply: SendResponse, ids: ClosedRange<UInt64>, copies: Int, to exchange: any Responder) {
+    package func replay(_ reply: SendResponse, ids: ClosedRange<UInt64>, copies: Int, to exchange: any Responder) {
         reply.replay(ids, from: replica, .synced(copies: copies), to: exchange) { [self] isPartial in
-            replica.schedules(ids) { [self] result in
+            replica.hasSchedules(in: ids) { [self] result in
                 switch result {
-                case .success(let scheduled) where !scheduled.isEmpty:
+                case .success(true):
                     exchange.refuse(
                         Problem(.keyReused, "This Idempotency-Key was already used with deliver. Use a new key.")
                     )
-                case .success: replayStub(reply, ids: ids, copies: copies, isPartial: isPartial, to: exchange)
+                case .success(false): replayStub(reply, ids: ids, copies: copies, isPartial: isPartial, to: exchange)
                 case .failure: replayStub(reply, ids: ids, copies: copies, isPartial: false, to: exchange)
                 }
             }
@@ -148,7 +154,7 @@ final class ReplicaLog: MessageLog {
     }
 
     /// How many copies this write needs: the number that the client requested, but at least the operator's minimum.
-    func copies(_ query: Query) throws(Problem) -> Int {
+    package func copies(_ query: Query) throws(Problem) -> Int {
         let least = configuration.copiesMin
         let asked = try query.number("copies", in: 1...UInt64(UInt16.max)).map(Int.init)
         // Most requests use the default, and need no membership check.
@@ -174,11 +180,11 @@ final class ReplicaLog: MessageLog {
 }
 
 /// The messages of a successful write.
-struct StoredWrite {
-    var ids: ClosedRange<UInt64>
+package struct StoredWrite: Sendable {
+    package var ids: ClosedRange<UInt64>
     /// Nil if an earlier write with the same key stored the messages.
-    var firstStamp: HybridTimestamp?
-    var copies: Int
+    package var firstStamp: HybridTimestamp?
+    package var copies: Int
 
     @inline(__always) static func result(of outcome: WriteOutcome) -> Result<StoredWrite, NotAccepted> {
         switch outcome {

@@ -1,11 +1,11 @@
 import HTTPTypes
 import Synchronization
 package import TandemHTTPClient
-import TandemHTTPServer
+package import TandemHTTPServer
 package import TandemHTTPTransport
 import TandemRaft
-import TandemReplica
-import TandemSharedAPI
+package import TandemReplica
+package import TandemSharedAPI
 
 /// Sends HTTP requests: an `HTTPClient`, or a fake in tests.
 package protocol RequestSending: Sendable {
@@ -26,7 +26,7 @@ extension HTTPClient: RequestSending {
 }
 
 /// Forwards a client's request to the primary, and relays the response.
-struct Forwarder: Sendable {
+package struct Forwarder: Sendable {
     let configuration: APIConfiguration
     /// This node's name.
     let node: NodeID
@@ -41,7 +41,7 @@ struct Forwarder: Sendable {
     ///   - isPiece: whether to request a chunk of a stream.
     ///   - limit: the timeout for the response.
     /// - Returns: a function that cancels the request.
-    func send(
+    package func send(
         _ request: Request,
         after place: EventID? = nil,
         isPiece: Bool = false,

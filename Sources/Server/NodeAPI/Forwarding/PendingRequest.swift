@@ -1,34 +1,34 @@
 import HTTPTypes
-import TandemHTTPServer
+package import TandemHTTPServer
 import TandemHTTPTransport
-import TandemSharedAPI
-import TandemThreads
+package import TandemSharedAPI
+package import TandemThreads
 
 /// A client request that only the primary can serve.
-struct PendingRequest: Sendable {
-    var exchange: any Responder
-    let begun: MonotonicInstant
+package struct PendingRequest: Sendable {
+    package var exchange: any Responder
+    package let begun: MonotonicInstant
     /// The deadline for finding a primary.
     var holdUntil: MonotonicInstant
     /// The deadline for the response.
-    let answerBy: MonotonicInstant
+    package let answerBy: MonotonicInstant
     /// Whether the request was already forwarded, and may have taken effect.
     var isInDoubt = false
     /// Whether the request is safe to retry. If set, it overrides what the method and headers imply.
-    var isIdempotent: Bool?
+    package var isIdempotent: Bool?
     /// Set for clients that can't follow a redirect to the primary.
-    var alwaysForwards = false
+    package var alwaysForwards = false
     /// The request to forward instead of the client's own.
     var rewritten: (@Sendable () -> Request)?
     /// The id that `after=latest` stands for in a long poll, once a primary has named it.
     var latestAtArrival: UInt64?
     /// Submits the request to this node's replica, initially and whenever the primary may have changed.
-    let attempt: @Sendable (PendingRequest) -> Void
+    package let attempt: @Sendable (PendingRequest) -> Void
 
     /// - Parameters:
     ///   - wait: how long the client wants to wait for messages, in addition to the request timeout.
     ///   - attempt: settles the request, or hands it to `Relay.settle`.
-    init(
+    package init(
         _ exchange: any Responder,
         configuration: APIConfiguration,
         wait: Duration = .zero,
@@ -46,10 +46,10 @@ struct PendingRequest: Sendable {
     var isRepeatable: Bool { isIdempotent ?? exchange.request.isRepeatable }
 
     /// How much longer the request may wait for a primary; never negative.
-    var hold: Duration { max(.zero, holdUntil - .now) }
+    package var hold: Duration { max(.zero, holdUntil - .now) }
 
     /// Responds with a problem, or with 504 if an earlier attempt may have taken effect.
-    func refuse(_ problem: Problem) { exchange.refuse(isInDoubt ? .timedOut : problem) }
+    package func refuse(_ problem: Problem) { exchange.refuse(isInDoubt ? .timedOut : problem) }
 }
 
 extension Request {
@@ -57,7 +57,7 @@ extension Request {
     var isRepeatable: Bool { [.get, .head, .put].contains(method) || header(.idempotencyKey) != nil }
 
     /// Whether the request is a long poll or a stream.
-    var waitsForMessages: Bool {
+    package var waitsForMessages: Bool {
         guard [.get, .head].contains(method) else { return query.contains { $0.name == "wait" } }
         return query.contains { $0.name == "wait" || $0.name == "follow" }
             || header(.accept)?.contains(MediaType.events) ?? false

@@ -2,16 +2,16 @@ import HTTPTypes
 import TandemHTTPServer
 import TandemHTTPTransport
 import TandemNodeRuntime
-import TandemReplica
+package import TandemReplica
 import TandemSecurity
-import TandemSharedAPI
+package import TandemSharedAPI
 import TandemThreads
 
 /// Handles requests that this node's replica did not accept.
-struct Relay: Sendable {
-    let configuration: APIConfiguration
+package struct Relay: Sendable {
+    package let configuration: APIConfiguration
     let replica: any ReplicaService
-    let forwarder: Forwarder
+    package let forwarder: Forwarder
     let forwardingTracker: ForwardingTracker
     let probe: PrimaryProbe
     let authorizer: Authorizer?
@@ -37,7 +37,7 @@ struct Relay: Sendable {
         authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
     }
 
-    func settle(_ pending: PendingRequest, after reason: NotAccepted) {
+    package func settle(_ pending: PendingRequest, after reason: NotAccepted) {
         let request = pending.exchange.request
         let isForwarded = request.isForwarded
         switch reason {

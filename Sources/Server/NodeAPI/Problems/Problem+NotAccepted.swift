@@ -1,13 +1,12 @@
 import HTTPTypes
 import TandemAPI
-import TandemConsumers
 import TandemFormat
 import TandemHTTPServer
 import TandemNodeRuntime
 import TandemRaft
-import TandemReplica
+package import TandemReplica
 import TandemRetention
-import TandemSharedAPI
+package import TandemSharedAPI
 
 extension NotAccepted {
     /// The same reason, with the primary's URL as the request's client must use it.
@@ -38,7 +37,7 @@ extension Problem {
     }
 
     /// The problem for a request that the cluster did not accept.
-    init(_ reason: NotAccepted) {
+    package init(_ reason: NotAccepted) {
         switch reason {
         case .notPrimary(let primary):
             self.init(

@@ -25,6 +25,16 @@ struct StatusReport: Encodable, Sendable {
     }
 }
 
+/// The consumers in `/status`.
+package struct ConsumerSummary: Sendable {
+    package var count = 0
+    package var scheduled = 0
+    package var stateBytes = 0
+    package var holdingRetention: String?
+
+    package init() {}
+}
+
 /// Encodes nil as null at every level, where a synthesized `Encodable` would omit the field.
 private struct WithNulls: Encodable {
     let value: Any

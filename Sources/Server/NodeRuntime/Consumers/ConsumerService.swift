@@ -71,4 +71,13 @@ extension ConsumerService {
         }
         readSchedules(query, completion: completion)
     }
+
+    package func hasSchedules(
+        in ids: ClosedRange<UInt64>,
+        completion: @escaping @Sendable (Result<Bool, ReadFailure>) -> Void
+    ) {
+        schedules(ids) { result in completion(result.map { !$0.isEmpty }) }
+    }
+
+    package var isStateHalfFull: Bool { recentConsumers.state.encodedSize >= ConsumerLimits.stateBytesMax / 2 }
 }

@@ -7,7 +7,7 @@ import TestSelection
 import XCTest
 
 @testable import TandemConsumers
-@testable import TandemNodeAPI
+@testable import TandemQueueAPI
 @testable import TandemSharedAPI
 
 final class ConsumerShareTests: SecuredTestCase {

@@ -4,7 +4,7 @@ import Logging
 import OpenAPITestSupport
 import TandemHTTPClient
 import TandemHTTPTransport
-import TandemPlanning
+import TandemQueueAPI
 import TandemRaft
 import TandemReplica
 import XCTest
@@ -25,16 +25,12 @@ class APITestCase: XCTestCase {
     var transport = Transport.plain
     var logger = Logger(label: "test")
     private(set) lazy var lifecycle = Lifecycle()
-    private(set) lazy var router = NodeServer.router(
-        configuration: configuration,
-        replica: replica,
-        sender: sender,
-        waitingSender: sender,
-        peers: PeerHandler(replica: replica, limit: configuration.peerTimeout),
-        lifecycle: lifecycle,
-        moreRoutes: Routes.planning,
-        logger: logger
-    )
+    private(set) lazy var router: Router = {
+        let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: sender)
+        let node = NodeContext(relay: relay, lifecycle: lifecycle, logger: logger)
+        let peers = PeerHandler(replica: replica, limit: configuration.peerTimeout)
+        return Routes.router(node, peers: peers, queues: NodeQueues(node: node, replica: replica))
+    }()
 
     /// Whether requests go to a running server over a loopback socket.
     class var isLive: Bool { false }
@@ -57,12 +53,9 @@ class APITestCase: XCTestCase {
         bytes: [UInt8]
     ) async throws -> Reply {
         if live == nil {
-            let server = NodeServer(
-                configuration: configuration,
-                service: replica,
-                moreRoutes: Routes.planning,
-                logger: Logger(label: "test")
-            )
+            let server = NodeServer(configuration: configuration, service: replica, logger: Logger(label: "test")) {
+                NodeQueues(node: $0, replica: replica)
+            }
             live = (server, HTTPClient(name: "test"), "http://127.0.0.1:\(try server.start())")
         }
         let (_, client, url) = try XCTUnwrap(live)

@@ -1,0 +1,121 @@
+import TandemBroker
+import TandemConsumers
+import TandemHTTPServer
+import TandemMessageQueries
+import TandemNodeRuntime
+import TandemSecurity
+import TandemSharedAPI
+
+/// Deletes one message, or all messages of a name.
+struct DeletionHandler: QueueRouteHandler {
+    let queues: QueueContext
+
+    // MARK: One message
+
+    /// The id is the one that the sender got, so it also stands for a schedule and for the messages that continue it.
+    func delete(_ call: RoutedRequest) throws(Problem) {
+        let id = try call.messageID()
+        let missing = Problem(.noSuchMessage, "Message \(id) does not exist.")
+        try queues.serve(call) { step in
+            let snapshot = try await step.snapshotOnPrimary()
+            guard id <= snapshot.log.applied else { throw missing }
+            if let copies = try await cancelSchedule(id, in: snapshot, step) {
+                return .noContent.stored(copies: copies)
+            }
+            var copies = try await deleteMessage(id, step)
+            var last = id
+            while let next = try await step.staleSnapshot().messages(continuing: id).first(where: { $0 > last }) {
+                copies = try await deleteMessage(next, step) ?? copies
+                last = next
+            }
+            guard let copies else { throw missing }
+            return .noContent.stored(copies: copies)
+        }
+    }
+
+    /// Returns the number of copies of the cancellation, or nil if the caller has no such pending schedule.
+    private func cancelSchedule(_ number: UInt64, in snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) async throws
+        -> Int?
+    {
+        guard snapshot.isScheduled(number) else { return nil }
+        let entry = try await step.reader.readSchedules { try snapshot.scheduled(number: number, record: $0) }
+        guard let entry, step.caller.maySend(entry.draft) else { return nil }
+        let (count, copies) = try await step.commit(TypedRequest.cancelSchedules([number: entry.draft.envelope]))
+        return count > 0 ? copies : nil
+    }
+
+    /// Returns the number of copies of the deletion, or nil if the caller has no such message.
+    private func deleteMessage(_ id: UInt64, _ step: ConsumerAttempt) async throws -> Int? {
+        let deleter = MessageDeleter(step: step)
+        let readAt = step.replica.status.appliedIndex
+        guard let message = try await step.reader.storedMessage(id)?.message else {
+            return try await deleter.deleteCopies(ofRemoved: id) > 0 ? step.copies : nil
+        }
+        guard step.caller.mayDelete(message) else { return nil }
+        try await awaiting { done in step.access.charge(1, of: .deletions) { done(()) } }
+        let copies = try await deleter.delete(id, message.envelope, readAt: readAt)
+        // The job can no longer move, so this search misses no copy.
+        try await deleter.deleteCopies(of: [message])
+        return copies
+    }
+
+    // MARK: A participant or a recipient
+
+    /// Deletes one page of a name's messages, and links to the next one.
+    func deleteMatching(_ call: RoutedRequest) throws(Problem) {
+        let party = try Party(call)
+        let after = try call.afterNumber()
+        let caller = call.caller
+        guard caller.hasWithinPrefix(.send(nil)) else { throw caller.lack(of: .send(nil)) }
+        try caller.requireInsidePrefix(party.name)
+        try queues.serve(call, isRepeatable: true) { step in
+            let deleter = MessageDeleter(step: step)
+            let applied = try await step.snapshotOnPrimary().log.applied
+            // No index has the origin of a copy, and the state forgets where handled copies are.
+            let page = try await deleter.scan(after: after, through: applied) {
+                party.owns($0) && (caller.mayDelete($0) || caller.mayDelete(original: $0))
+            }
+            let found = page.messages
+            try await awaiting { done in step.access.charge(found.count, of: .deletions) { done(()) } }
+            // A copy that has moved again no longer has the name, and a job may move until its deletion.
+            var count = try await deleter.deleteCopies(of: found.filter(party.ownsOriginal)) + found.count
+            let (index, copies) = try await deleter.delete(found, readAt: applied)
+            count += try await deleter.deleteCopies(of: found, after: applied)
+            // Keep the ids of other messages out of the link, unless it would not advance otherwise.
+            let last = found.last?.id ?? (page.more ? page.scannedThrough : after)
+            let response = call.page(after: "\(last)", more: page.more) { json in
+                json.add("count", count)
+                json.add("index", index)
+            }
+            return response.stored(copies: copies)
+        }
+    }
+}
+
+/// The name whose messages are deleted.
+private struct Party: Sendable {
+    let name: ExactText
+    /// Whether the messages that it has sent are deleted too.
+    private let isParticipant: Bool
+
+    init(_ call: RoutedRequest) throws(Problem) {
+        let participant = try MessageFilter.party("participant", call.query)
+        let names = [participant, try MessageFilter.party("recipient", call.query)].compactMap { $0 }
+        guard names.count == 1 else {
+            throw Problem(
+                .invalidParameter,
+                "Choose the messages to delete with either participant=NAME or recipient=NAME.",
+                .init(parameter: "participant")
+            )
+        }
+        name = ExactText(names[0])
+        isParticipant = participant != nil
+    }
+
+    func owns(_ message: Message) -> Bool {
+        ExactText(message.recipient) == name || (isParticipant && ExactText(message.sender) == name)
+            || ownsOriginal(of: message)
+    }
+
+    func ownsOriginal(of copy: Message) -> Bool { copy.dead.map { ExactText($0.recipient) } == name }
+}

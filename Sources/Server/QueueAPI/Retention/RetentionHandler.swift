@@ -1,0 +1,190 @@
+import HTTPTypes
+import Synchronization
+import TandemAPI
+import TandemBroker
+import TandemConsumers
+import TandemFormat
+import TandemHTTPServer
+import TandemNodeRuntime
+import TandemRaft
+import TandemReplica
+import TandemRetention
+import TandemSharedAPI
+
+/// `/retention`: the cluster's policy, its rules, and the disk usage of recipients.
+struct RetentionHandler: QueueRouteHandler {
+    let queues: QueueContext
+
+    // MARK: The policy
+
+    func showPolicy(_ call: RoutedRequest) throws(Problem) {
+        switch try call.query.one("consistency") {
+        case nil, "stale": call.exchange.respond(.json(MessageRetention(replica.status)))
+        case "linearizable": try read(call) { status, _ in .json(MessageRetention(status)) }
+        case let word?: throw Query.invalid("consistency", word, "one of", ["linearizable", "stale"])
+        }
+    }
+
+    func setPolicy(_ call: RoutedRequest) throws(Problem) {
+        let fields = try messages.fields(
+            of: call,
+            RetentionPolicy.fieldNames + RetentionOptions.fieldNames,
+            example: #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
+        )
+        let policy = try RetentionPolicy(fields, bytesMin: RetentionPolicy.bytesMin)
+        let options = try RetentionOptions(fields)
+        perform(.policy(policy, options), for: call) {
+            // Use the new policy, because this node may not have applied the committed change yet.
+            var status = replica.status
+            status.retention = policy
+            return .json(MessageRetention(status, after: options))
+        }
+    }
+
+    // MARK: Rules
+
+    func listRules(_ call: RoutedRequest) throws(Problem) {
+        let listing = try ResourceListing(call, messages)
+        try read(call) { status, snapshot in
+            let rules = status.compaction.rules
+            let coverage = RuleCoverage(of: rules, in: snapshot)
+            return listing.page(of: rules.sorted.drop { $0.name <= listing.after }) { json, page in
+                json.add("rules", encoding: page.map { MessageRetention.Rule($0, coverage) })
+            }
+        }
+    }
+
+    func showRule(_ call: RoutedRequest) throws(Problem) {
+        try read(call) { status, snapshot in
+            let rule = try RetentionRule.visible(status.compaction.rules[call.ruleName], to: call.caller)
+            return .json(MessageRetention.Rule(rule, RuleCoverage(of: status.compaction.rules, in: snapshot)))
+        }
+    }
+
+    /// `PUT` replaces the rule, and `PATCH` changes the given settings of an existing one.
+    func setRule(_ call: RoutedRequest) throws(Problem) {
+        let isPatch = call.exchange.request.method == .patch
+        let fields = try messages.fields(
+            of: call,
+            RulePatch.fieldNames,
+            ignoring: RulePatch.readOnlyNames,
+            example: isPatch ? #"{"paused":true}"# : #"{"recipientPrefix":"jobs.","untilHandled":true}"#
+        )
+        let patch = try RulePatch(name: call.ruleName, fields)
+        // Report an invalid body without asking the primary.
+        let decided = DecidedRule(isPatch ? nil : try patch.applied(to: nil))
+        let change = RetentionChange.updateRule(call.ruleName) { current in
+            if isPatch, current == nil { throw RetentionRule.missing }
+            try RetentionRule.checkPreconditions(of: call, on: current)
+            let rule = try patch.applied(to: isPatch ? current : nil)
+            decided.rule.withLock { $0 = rule }
+            return rule
+        }
+        perform(change, for: call, deciding: decided) {
+            guard let rule = decided.rule.withLock({ $0 }) else { preconditionFailure("a stored rule was decided") }
+            // The published status may lack the rule yet.
+            var rules = replica.status.compaction.rules
+            rules.set(rule)
+            let snapshot = try await awaiting { replica.consumerSnapshot(completion: $0) } ?? replica.recentConsumers
+            return .json(MessageRetention.Rule(rule, RuleCoverage(of: rules, in: snapshot)))
+        }
+    }
+
+    func removeRule(_ call: RoutedRequest) throws(Problem) {
+        perform(.removeRule(call.ruleName), for: call) { .noContent }
+    }
+
+    // MARK: Usage
+
+    func showUsage(_ call: RoutedRequest) throws(Problem) {
+        let limit = try messages.pageLimit(call)
+        try queues.serve(call) { step in
+            try await step.requirePrimary()
+            let status = replica.status
+            if status.format?.allows(.compaction) == false { throw Problem(.notKnownToAll(.compaction)) }
+            guard var usage = RetentionUsage(status, limit: limit) else {
+                throw Problem(.measuring, "The primary is still reading its log. Retry shortly.")
+            }
+            var holders = RecipientHolders(step, in: try await step.staleSnapshot())
+            for index in usage.recipients.indices {
+                let recipient = ExactText(usage.recipients[index].recipient)
+                usage.recipients[index].heldBy = await holders.names(holding: recipient)
+            }
+            return .json(usage)
+        }
+    }
+
+    // MARK: Reading and changing
+
+    /// Responds from a status that includes every change that was acknowledged before the request.
+    private func read(
+        _ call: RoutedRequest,
+        _ render: @escaping @Sendable (ReplicaStatus, ConsumerSnapshot) throws -> Response
+    ) throws(Problem) {
+        try queues.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            return try render(replica.status, snapshot)
+        }
+    }
+
+    /// - Parameter render: called once the change is committed.
+    private func perform(
+        _ change: RetentionChange,
+        for call: RoutedRequest,
+        deciding decided: DecidedRule? = nil,
+        _ render: @escaping @Sendable () async throws -> Response
+    ) {
+        node.administer(call) { step in
+            try await step.requirePrimary()
+            let outcome = try await awaiting { replica.retain(change, completion: $0) }
+            switch outcome {
+            case .set: return try await render()
+            case .refused(let refusal): throw Problem(refusal, of: decided?.rule.withLock { $0 })
+            case .notAccepted(let reason): throw reason
+            }
+        }
+    }
+}
+
+/// Passes the rule that the replica has decided on to the response.
+private final class DecidedRule: Sendable {
+    let rule: Mutex<RetentionRule?>
+
+    init(_ rule: RetentionRule?) { self.rule = Mutex(rule) }
+}
+
+extension RetentionRule: NamedResource {
+    static let kind = "rule"
+    static let missing = Problem(RuleRefusal.noSuchRule)
+
+    /// Only administrators reach the routes of rules.
+    func isVisible(to caller: Caller) -> Bool { true }
+}
+
+extension RoutedRequest {
+    fileprivate var ruleName: ExactText { ExactText(pathValues["name"] ?? "") }
+}
+
+extension Problem {
+    init(_ refusal: RuleRefusal, of rule: RetentionRule? = nil) {
+        switch refusal {
+        case .noSuchRule:
+            self.init(.noSuchRule, "No retention rule has this name. List the rules with tandem retention rule list.")
+        case .conflict(let other):
+            self = .invalidField(
+                rule?.scopeField ?? "recipient",
+                "is the same as in the rule \(other.text); change or remove that rule instead"
+            )
+        case .rejected(let rejection):
+            guard let problem = rejection.error as? Problem else { preconditionFailure("updates throw only problems") }
+            self = problem
+        case .tooManyRules:
+            self.init(
+                .invalidBody,
+                "The cluster already has \(RetentionRules.countMax) retention rules. Remove some, or cover several "
+                    + "recipients with one recipientPrefix.",
+                Members(limit: RetentionRules.countMax)
+            )
+        }
+    }
+}
