@@ -50,7 +50,7 @@ let package = Package(
         library("Sources/Core/Broker", ["Messaging", "TandemCoding"]),
         library(
             "Sources/Core/Consumers",
-            ["TandemBroker", "TandemCoding", "TandemCollections", "TandemCron", "TandemFormat", deque]
+            ["TandemBroker", "TandemCoding", "TandemCollections", "TandemCron", deque]
         ),
         library("Sources/Core/Coding"),
         library("Sources/Core/Format"),
@@ -127,7 +127,7 @@ let package = Package(
         library(
             "Sources/Server/QueueAPI",
             [
-                "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron", "TandemFormat",
+                "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron",
                 "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime",
                 "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI", "TandemThreads",
                 httpTypes, logging,
@@ -239,7 +239,7 @@ let package = Package(
             "Tests/Unit/ConsumersTests",
             [
                 "ConsumerTestSupport", "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron",
-                "TandemFormat", "TandemRaft",
+                "TandemRaft",
             ]
         ),
         tests("Tests/Unit/MessageQueriesTests", ["TandemBroker", "TandemMessageQueries"]),
@@ -247,8 +247,8 @@ let package = Package(
         tests(
             "Tests/Unit/ReplicaTests",
             [
-                "ConsumerTestSupport", "TandemBroker", "TandemCollections", "TandemConsumers", "TandemCron",
-                "TandemFormat", "TandemNodeRuntime", "TandemRaft", "TandemReplica", "TandemRetention",
+                "ConsumerTestSupport", "TandemAPI", "TandemBroker", "TandemCollections", "TandemConsumers",
+                "TandemCron", "TandemFormat", "TandemNodeRuntime", "TandemRaft", "TandemReplica", "TandemRetention",
                 "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage",
             ]
         ),

@@ -10,6 +10,9 @@ final class DirectoryTests: XCTestCase {
         var messages: [Message]
     }
 
+    /// The member that starts only after the others have raised the format. It is the lagging backup of a pair.
+    private static let lateNode = "b"
+
     private var archive: ReleasedArchive?
     /// One client for each node, which uses only that node.
     private var clients: [TandemClient] = []
@@ -59,6 +62,18 @@ final class DirectoryTests: XCTestCase {
         try await assertOpens("pair-025dcf9")
     }
 
+    func testFormatLimitThatCannotBeKeptIsRefusedBeforeTheDirectoryChanges() throws {
+        let archive = try ReleasedArchive("one-025dcf9")
+        self.archive = archive
+        let listing = ["find", ".", "-printf", "%p %s %T@\n"]
+        let files = try archive.run(listing)
+        let serve = [try TandemBinary.locate(), "serve", "--data", "a", "--listen", "127.0.0.1:0", "--max-format", "7"]
+        XCTAssertThrowsError(try archive.run(["timeout", "30"] + serve)) { error in
+            XCTAssertTrue("\(error)".contains("Remove the limit"), "\(error)")
+        }
+        XCTAssertEqual(try archive.run(listing), files)
+    }
+
     func testEveryArchiveHasATest() throws {
         let archives = try FileManager.default.contentsOfDirectory(atPath: ReleasedArchive.folder.path)
             .filter { $0.hasSuffix(".tar.xz") }
@@ -78,7 +93,8 @@ final class DirectoryTests: XCTestCase {
     private func assertOpens(_ name: String) async throws {
         let archive = try ReleasedArchive(name)
         self.archive = archive
-        try await archive.start(archive.nodes, scheme: "http")
+        let flags = archive.nodes.contains { $0.kind == "witness" } ? ["--min-copies", "1"] : []
+        try await archive.start(archive.nodes, scheme: "http", flags: flags) { $0.name != Self.lateNode }
         var configuration = TandemClient.Configuration()
         configuration.timeout = .seconds(60)
         clients = archive.nodes.map {
@@ -87,6 +103,9 @@ final class DirectoryTests: XCTestCase {
 
         var all = try JSONDecoder().decode(Page.self, from: Data(archive.text(of: "messages.json").utf8)).messages
         XCTAssertFalse(all.isEmpty)
+        try await waitUntil("the format is raised") { try await clients[0].status().cluster.format ?? 0 >= 8 }
+        all.append(try await clients[0].send(from: "alice", to: "bob", content: "without a member"))
+        try await archive.start(archive.nodes, scheme: "http", flags: flags) { $0.name == Self.lateNode }
         let names = Set(all.map { Array($0.recipient.utf8) })
         for client in clients {
             try await assertEqual(messages(of: client), all)
@@ -108,8 +127,8 @@ final class DirectoryTests: XCTestCase {
     /// After retention removes the oldest messages, every node still has the others.
     private func assertKeepsTheLast(_ count: Int, of all: [Message]) async throws {
         let limit = MessageRetention(maxMessages: UInt64(count))
-        // The cluster rejects this until its format supports retention.
-        try await waitUntil("retention is set") { try await clients[0].setRetention(limit) == limit }
+        let applied = try await clients[0].setRetention(limit)
+        XCTAssertEqual(applied, limit)
         for client in clients {
             try await waitUntil("the oldest messages are removed") {
                 try await client.messages(limit: 1).messages.first?.id == all[all.count - count].id

@@ -56,10 +56,18 @@ final class ReleasedArchive {
 
     /// Starts the current program for each node, at the address that the node had.
     ///
-    /// - Parameter prefix: what precedes the program in `run`.
-    func start(_ nodes: [Node], scheme: String, flags: [String] = [], prefix: [String] = []) async throws {
+    /// - Parameters:
+    ///   - prefix: what precedes the program in `run`.
+    ///   - isStarted: selects the nodes to start. The others are only listed as members.
+    func start(
+        _ nodes: [Node],
+        scheme: String,
+        flags: [String] = [],
+        prefix: [String] = [],
+        where isStarted: (Node) -> Bool = { _ in true }
+    ) async throws {
         let members = nodes.flatMap { ["--\($0.kind)", "\($0.name)=\(scheme)://127.0.0.1:\($0.port)"] }
-        for node in nodes {
+        for node in nodes where isStarted(node) {
             // Another test run on this machine may be using the same archive.
             try await waitUntil("port \(node.port) is free") {
                 (try? RawConnection(to: "http://127.0.0.1:\(node.port)")) == nil

@@ -62,13 +62,6 @@ extension Command {
         return StoredKey(key: key, count: count)
     }
 
-    /// Whether a message expires, read without decoding it.
-    ///
-    /// - Throws: like `init(payload:)`, for the part that is read.
-    package static func expires(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try findExtension(in: expiryTag...expiryTag, payload) != nil
-    }
-
     /// When a message expires, read without decoding it; nil if it never does.
     package static func expiry(of payload: [UInt8]) throws(ByteCodingError) -> Timestamp? {
         guard var reader = try findExtension(in: expiryTag...expiryTag, payload) else { return nil }

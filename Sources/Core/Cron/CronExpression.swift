@@ -64,7 +64,7 @@ package struct CronExpression: Hashable, Sendable {
         }
     }
 
-    /// This is stored. Unless it `hasRelativeDays`, it has only the spellings that releases with format 4 can parse.
+    /// The normalized expression, which is stored.
     package let text: String
     // Each field has one bit for each of its values. The day fields also have those of `RelativeDay`.
     private let minutes: UInt64
@@ -202,8 +202,8 @@ package struct CronExpression: Hashable, Sendable {
 
     private static func number(_ text: Substring) -> Int? { text.allSatisfy(\.isNumber) ? Int(text) : nil }
 
-    /// Whether it has `L` or `#`, which older releases can't parse.
-    package var hasRelativeDays: Bool {
+    /// Whether it has `L` or `#`.
+    private var hasRelativeDays: Bool {
         days >> Field.day.range.upperBound > 1 || weekdays >> Field.weekday.range.upperBound > 1
     }
 

@@ -1,14 +1,14 @@
 /// The version of the log and RPC formats. Each release also reads all earlier formats. A cluster writes the latest one
-/// that all its members can read. `Feature` lists what each format allows.
+/// that all its members can read, but none before `oldestWritten`.
 package enum Format: UInt8, Comparable, Sendable {
-    /// The format of the first release, e8919c0.
+    /// Has only messages and memberships.
     case first = 1
-    /// The membership records its format, so that the first release rejects the data directory. Adds new commands,
+    /// The membership records its format, so that an earlier release rejects the data directory. Adds new commands,
     /// directives, and snapshots with sections.
     case second = 2
     /// Adds token revocations, records (`Entry.Kind.record`) and the consumer state in snapshots.
     case third = 3
-    /// Adds the `dead` field of messages, and the consumer changes for which `ConsumerChange` names this format.
+    /// Adds carries, retention rules, groups, priorities, hooks, recurring messages and the `dead` field of messages.
     case fourth = 4
     /// Adds `removeHandled`, changes of filters, the totals of consumers, and key stubs that last for days.
     case fifth = 5
@@ -20,6 +20,8 @@ package enum Format: UInt8, Comparable, Sendable {
     case eighth = 8
 
     package static let latest = Format.eighth
+    /// A primary raises a cluster in an earlier format to this one, and holds writes until then.
+    package static let oldestWritten = Format.eighth
 
     package static func < (one: Format, other: Format) -> Bool { one.rawValue < other.rawValue }
 }

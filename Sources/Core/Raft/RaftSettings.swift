@@ -77,8 +77,11 @@ package struct RaftSettings: Hashable, Sendable {
         self.formatMax = formatMax
     }
 
-    /// The newest format that this node reports to its peers. A cluster adopts only a format that all members offer.
+    /// The newest format that this node reports to its peers. See `MembershipChange.raisingFormat`.
     package var offeredFormat: Format { min(reads, formatMax) }
+
+    /// The oldest format in which this node accepts writes as the leader.
+    package var formatMin: Format { min(.oldestWritten, reads) }
 
     /// How long a request for a vote waits for its reply. Votes are persisted first, and a write to a slow disk can
     /// exceed an election timeout.

@@ -1,6 +1,5 @@
 package import TandemBroker
 package import TandemConsumers
-package import TandemFormat
 import TandemRaft
 
 /// An operator's change to retention, as the API passes it to the primary, which proposes it as a directive.
@@ -12,12 +11,6 @@ package enum RetentionChange: Sendable {
     /// Like `setRule`, with a rule that depends on the current one. The closure runs in a turn, so it must be quick.
     case updateRule(ExactText, @Sendable (RetentionRule?) throws -> RetentionRule)
     case removeRule(ExactText)
-
-    /// What all members must be able to read.
-    package var feature: Feature {
-        guard case .policy(_, let options) = self else { return .retentionRules }
-        return options.isEmpty ? .retention : .retentionOptions
-    }
 }
 
 /// Why the rules did not change.

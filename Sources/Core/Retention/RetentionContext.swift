@@ -49,6 +49,6 @@ extension RetentionComponent {
     var broker: Broker { context.applied.state.broker }
     var consumers: ConsumerState { context.applied.state.consumers }
 
-    /// Whether this cluster can read carries. Until it can, nothing is counted or removed.
-    var isEnabled: Bool { tuning.isEnabled && node.membership.format.allows(.compaction) }
+    /// Whether the cluster's format has carries. Until it is raised that far, nothing is counted or removed.
+    var isEnabled: Bool { tuning.isEnabled && node.membership.format >= .fourth }
 }

@@ -1,6 +1,5 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemFormat
 package import TandemRaft
 package import TandemStateMachine
 package import TandemStorage
@@ -61,7 +60,7 @@ package final class RetentionController: RetentionComponent {
     /// Starts the ledger update, the trim and the cleaning run that are due. Returns whether it proposed an entry.
     package func check(isInstallingSnapshot: Bool, isBehindPrimary: Bool) -> Bool {
         // A new leader must first apply the entries of earlier terms, which may change the policy or add a queue.
-        let isLeading = fence.leads(since: appliedIndex) && node.membership.format.allows(.retention)
+        let isLeading = fence.leads(since: appliedIndex) && !node.awaitsFormat
         // A tick may start a run, which must see the removals of the previous one. So the tick is postponed.
         let isBusy = isLeading && (cleaner.isRunning || fence.lastRemoval > appliedIndex)
         let isTick = !isBusy && isTickDue(isLeading: isLeading)

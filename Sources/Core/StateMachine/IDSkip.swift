@@ -34,7 +34,8 @@ package struct IDSkip: Sendable {
         self.membership = membership
     }
 
-    package static func isPossible(in format: Format) -> Bool { format.allows(.compaction) }
+    /// Whether the format has carries. A salvage or a promotion can precede the raise of an earlier one.
+    package static func isPossible(in format: Format) -> Bool { format >= .fourth }
 
     /// 2025-01-01 in microseconds since 1970.
     private static let origin: Int64 = 1_735_689_600_000_000
@@ -69,7 +70,7 @@ package struct IDSkip: Sendable {
         var copier = CarryCopier(
             state: state,
             originalsAfter: max(state.broker.floor, base.rawValue),
-            allowsLastingKeys: membership.format.allows(.safeQueues),
+            allowsLastingKeys: membership.format >= .fifth,
             blockBytes: blockBytes,
             staged: try StagedLog(in: directory, after: target, term: directory.hardState.term)
         )

@@ -51,7 +51,6 @@ extension SQSCall {
     /// not asked for the setting and must keep working.
     private func newQueue(_ name: ExactText) -> (queue: Queue, obstacle: String?) {
         let plain = Queue(new: name, cluster: call.clusterPrefix)
-        guard call.allowsRemoveHandled else { return (plain, "It requires a newer version on every node.") }
         var queue = plain
         queue.settings.removeHandled = adapter.removeHandled
         do throws(Problem) {

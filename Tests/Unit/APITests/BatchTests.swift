@@ -1,7 +1,6 @@
 import APITestSupport
 import HTTPTypes
 import TandemBroker
-import TandemFormat
 import TandemMessageQueries
 import TandemRaft
 import TandemReplica
@@ -139,12 +138,6 @@ class BatchTests: APITestCase {
         // Retention has removed the start of the batch since its key was checked.
         replica.update { $0.messages.removeFirst(1) }
         try assertProblem(try await ask(.post, "/messages", headers, batch), 504, "timed-out", outcome: "unknown")
-    }
-
-    func testKeyIsRejectedIfClusterDoesNotSupportKeys() async throws {
-        replica.update { $0.writeOutcomes = [.notAccepted(.notKnownToAll(.idempotencyKeys))] }
-        let reply = try await send("", [.idempotencyKey: "k"])
-        try assertProblem(reply, 400, "not-supported-yet", outcome: "not-accepted")
     }
 
     private func contents(_ reply: Reply) throws -> [String?] {

@@ -183,15 +183,6 @@ final class FollowTests: APITestCase {
         XCTAssertEqual(second.response?.headers[.lastEventID], "2")
     }
 
-    /// Such a witness can't relay a stream in chunks.
-    func testWitnessOfAnEarlierReleaseGetsAPageInsteadOfAStream() async throws {
-        replica.store("one")
-        let accept: HTTPFields = [.accept: "text/event-stream, application/json;q=0.5", .forwardedBy: "w"]
-        let reply = try await ask(.get, "/messages", accept)
-        XCTAssertEqual(reply.header("Content-Type"), "application/json")
-        XCTAssertTrue(reply.text.contains("one"), reply.text)
-    }
-
     /// Otherwise a later chunk would start before other recipients' deleted messages, and report a false gap.
     func testForwardedStreamWithoutMatchesStillAdvancesLastEventID() throws {
         for number in 1...7 { replica.store("\(number)") }

@@ -1,6 +1,5 @@
 import APITestSupport
 import HTTPTypes
-import TandemFormat
 import TandemHTTPServer
 import TandemMessageQueries
 import TandemNodeRuntime
@@ -220,11 +219,5 @@ final class JobTests: APITestCase {
         replica.update { $0.time = Self.start.adding(Attention.lossTime) }
         let later = try await text("/backlogs?only=attention")
         XCTAssertTrue(later.contains(#""backlogs":[]"#), later)
-    }
-
-    func testResponseHasNoFieldThatAnOlderPrimaryWouldRejectInAPut() async throws {
-        replica.update { $0.status.format = .fourth }
-        let consumer = try await text("/consumers/jobs")
-        XCTAssertTrue(consumer.hasSuffix(#""backlogAgeSeconds":0}"#), consumer)
     }
 }

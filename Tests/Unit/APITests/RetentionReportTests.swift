@@ -3,7 +3,6 @@ import HTTPTypes
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemReplica
 import TandemRetention
@@ -72,11 +71,6 @@ final class RetentionReportTests: APITestCase {
         XCTAssertEqual(recipients?.map { $0["heldBy"] as? [String] }, [["all", "behind"], [], ["all"]])
     }
 
-    func testUsageRequestReturnsNotSupportedYetDuringAnUpgrade() async throws {
-        replica.update { $0.status.format = .third }
-        try assertProblem(try await ask(.get, "/retention/usage"), 400, "not-supported-yet")
-    }
-
     func testOnlyThePrimaryExportsLiveBytesAndTheTenLargestRecipientsOfJobQueues() async throws {
         finishSurvey()
         replica.update { state in
@@ -108,7 +102,6 @@ final class RetentionReportTests: APITestCase {
 
     func testStatusDoesNotListRetentionNoticesAsProblems() async throws {
         replica.update { state in
-            state.status.format = .fourth
             state.status.members.removeLast()
             state.status.keepHoldsLog = true
             state.status.cleaning.fullRecipients = ["jobs", "mail"]

@@ -1,7 +1,6 @@
 import APITestSupport
 import HTTPTypes
 import TandemBroker
-import TandemFormat
 import TandemHTTPServer
 import TandemMessageQueries
 import TandemRaft
@@ -77,11 +76,6 @@ final class RetentionTests: APITestCase {
         try assertProblem(try await set("[]"), 422, "invalid-body", outcome: "not-accepted")
         try assertProblem(try await set(""), 400, "empty-body", outcome: "not-accepted")
         XCTAssertEqual(replica.read(\.retentions), [])
-    }
-
-    func testRetentionIsRejectedWhileAMemberRunsAnOlderVersion() async throws {
-        replica.update { $0.directiveOutcomes = [.notAccepted(.notKnownToAll(.retention))] }
-        try assertProblem(try await set("{}"), 400, "not-supported-yet", outcome: "not-accepted")
     }
 
     // MARK: Readers

@@ -1,6 +1,5 @@
 import APITestSupport
 import TandemBroker
-import TandemFormat
 import TandemSharedAPI
 import TandemSimulatedDisk
 import TestSelection
@@ -138,7 +137,6 @@ final class ScanPlanTests: XCTestCase {
             sweepInterval: .seconds(1)
         )
         let dispatcher = ConsumerDispatcher(snapshot.state, environment: environment)
-        dispatcher.format = .latest
         dispatcher.begin(log: snapshot.log, lastIndex: snapshot.log.applied)
         _ = dispatcher.decide(request, for: 0)
         if case .failure(let error)? = dispatcher.takeBatch()?.replies.last?.result { XCTFail("\(error): \(steps)") }

@@ -187,18 +187,4 @@ final class SearchTests: SecuredTestCase {
         let events = try get("/messages?contains=a", staff(.admin) + [.accept: "text/event-stream"])
         XCTAssertEqual(events.outcome, "conflicting-parameters")
     }
-
-    func testOlderPrimaryIsReportedAsTheCause() throws {
-        replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
-        let problem = #"{"type":"/problems/unknown-parameter","title":"Unknown","status":400,"detail":"Unknown."}"#
-        let headers: HTTPFields = [.contentType: "application/problem+json"]
-        sender.answer(.success(HTTPClientResponse(status: .badRequest, headers: headers, body: Array(problem.utf8))))
-        let exchange = try search("after=0")
-        XCTAssertEqual(exchange.outcome, "not-supported-yet")
-        XCTAssertTrue(exchange.text.contains("contains requires a newer version"), exchange.text)
-
-        replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
-        sender.answer(.success(HTTPClientResponse(status: .badRequest, headers: headers, body: Array(problem.utf8))))
-        XCTAssertTrue(try search("until=1h").text.contains("until requires a newer version"))
-    }
 }

@@ -1,7 +1,6 @@
 import APITestSupport
 import HTTPTypes
 import TandemBroker
-import TandemFormat
 import TandemMessageQueries
 import TandemNodeRuntime
 import TandemReplica
@@ -41,29 +40,6 @@ final class SetupPreviewTests: APITestCase {
         XCTAssertEqual(preview["isLowerBound"] as? Bool, isLowerBound, reply.text)
         XCTAssertTrue(replica.read(\.consumers.requests).isEmpty)
         return ["undelivered", "repeated", "unprotected"].map { preview[$0] as? Int }
-    }
-
-    func testAPreviewRefusesWhatTheClustersFormatCannotStore() async throws {
-        let message = #"{"sender":"a","recipient":"bob","content":"c"}"#
-        let cases: [(path: String, body: String, held: Format, allowing: Format)] = [
-            ("/consumers/b", #"{"recipient":"bob","maxMessages":5}"#, .sixth, .seventh),
-            ("/consumers/b", #"{"recipient":"bob","timeout":"1m"}"#, .fifth, .sixth),
-            ("/consumers/b", #"{"recipient":"bob"}"#, .second, .third),
-            ("/recurring/r", #"{"cron":"0 0 L * *","message":\#(message)}"#, .fourth, .fifth),
-            ("/retention/rules/r", #"{"recipient":"bob","maxMessages":5}"#, .third, .fourth),
-            ("/retention", #"{"maxMessages":5}"#, .first, .second),
-        ]
-        for (path, body, held, allowing) in cases {
-            let list = #"{"changes":[{"method":"PUT","path":"\#(path)","body":\#(body)}]}"#
-            replica.update { $0.status.format = held }
-            let refused = try await ask(.post, "/preview", Self.json, list)
-            XCTAssertEqual(try refused.object()["position"] as? Int, 1, refused.text)
-            XCTAssertTrue(refused.text.contains("--max-format"), refused.text)
-
-            replica.update { $0.status.format = allowing }
-            let accepted = try await ask(.post, "/preview", Self.json, list)
-            XCTAssertEqual(accepted.status, 200, accepted.text)
-        }
     }
 
     func testAHandoverIsHarmlessOnlyAtTheSamePosition() async throws {

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 import XCTest
 
 @testable import TandemConsumers
@@ -19,7 +18,6 @@ final class CutoverTests: XCTestCase {
     private func commit(_ steps: SetupTransaction.Step..., after index: UInt64, isCurrent: Bool = true) -> Bool {
         var transaction = SetupTransaction(steps)
         transaction.isCurrent = { _ in isCurrent }
-        dispatcher.format = .latest
         dispatcher.begin(log: LogExtent(), lastIndex: index)
         let isAccepted = dispatcher.decide(.setup(transaction), for: index)
         XCTAssertEqual(dispatcher.takeBatch()?.payloads.count, isAccepted ? 1 : 0)

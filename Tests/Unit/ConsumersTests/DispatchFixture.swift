@@ -1,6 +1,5 @@
 import ConsumerTestSupport
 import TandemBroker
-import TandemFormat
 import XCTest
 
 @testable import TandemConsumers
@@ -34,9 +33,7 @@ final class DispatchFixture {
             sweepInterval: .seconds(1)
         )
         environment.tuning.checksPlans = true
-        let dispatcher = ConsumerDispatcher(state, environment: environment)
-        dispatcher.format = .latest
-        return dispatcher
+        return ConsumerDispatcher(state, environment: environment)
     }
 
     func failOver() throws { dispatcher = makeDispatcher(try ConsumerState(decoding: dispatcher.state.encoded[...])) }

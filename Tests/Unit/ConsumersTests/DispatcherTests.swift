@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TestSelection
 import XCTest
 
@@ -104,17 +103,17 @@ final class DispatcherTests: XCTestCase {
 
     func testSchedulesOfOneRecipientLeaveSpaceForOthers() throws {
         try skipUnlessExhaustive()
+        // Only the schedules of format 3 are large enough to fill a share quickly.
+        let large = Schedule(Draft(sender: "s", recipient: "greedy", content: megabyte), due: .latest)
+        for number: UInt64 in 1...64 { state.apply(.schedule(large), at: number) }
         let dispatcher = dispatcher()
-        dispatcher.format = .third
         func schedule(to recipient: String) -> Result<ConsumerResult, ConsumerError> {
             let draft = Draft(sender: "s", recipient: recipient, content: megabyte)
             return run(.schedule([(draft, .after(.seconds(60)))]), on: dispatcher)
         }
-        for _ in 1...63 { _ = try schedule(to: "greedy").get() }
         XCTAssertEqual(schedule(to: "greedy"), .failure(.schedulesFull(recipient: "greedy")))
         XCTAssertTrue(ConsumerSnapshot(dispatcher.context.state).isNearlyFull)
         XCTAssertNoThrow(try schedule(to: "other").get())
-        for number in 1...20 { _ = schedule(to: "greedy\(number)") }
         XCTAssertNoThrow(try run(.consumer("new", .put(ConsumerSettings())), on: dispatcher).get())
     }
 
@@ -185,7 +184,6 @@ final class DispatcherTests: XCTestCase {
         create("q")
         for (milliseconds, isConfirmed, attempts) in [(1000, false, 0), (1000, true, 1), (100, false, 1)] {
             let dispatcher = dispatcher()
-            dispatcher.format = Feature.deliveryReports.firstFormat
             let request = ConsumerRequest.consumer("q", .lease(max: 1, duration: .milliseconds(milliseconds)))
             let result = try run(request, on: dispatcher).get()
             guard case .leased(let leased) = result else { return XCTFail("no leases: \(result)") }
@@ -236,7 +234,6 @@ extension ConsumerDispatcher {
             sweepInterval: .seconds(1)
         )
         self.init(state, environment: environment)
-        format = .fourth
     }
 
     func begin(at time: Timestamp) {

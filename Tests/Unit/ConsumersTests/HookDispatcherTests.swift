@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import XCTest
 
 @testable import TandemConsumers
@@ -17,7 +16,6 @@ final class HookDispatcherTests: XCTestCase {
         )
         environment.isRevoked = { $0.subject == subject }
         let dispatcher = ConsumerDispatcher(state, environment: environment)
-        dispatcher.format = .fourth
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 1))
         return dispatcher
     }
@@ -30,9 +28,8 @@ final class HookDispatcherTests: XCTestCase {
     }
 
     /// Decides and applies a request, and returns its error.
-    private func decide(_ request: ConsumerRequest, inFourthFormat: Bool = true) throws -> ConsumerError? {
+    private func decide(_ request: ConsumerRequest) throws -> ConsumerError? {
         let dispatcher: ConsumerDispatcher = makeDispatcher()
-        dispatcher.format = inFourthFormat ? .fourth : .third
         _ = dispatcher.decide(request, for: 1)
         let batch: ConsumerBatch = try commit(dispatcher)
         guard case .failure(let error) = batch.replies.first?.result else { return nil }
@@ -93,17 +90,13 @@ final class HookDispatcherTests: XCTestCase {
         XCTAssertNil(try set("0"))
     }
 
-    func testPushOptionsRequireFormat4AndSurviveEncoding() throws {
+    func testPushOptionsSurviveEncoding() throws {
         var settings = ConsumerSettings(recipient: "jobs")
         settings.push = ConsumerSettings.Push(url: "http://a", secrets: [])
         XCTAssertNotNil(try decide(.consumer("jobs", .put(settings))))
         settings.push?.headers = ["authorization": "Bearer a", "x": ""]
         settings.push?.sendsContent = true
         settings.push?.rate = 7
-        XCTAssertEqual(
-            try decide(.consumer("jobs", .put(settings)), inFourthFormat: false),
-            Feature.extendedConsumers.refusal(of: "push.headers")
-        )
         XCTAssertNil(try decide(.consumer("jobs", .put(settings))))
         XCTAssertEqual(try ConsumerState(decoding: state.encoded[...])["jobs"]?.settings, settings)
     }

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -131,9 +130,6 @@ final class ManyConsumersTests: XCTestCase {
         pushed.push = ConsumerSettings.Push(url: "http://localhost/", secrets: ["secret"])
         for name in createQueues(1000) { state.apply(.create(ExactText("p" + name.text), pushed), at: 1) }
         let dispatcher = makeDispatcher(lastMessage: 0)
-        dispatcher.format = .third
-        XCTAssertFalse(dispatcher.decide(.consumer("new", .put(Self.settings(of: "new"))), for: 1))
-        dispatcher.format = .fourth
         XCTAssertTrue(dispatcher.decide(.consumer("new", .put(Self.settings(of: "new"))), for: 2))
         XCTAssertFalse(dispatcher.decide(.consumer("push", .put(pushed)), for: 3))
         XCTAssertTrue(dispatcher.decide(.consumer("pq10000", .remove), for: 4))
@@ -183,11 +179,12 @@ final class ManyConsumersTests: XCTestCase {
         state.apply(.create("busy", Self.settings(of: "busy")), at: 1)
         let dispatcher = makeDispatcher(lastMessage: 100)
         dispatcher.context.log.keepHoldsLog = true
-        // Before the fourth format, a queue needs no read to discover its lanes.
-        dispatcher.format = .third
-        for name in idle + ["busy"] { _ = dispatcher.context.activate(try XCTUnwrap(state[name])) }
+        for name in idle + ["busy"] {
+            // Spare each queue the read that discovers its lanes.
+            let lanes = dispatcher.context.activate(try XCTUnwrap(state[name])).lanes
+            lanes.markDiscovered(through: lanes.unobserved)
+        }
         settle(dispatcher)
-        dispatcher.format = .fourth
         send(200, to: "other", on: dispatcher)
         dispatcher.sweep()
         dispatcher.advance()

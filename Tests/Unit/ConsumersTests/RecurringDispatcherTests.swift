@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCron
-import TandemFormat
 import TestSelection
 import XCTest
 
@@ -39,7 +38,6 @@ final class RecurringDispatcherTests: XCTestCase {
                 $0.count > quotas[Command.draft(ofOwn: $0[0]).recipient] ?? .max
             }
             let dispatcher = ConsumerDispatcher(state, environment: environment)
-            dispatcher.format = .fourth
             dispatcher.begin(at: time)
             return dispatcher
         }

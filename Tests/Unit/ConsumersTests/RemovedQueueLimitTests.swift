@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TestSelection
 import XCTest
 
@@ -20,7 +19,6 @@ final class RemovedQueueLimitTests: XCTestCase {
 
     private func sweep(_ state: ConsumerState, after time: Duration) -> ConsumerState {
         let dispatcher = ConsumerDispatcher(testing: state)
-        dispatcher.format = .latest
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 0).adding(time))
         dispatcher.sweep()
         dispatcher.advance()

@@ -33,16 +33,4 @@ final class ReplicationFormatTests: XCTestCase {
             XCTAssertEqual(try JSONDecoder().decode(Message.self, from: json), replicated)
         }
     }
-
-    func testCompactFramesAreSentOnlyWhileThePeerAdvertisesThem() {
-        let type = CompactMediaType()
-        let current = HTTPClientResponse(status: .ok, headers: HTTPFields([CompactMediaType.advertisement]), body: [])
-        for downgrade in [nil, HTTPClientResponse(status: .ok, headers: [:], body: [])] {
-            type.record(current, from: 1)
-            XCTAssertTrue(type.isAccepted(by: 1))
-            XCTAssertFalse(type.isAccepted(by: 2))
-            type.record(downgrade, from: 1)
-            XCTAssertFalse(type.isAccepted(by: 1))
-        }
-    }
 }

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemReplica
 import XCTest
@@ -35,18 +34,6 @@ final class RevocationTests: XCTestCase {
             XCTAssertTrue(replica.revocations.revokes(issuer: "shop", subject: "bob", issuedAt: 100), "\(node.id)")
             try cluster.stop(node)
         }
-    }
-
-    func testRevocationRequiresFormat3() throws {
-        let cluster = try makeCluster(2)
-        try cluster.start(cluster.nodes[0])
-        cluster.replicaSettings.reads = .second
-        try cluster.start(cluster.nodes[1])
-        XCTAssertEqual(try cluster.revoke(.bob), .notAccepted(.notKnownToAll(.revocations)))
-        try cluster.stop(cluster.nodes[1])
-        cluster.replicaSettings.reads = .third
-        try cluster.start(cluster.nodes[1])
-        try cluster.eventually("the revocation is accepted") { (try? cluster.revoke(.bob)) == .set ? true : nil }
     }
 }
 

@@ -189,7 +189,7 @@ final class WireCodingTests: XCTestCase {
             diskFull: false,
             roomBytes: 1 << 20
         )
-        let question = ReplyEncoder.RequestContext(sender: sender, received: 55, hasBootMetadata: true)
+        let question = ReplyEncoder.RequestContext(sender: sender, received: 55)
         guard case .answer(let body, sender.id) = coding.response(.answer(answer), to: question) else {
             return XCTFail("no answer")
         }
@@ -209,7 +209,7 @@ final class WireCodingTests: XCTestCase {
             roomBytes: 0,
             missedErasure: 7
         )
-        let request = ReplyEncoder.RequestContext(sender: sender, received: nil, hasBootMetadata: true, isCompact: true)
+        let request = ReplyEncoder.RequestContext(sender: sender, received: nil, isCompact: true)
         guard case .answer(let body, _) = coding.response(.answer(answer), to: request) else {
             return XCTFail("no reply")
         }
@@ -219,7 +219,7 @@ final class WireCodingTests: XCTestCase {
     /// The sender of a compact request reads no response headers, so it can't verify a reply in JSON.
     func testReplyToACompactRequestReportsASlowDiskAndStaysCompact() throws {
         typealias Reply = ReplyEnvelope<TimeoutNow.Reply>
-        let request = ReplyEncoder.RequestContext(sender: sender, received: nil, hasBootMetadata: true, isCompact: true)
+        let request = ReplyEncoder.RequestContext(sender: sender, received: nil, isCompact: true)
         for isDiskSlow in [false, true] {
             let answer = OutboundReply(
                 content: .reply(.timeoutNow(TimeoutNow.Reply(term: 6))),
@@ -237,24 +237,6 @@ final class WireCodingTests: XCTestCase {
             XCTAssertEqual(reply.body?.term, 6)
             XCTAssertEqual(trailer, isDiskSlow ? [1] : [])
         }
-    }
-
-    /// Releases that only count boots don't understand the `duplicateProcess` field.
-    func testDuplicateProcessReplyIsSentAsForeignIfThePeerRunsAnEarlierRelease() throws {
-        var answer = OutboundReply(
-            content: .duplicateProcess(reason: "another process"),
-            epoch: .initial,
-            hlc: .zero,
-            knowsBoot: false,
-            diskFull: false,
-            roomBytes: 0
-        )
-        let earlier = ReplyEncoder.RequestContext(sender: sender, received: nil, hasBootMetadata: false)
-        guard case .foreign("another process") = coding.response(.answer(answer), to: earlier) else {
-            return XCTFail("not told")
-        }
-        answer.content = .removed
-        guard case .answer = coding.response(.answer(answer), to: earlier) else { return XCTFail("not answered") }
     }
 
     private var coding: ReplyEncoder {

@@ -1,13 +1,12 @@
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
 
 /// An idle leader sends fewer heartbeats without causing elections.
 final class IdleTests: XCTestCase {
-    private func idleNetwork(format: Format = .second, witnesses: [NodeID] = []) -> Network {
+    private func idleNetwork(witnesses: [NodeID] = []) -> Network {
         let voters: [NodeID] = witnesses.isEmpty ? ["a", "b", "c"] : ["a", "b"]
-        var network = Network(voters: voters, witnesses: witnesses, format: format)
+        var network = Network(voters: voters, witnesses: witnesses)
         network.elect("a")
         network.run(for: .seconds(4))
         return network
@@ -33,20 +32,12 @@ final class IdleTests: XCTestCase {
     }
 
     func testLeaderWithZeroIdleDelayStillCommits() {
-        var network = Network(format: .second, settings: RaftSettings(idleAfter: .zero))
+        var network = Network(settings: RaftSettings(idleAfter: .zero))
         network.elect("a")
         let ticket = network.propose(at: "a")
         network.run(for: .seconds(1))
         guard case .committed = network.outcome(ticket) else { return XCTFail("\(network.outcome(ticket) as Any)") }
         XCTAssertEqual(heartbeats(&network, for: .seconds(1)).count, 5)
-    }
-
-    /// The first release does not support pauses, and would start an election.
-    func testIdleLeaderInFormat1KeepsTheNormalHeartbeatInterval() {
-        var network = idleNetwork(format: .first)
-        let sent = heartbeats(&network, for: .seconds(10))
-        XCTAssertTrue((198...201).contains(sent.count), "\(sent.count)")
-        XCTAssertTrue(sent.allSatisfy { $0.pause == .zero })
     }
 
     func testNewWorkEndsTheIdleHeartbeatIntervalImmediately() {

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -58,7 +57,7 @@ final class AppliedEntriesTests: XCTestCase {
     func testPrimaryIsReadyOnlyOnceEarlierTermsAreApplied() throws {
         var tuning = ReplicaSettings.Tuning()
         tuning.appliedPerTurnMax = 1
-        var replica = try TestReplica(["a"], format: .third, tuning: tuning, hasMessage: true)
+        var replica = try TestReplica(["a"], tuning: tuning, hasMessage: true)
         replica.core.context.step(.campaign)
         replica.turn(.diskWork(.keys(KeyTable())))
         try replica.writeAll()
@@ -136,7 +135,7 @@ final class AppliedEntriesTests: XCTestCase {
     }
 
     func testTrimNeverRemovesRetainedMessages() throws {
-        var replica = try TestReplica(["a"], format: .second, segmentBytes: 4096)
+        var replica = try TestReplica(["a"], segmentBytes: 4096)
         replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
@@ -167,7 +166,7 @@ final class AppliedEntriesTests: XCTestCase {
     }
 
     func testRevocationIsEnforcedBeforeLaterMessagesAreVisible() throws {
-        var replica = try TestReplica(["a"], format: .third)
+        var replica = try TestReplica(["a"])
         replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import XCTest
@@ -11,7 +10,7 @@ final class CatchUpLedgerTests: XCTestCase {
     private static let recipientCount = 8300
 
     func testCatchUpDelaysCostlyUpdatesButNotForever() throws {
-        var replica = try TestReplica(["a", "b", "c"], format: .seventh)
+        var replica = try TestReplica(["a", "b", "c"])
         let end = LogIndex(UInt64(3 * Self.recipientCount))
         for _ in 0..<2 {
             try receive(Self.recipientCount, commit: end, on: &replica)
@@ -23,7 +22,7 @@ final class CatchUpLedgerTests: XCTestCase {
     }
 
     func testBackupThatHasCaughtUpUpdatesWithTheNextTick() throws {
-        var replica = try TestReplica(["a", "b", "c"], format: .seventh)
+        var replica = try TestReplica(["a", "b", "c"])
         let end = LogIndex(UInt64(2 * Self.recipientCount + 2))
         for count in [Self.recipientCount, Self.recipientCount, 1] {
             try receive(count, commit: end, on: &replica)

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -126,19 +125,5 @@ final class CollapseTests: LaneTestCase {
         try queue.settle(after: .seconds(3))
         XCTAssertEqual([try lease(1, from: queue), try lease(1, from: queue)], ["b2", "a1400"])
         XCTAssertEqual(totals(queue).collapsed, 1398)
-    }
-
-    func testNewSettingsRequireTheFifthFormat() throws {
-        let queue = try ConsumerFixture(format: .fourth)
-        let changes: KeyValuePairs<String, (inout ConsumerSettings) -> Void> = [
-            "collapse": { $0.collapse = true }, "rate": { $0.rate = LeaseRate("1/s") },
-            "ratePerGroup": { $0.ratePerGroup = LeaseRate("1/s") },
-        ]
-        for (field, change) in changes {
-            var settings = ConsumerSettings(recipient: "q")
-            change(&settings)
-            let refusal = Feature.safeQueues.refusal(of: field)
-            XCTAssertEqual(try queue.run(.put(settings)), .failure(refusal))
-        }
     }
 }

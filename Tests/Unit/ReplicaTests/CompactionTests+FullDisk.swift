@@ -23,8 +23,8 @@ extension CompactionTests {
     }
 
     /// As in a real node, a block and a run are much smaller than a segment.
-    func startWithSmallBlocks() throws {
-        try start(format: .latest, segmentBytes: 32 << 10) {
+    func startWithSmallBlocks(format: Format = .latest) throws {
+        try start(format: format, segmentBytes: 32 << 10) {
             $0.blockBytes = 1200
             $0.writeBytes = 1000...8000
         }
@@ -98,6 +98,21 @@ extension CompactionTests {
             XCTAssertLessThanOrEqual(try XCTUnwrap(peakBytes) - before, reserve, "seed \(seed)")
             XCTAssertLessThanOrEqual(usedBytes - before, growth, "seed \(seed)")
         }
+    }
+
+    func testFullDiskInFormat7IsRaisedAndThenFreed() throws {
+        try startWithSmallBlocks(format: .seventh)
+        try fillDisk(with: "chat")
+        var settings = replica.core.settings
+        settings.raft.reads = .latest
+        replica = try replica.restarted(with: settings, segmentBytes: 32 << 10)
+        replica.core.context.step(.campaign)
+        try run(for: 2)
+        XCTAssertEqual(replica.core.node.membership.format, .oldestWritten)
+        XCTAssertFalse(try accepts(20, to: "chat"))
+        try setRule("chat") { $0.limits.maxAge = 1000 }
+        try run(for: 10)
+        XCTAssertTrue(try accepts(20, to: "chat"))
     }
 
     func testFirstRuleFreesAFullDiskBehindLiveMessages() throws {

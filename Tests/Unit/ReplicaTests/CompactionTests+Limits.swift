@@ -187,12 +187,6 @@ extension CompactionTests {
         }
     }
 
-    func testQueueLimitRequiresTheSeventhFormat() throws {
-        try start(format: .sixth)
-        try createQueue("jobs")
-        XCTAssertNil(try update("jobs") { $0.maxMessages = 3 })
-    }
-
     /// The cleaner counts from the log, and readers from the windows. An erasure shows what the cleaner keeps.
     func testReadersSeeWhatCompactionWouldKeepAfterRandomChanges() throws {
         try skipUnlessExhaustive()

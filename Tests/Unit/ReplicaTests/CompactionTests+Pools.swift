@@ -226,28 +226,6 @@ extension CompactionTests {
         try assertLedgerIsExact()
     }
 
-    /// Version 0.4.0 saved this ledger. The queue `jobs` has filled its quota of five jobs, and `chat` has no limit.
-    /// One message of each expires.
-    func testLedgerOfTheLastReleaseKeepsItsQuotasWhileTheRestIsCountedAgain() throws {
-        let saved = """
-            AgwAJkVbv6IBAAAAAAAAAAAAAAIAAAAAAAAABABjaGF0CgAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAABMAAAAAAAAA
-            OqoSAQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAEAGpvYnMFAAAAAAAAAAUAAAAAAAAArgAA
-            AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-            AAAAAAIAAAAAAAAAAMCBxKIBAAAEAGNoYXQCAQAAAAAAAAAuAAAAAAAAAADAgcSiAQAABABqb2JzAAEAAAAAAAAALgAAAAAAAAACHAAAAAAA
-            AAAAAAAAAAAAAAAAAAAAAAAAHAAAAAAAAAAAAAJEW7+iAQQAAAABAAAAAAAAAAIAAAAAAAAAAwAAAAAAAAAEAAAAAAAAAAAAAAADPAAAAAEB
-            AAAAHwAAPQRqb2JzQAL+aUFbv6IBAS8HoIYBCQEAAAAEAGpvYnMAAAAAAAAAAAAAAAAAAAAAAAAAAAVlAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-            AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAABAAAAAQBxBABqb2JzAgEAAAAAAAAAAAUAAAAAAAAAAAAAAAAA
-            AAA=
-            """
-        let bytes = try XCTUnwrap(Data(base64Encoded: saved, options: .ignoreUnknownCharacters))
-        let ledger = try UsageLedger(decoding: Array(bytes))
-        XCTAssertEqual(ledger.rule(for: "jobs")?.limits.maxMessages, 5)
-        XCTAssertEqual(ledger.tally(of: "jobs")?[.unhandled].messages, 5)
-        XCTAssertEqual(ledger.deadlines.map(\.key.key), [.recipient("jobs")])
-        XCTAssertFalse(ledger.recount.covers(.recipient("jobs")))
-        XCTAssertTrue(ledger.recount.covers(.recipient("chat")))
-    }
-
     func testSampleSkipsTheContentOfLargeMessages() throws {
         for isCarried in [false, true] {
             try start(format: .latest, segmentBytes: 1 << 20)

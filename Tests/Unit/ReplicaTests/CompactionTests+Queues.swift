@@ -91,7 +91,7 @@ extension CompactionTests {
 
     func testRemovalWaitsForAConsumerWithoutKeep() throws {
         for usesRule in [false, true] {
-            try start(format: usesRule ? .fourth : .latest)
+            try start()
             if usesRule {
                 try createQueue("jobs")
                 try setRule("jobs") { $0.untilHandled = true }

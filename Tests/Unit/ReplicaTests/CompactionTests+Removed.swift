@@ -64,13 +64,7 @@ extension CompactionTests {
         }
     }
 
-    func testAQueueStartsAgainBelowFormat8OrWithoutCleanupOrAsASecondReader() throws {
-        try start(format: .seventh)
-        try removeBusyQueue()
-        try put("jobs", for: "jobs", age: nil)
-        XCTAssertEqual(try runAll(of: "jobs"), 10)
-
-        try start(format: .latest)
+    func testAQueueStartsAgainWithoutCleanupOrAsASecondReader() throws {
         try put("audit", for: "jobs", age: nil)
         try removeBusyQueue()
         try put("second", for: "jobs")

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import XCTest
 
@@ -7,7 +6,7 @@ import XCTest
 @testable import TandemRetention
 
 extension CompactionTests {
-    func testRetentionRuleIsRefusedIfItConflictsOrTheClusterFormatIsTooOld() throws {
+    func testRetentionRuleIsRefusedIfItConflicts() throws {
         let told = Told<DirectiveOutcome>()
         let second = RetentionRule(name: "second", recipient: "jobs", isPrefix: false)
         try setRule("jobs")
@@ -15,11 +14,6 @@ extension CompactionTests {
             .retain(.setRule(second), completion: told.record),
             .retain(.removeRule("x"), completion: told.record)
         )
-        try start(format: .third)
-        replica.turn(.retain(.setRule(second), completion: told.record))
-        let expected: [DirectiveOutcome] = [
-            .refused(.conflict("jobs")), .refused(.noSuchRule), .notAccepted(.notKnownToAll(.retentionRules)),
-        ]
-        XCTAssertEqual(told.all, expected)
+        XCTAssertEqual(told.all, [.refused(.conflict("jobs")), .refused(.noSuchRule)])
     }
 }

@@ -24,13 +24,18 @@ final class CompactionTests: XCTestCase {
 
     override func setUpWithError() throws { try start(format: .latest) }
 
-    func start(format: Format, segmentBytes: Int = 8192, _ configure: (inout RetentionTuning) -> Void = { _ in }) throws
-    {
+    /// - Parameter format: the latest format that the node reads, as if it ran an earlier release.
+    func start(
+        format: Format = .latest,
+        segmentBytes: Int = 8192,
+        _ configure: (inout RetentionTuning) -> Void = { _ in }
+    ) throws {
         var tuning = ReplicaSettings.Tuning()
         tuning.retention.blockBytes = 2000
         tuning.retention.sampleCount = 32
         configure(&tuning.retention)
-        replica = try TestReplica(["a"], format: format, tuning: tuning, segmentBytes: segmentBytes)
+        let raft = RaftSettings(reads: format)
+        replica = try TestReplica(["a"], format: format, tuning: tuning, raft: raft, segmentBytes: segmentBytes)
         replica.core.context.step(.campaign)
         try run(for: 1)
     }

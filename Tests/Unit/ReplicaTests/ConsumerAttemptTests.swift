@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import TestSelection
@@ -34,18 +33,16 @@ final class ConsumerAttemptTests: XCTestCase {
         }
     }
 
-    func testExpiredLeaseResumesInBothFormatsAndIsTypedOnlyInTheSeventh() throws {
-        for format in [Format.sixth, .seventh] {
-            let queue = try ConsumerFixture(format: format) { $0.lease = .seconds(1) }
-            try queue.send(1)
-            let leases = try queue.lease()
-            for _ in 0..<3 { try queue.settle(after: .milliseconds(500)) }
-            XCTAssertEqual(open(queue).map(\.leaseExpiry), [.counted])
-            XCTAssertEqual(open(queue).map(\.storedExpiry), [format == .seventh ? .counted : nil])
-            _ = try queue.run(.extend(leases)).get()
-            try queue.run(.nack(leases))
-            XCTAssertEqual(open(queue).map(\.leaseExpiry), [nil])
-        }
+    func testExpiredLeaseIsMarkedAndResumes() throws {
+        let queue = try ConsumerFixture { $0.lease = .seconds(1) }
+        try queue.send(1)
+        let leases = try queue.lease()
+        for _ in 0..<3 { try queue.settle(after: .milliseconds(500)) }
+        XCTAssertEqual(open(queue).map(\.leaseExpiry), [.counted])
+        XCTAssertEqual(open(queue).map(\.storedExpiry), [.counted])
+        _ = try queue.run(.extend(leases)).get()
+        try queue.run(.nack(leases))
+        XCTAssertEqual(open(queue).map(\.leaseExpiry), [nil])
     }
 
     func testReleasedLeaseDoesNotCountAsAnAttemptAndCannotBeExtended() throws {
@@ -168,26 +165,6 @@ final class ConsumerAttemptTests: XCTestCase {
         XCTAssertEqual(try queue.request(.consumer("other", .redriveMoved(copies))), .success(.count(0)))
         for count in [1, 0] { XCTAssertEqual(try queue.run(.redriveMoved(copies)), .success(.count(count))) }
         XCTAssertEqual(try queue.messages(to: "q").map(\.dead), [nil, nil])
-    }
-
-    func testConsumerDataInFormat3StaysReadableByVersion020() throws {
-        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1000), format: .third) {
-            $0.deadTo = "failed"
-            $0.keep = true
-        }
-        try queue.send(1)
-        try queue.run(.nack(queue.lease(), dead: true))
-        let draft = Draft(sender: "s", recipient: "q", content: "later")
-        try queue.request(.schedule([(draft, .after(.seconds(60)))]), key: IdempotencyKey("k"))
-        for _ in 1...4 {
-            try queue.send(1, to: "other")
-            try queue.settle(after: .seconds(1))
-        }
-        XCTAssertEqual(try queue.messages(to: "failed").map(\.dead), [nil])
-        XCTAssertEqual(queue.replica.core.applier.consumers.encoded.first, 1)
-        for change in try queue.changes(after: 0) {
-            if case .releaseHolds = change { XCTFail("\(change)") }
-        }
     }
 
     func testDeadLetterMoveMayUseTheReservedDiskSpace() throws {

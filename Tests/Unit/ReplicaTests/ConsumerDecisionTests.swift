@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import XCTest
@@ -258,7 +257,7 @@ final class ConsumerDecisionTests: XCTestCase {
 
     func testNewPrimaryServesNoConsumerRequestUntilItsFirstEntryIsApplied() throws {
         let queue = try ConsumerFixture()
-        queue.replica = try TestReplica(["a"], format: .third, hasMessage: true)
+        queue.replica = try TestReplica(["a"], hasMessage: true)
         queue.replica.core.context.step(.campaign)
         let told = queue.start(.put(.init(), start: .latest))
         try queue.settle()

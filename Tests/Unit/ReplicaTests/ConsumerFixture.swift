@@ -1,7 +1,6 @@
 import ConsumerTestSupport
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -20,12 +19,11 @@ final class ConsumerFixture {
 
     init(
         retention: RetentionPolicy? = nil,
-        format: Format = .latest,
         tuning: ReplicaSettings.Tuning = ReplicaSettings.Tuning(),
         raft: RaftSettings = RaftSettings(),
         _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws {
-        replica = try TestReplica(["a"], format: format, tuning: tuning, raft: raft, retention: retention)
+        replica = try TestReplica(["a"], tuning: tuning, raft: raft, retention: retention)
         replica.core.context.step(.campaign)
         try settle()
         var settings = ConsumerSettings(recipient: "q")

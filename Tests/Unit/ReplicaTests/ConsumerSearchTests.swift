@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -42,13 +41,11 @@ final class ConsumerSearchTests: XCTestCase {
     }
 
     func testEachPollContinuesTheSearch() throws {
-        for format in [Format.third, .latest] {
-            let queue = try ConsumerFixture(format: format)
-            queue.scanBudget = 10
-            try queue.send(100, to: "other")
-            let job = try queue.send(1)
-            XCTAssertEqual(try work(on: queue), job)
-        }
+        let queue = try ConsumerFixture()
+        queue.scanBudget = 10
+        try queue.send(100, to: "other")
+        let job = try queue.send(1)
+        XCTAssertEqual(try work(on: queue), job)
     }
 
     func testProgressOfASearchIsInTheReplicatedState() throws {

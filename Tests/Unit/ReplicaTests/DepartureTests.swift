@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -141,17 +140,6 @@ final class DepartureTests: XCTestCase {
         let state = fixture.replica.core.applier.consumers
         let decoded = try ConsumerState(decoding: state.encoded[...])
         XCTAssertEqual(KeepingConsumers(decoded).awaiting(ids[1], Envelope(sender: "s", recipient: "q")), ["q"])
-    }
-
-    func testFourthFormatRefusesTheNewFeaturesAndStoresNoTotals() throws {
-        let fixture = try ConsumerFixture(format: .fourth) { $0.keep = true }
-        var settings = try XCTUnwrap(fixture.consumer?.settings)
-        XCTAssertEqual(try fixture.run(change(to: MessageFilter(recipient: "r"))), .failure(.consumerDiffers(settings)))
-        settings.removeHandled = .zero
-        let refusal = Feature.safeQueues.refusal(of: "removeHandled")
-        XCTAssertEqual(try fixture.run(.put(settings)), .failure(refusal))
-        try fixture.request(.deleteMessage(fixture.send(1)[0], Envelope(sender: "s", recipient: "q")))
-        XCTAssertTrue(totals(fixture).isEmpty)
     }
 
     func testRemoveHandledNeedsKeepAndRecipients() throws {

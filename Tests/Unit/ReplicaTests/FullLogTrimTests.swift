@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemSimulatedDisk
 import TandemStateMachine
@@ -196,7 +195,7 @@ final class FullLogTrimTests: XCTestCase {
     }
 
     private func makeNode(through last: LogIndex, commit: LogIndex = carry) throws -> TestReplica {
-        var replica = try TestReplica(members, format: .fourth, segmentBytes: 8192)
+        var replica = try TestReplica(members, segmentBytes: 8192)
         var previous = try replica.directory.log.entry(at: 1)
         while previous.index < last {
             let entry = makeEntry(after: previous)

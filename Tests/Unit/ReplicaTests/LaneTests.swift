@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -267,13 +266,5 @@ final class LaneTests: LaneTestCase {
             XCTAssertEqual(try lease(from: queue), "orders.eu:paid orders.us:lost")
         }
         XCTAssertEqual(queue.consumer?.settings.filter.match, ["kind": ["lost", "paid"]])
-    }
-
-    func testNewSettingsAreRefusedInFormat3() throws {
-        let queue = try ConsumerFixture(format: .third)
-        var settings = ConsumerSettings()
-        settings.filter.recipients = ["a", "b"]
-        let refusal = Feature.extendedConsumers.refusal(of: "recipients")
-        XCTAssertEqual(try queue.request(.consumer("new", .put(settings))), .failure(refusal))
     }
 }

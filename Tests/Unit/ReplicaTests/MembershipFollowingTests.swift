@@ -19,14 +19,24 @@ final class MembershipFollowingTests: XCTestCase {
     }
 
     func testFormatIsRaisedOnlyOnceEveryMemberSupportsIt() {
-        func change(_ reads: [NodeID: Format], own: Format = .latest) -> MembershipChange? {
-            .raisingFormat(of: membership, own: ("a", own), reads: { reads[$0] })
+        func change(_ offers: [NodeID: Format]) -> MembershipChange? {
+            .raisingFormat(of: membership, floor: .first) { offers[$0] }
         }
-        XCTAssertNil(change(["b": .second]), "the witness's format is unknown")
-        XCTAssertNil(change(["b": .second, "w": .first]))
-        XCTAssertNil(change(["b": .second, "w": .second], own: .first))
-        XCTAssertEqual(change(["b": .second, "w": .second]), .raise(.second))
-        let raised = membership.with(.latest)
-        XCTAssertNil(MembershipChange.raisingFormat(of: raised, own: ("a", .latest), reads: { _ in .latest }))
+        XCTAssertNil(change(["a": .latest, "b": .second]), "the witness's format is unknown")
+        XCTAssertNil(change(["a": .latest, "b": .second, "w": .first]))
+        XCTAssertNil(change(["a": .first, "b": .second, "w": .second]))
+        XCTAssertEqual(change(["a": .latest, "b": .second, "w": .second]), .raise(.second))
+        XCTAssertNil(MembershipChange.raisingFormat(of: membership.with(.latest), floor: .first) { _ in .latest })
+    }
+
+    func testFormatIsRaisedToTheFloorOnceAQuorumOfVotersSupportsIt() {
+        let learner = Membership.Member(id: "l", kind: .learner, incarnation: 4, url: "http://l")
+        func change(_ offers: [NodeID: Format]) -> MembershipChange? {
+            .raisingFormat(of: Membership(membership.members + [learner]), floor: .seventh) { offers[$0] }
+        }
+        XCTAssertNil(change(["a": .latest, "l": .latest]), "a learner does not count")
+        XCTAssertNil(change(["a": .latest, "b": .sixth, "w": .sixth, "l": .latest]))
+        XCTAssertEqual(change(["a": .latest, "w": .latest]), .raise(.seventh))
+        XCTAssertEqual(change(["a": .latest, "b": .seventh, "w": .first]), .raise(.seventh))
     }
 }

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -40,13 +39,6 @@ final class PackedDeadLetterTests: XCTestCase {
         XCTAssertEqual(queue.consumer?.counts.dead, 1198)
         XCTAssertEqual(try queue.run(.redrive(ids: nil, discard: true)), .success(.count(1198)))
         XCTAssertEqual(queue.consumer?.counts.total, 0)
-    }
-
-    func testDeadLettersAreNotPackedInFormat3() throws {
-        let queue = try ConsumerFixture(format: .third)
-        _ = try fill(queue)
-        XCTAssertEqual(deadLetters(of: queue).count { $0.reason == "why" }, 1200)
-        XCTAssertEqual(queue.replica.core.applier.consumers.encoded.first, 1)
     }
 
     func testRedriveDeliversInOrderWithoutGrowingTheState() throws {

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import TestSelection
@@ -177,7 +176,7 @@ final class PairTrimTests: XCTestCase {
 
     /// Elects the first member, and stores a message for `audit` and then some for `chat`.
     private func start(_ members: [NodeID], copiesMin: Int = 1, chatMessages: Int = 30) throws {
-        replica = try TestReplica(members, format: .latest, segmentBytes: 8192, copiesMin: copiesMin)
+        replica = try TestReplica(members, segmentBytes: 8192, copiesMin: copiesMin)
         replica.core.context.step(.campaign)
         try run(until: broker.appliedIndex > 1)
         try send(to: ["audit"] + Array(repeating: "chat", count: chatMessages))
@@ -235,9 +234,9 @@ final class PairTrimTests: XCTestCase {
                 replica.turn(.rpcCompletion(RPCCompletion(of: message, .notReady(reason: "this node's disk is full"))))
             } else if losesCarries, message.receiver.id == "b", !unanswered.isEmpty || hasCarry(message.request) {
                 unanswered.append(message)
-            } else if let reply = agreement(with: message.request) {
+            } else if let reply = TestReplica.agreement(with: message.request) {
                 let peer = message.receiver
-                replica.turn(TestReplica.answered(message, reply, from: peer, reads: .latest, roomBytes: room))
+                replica.turn(TestReplica.answered(message, reply, from: peer, roomBytes: room))
             }
         }
     }
@@ -250,17 +249,5 @@ final class PairTrimTests: XCTestCase {
     private func hasCarry(_ request: RPCRequest) -> Bool {
         guard case .appendEntries(let append) = request else { return false }
         return append.entries.contains { Carry.isCarry($0.payload) }
-    }
-
-    private func agreement(with request: RPCRequest) -> RPCReply? {
-        switch request {
-        case .requestVote(let vote):
-            return .requestVote(.init(term: vote.term, isPreVote: vote.isPreVote, granted: true))
-        case .appendEntries(let append):
-            let match = append.previous.index.advanced(by: append.entries.count)
-            return .appendEntries(.init(term: append.term, outcome: .accepted(match: match)))
-        case .heartbeat(let heartbeat): return .heartbeat(.init(term: heartbeat.term, round: heartbeat.round))
-        default: return nil
-        }
     }
 }

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 import TandemRaft
 import XCTest
 
@@ -70,15 +69,6 @@ final class QueueOperationTests: XCTestCase {
         try queue.run(sendOnce(1))
         let restored = try ConsumerState(decoding: state(of: queue).encoded[...])
         XCTAssertEqual(restored.sentKeys.byConsumer["q"]?.ids[1], try queue.messages(to: "q")[0].id)
-    }
-
-    func testNewOperationsAreRefusedInFormat3() throws {
-        let queue = try ConsumerFixture(format: .third)
-        for operation in [sendOnce(1), .startMove(MoveTask.Definition())] {
-            let told = queue.start(operation)
-            try queue.settle()
-            guard case .notAccepted(.notKnownToAll)? = told.all.first else { return XCTFail("\(told.all)") }
-        }
     }
 
     func testMoveTaskKeepsItsRateAndLeavesLeasedAndLaterMessages() throws {

@@ -19,8 +19,8 @@ final class RecordStorageTests: XCTestCase {
         return .create("keeper", settings)
     }
 
-    private func primary(format: Format = .third) throws -> TestReplica {
-        var replica = try TestReplica(["a"], format: format, segmentBytes: 4096)
+    private func primary() throws -> TestReplica {
+        var replica = try TestReplica(["a"], segmentBytes: 4096)
         replica.core.context.step(.campaign)
         try replica.settle()
         return replica
@@ -66,7 +66,7 @@ final class RecordStorageTests: XCTestCase {
         guard case .sendToWitness(.installSnapshot(let install), _, _) = outcome else { return XCTFail("\(outcome)") }
         XCTAssertEqual(install.snapshot.state, stripped)
 
-        var backup = try TestReplica(["a", "b", "c"], format: .third)
+        var backup = try TestReplica(["a", "b", "c"])
         let snapshot = Snapshot(
             last: base.entry,
             chain: base.chain,
@@ -79,7 +79,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testKeepConsumerOverridesAgeAndCountLimitsButNotTheSizeLimit() throws {
-        var replica = try primary(format: .fourth)
+        var replica = try primary()
         replica.append([], [keeper, .ackThrough(ExactText("keeper"), 6)])
         for _ in 1...10 { replica.append([draft], []) }
         try replica.enforce(RetentionPolicy(maxAge: 1, maxMessages: 1))
@@ -95,7 +95,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testMessagesRemovedByTheSizeLimitAreReportedOnlyIfUnhandled() throws {
-        var replica = try primary(format: .fourth)
+        var replica = try primary()
         replica.append([], ["b", "idle", "expired", "deleted"].map { keeper(for: $0) })
         try replica.settle()
         let first = replica.applied.broker.appliedIndex + 1
@@ -118,15 +118,6 @@ final class RecordStorageTests: XCTestCase {
         XCTAssertEqual(replica.core.metrics.unhandledRemovals.total, 4)
     }
 
-    func testPolicyRemovesNothingUntilTheClusterCanReadCarries() throws {
-        var replica = try primary(format: .third)
-        for _ in 1...10 { replica.append([draft], []) }
-        replica.turn(.retain(.policy(RetentionPolicy(maxMessages: 1))) { _ in })
-        try replica.enforce(nil)
-        XCTAssertEqual(replica.applied.broker.retention?.maxMessages, 1)
-        XCTAssertEqual(replica.applied.broker.messageCount, 10)
-    }
-
     func testRetentionRespectsAConsumerCreatedDuringItsCheck() throws {
         let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1))
         for _ in 1...2 { try queue.send(1) }
@@ -143,7 +134,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testLogWithOnlyConsumerRecordsIsTrimmedAndStopsGrowing() throws {
-        var replica = try primary(format: .fourth)
+        var replica = try primary()
         for _ in 1...100 {
             replica.append([], [.create("mailbox", ConsumerSettings())])
             try replica.settle()
@@ -157,7 +148,7 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testExpiredMessageIsDeletedTogetherWithTheConsumerRecordInItsBatch() throws {
-        var replica = try primary(format: .fourth)
+        var replica = try primary()
         // The cleaner does not sample a log of less than 256 bytes.
         let draft = Draft(
             sender: "a",
@@ -249,7 +240,7 @@ extension TestReplica {
             at: XCTUnwrap(directory.log.possibleBeginning(through: last)),
             in: directory,
             of: Self.cluster,
-            membership: Membership(core.node.membership.members + members, format: .third),
+            membership: Membership(core.node.membership.members + members, format: .latest),
             applied: applied
         )
         try directory.trim(to: base)

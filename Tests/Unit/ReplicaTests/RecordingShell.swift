@@ -66,7 +66,7 @@ struct TestReplica {
     ///   - segmentBytes: the size of the log's segments; nil for the default.
     init(
         _ members: [NodeID],
-        format: Format = .first,
+        format: Format = .latest,
         tuning: ReplicaSettings.Tuning = ReplicaSettings.Tuning(),
         raft: RaftSettings = RaftSettings(),
         retention: RetentionPolicy? = nil,
@@ -80,15 +80,8 @@ struct TestReplica {
             let kind: Membership.Member.Kind = ["w": .witness, "learner": .learner][id.rawValue] ?? .voter
             return Membership.Member(id: id, kind: kind, incarnation: incarnation, url: "http://\(id)")
         }
-        var storage = StorageSettings(preparesInBackground: false)
-        if let segmentBytes { (storage.firstSegmentBytes, storage.segmentBytes) = (segmentBytes, segmentBytes) }
         let disk = FaultyDisk(seed: 1)
-        let directory = try DataDirectory.open(
-            on: disk,
-            node: members[0],
-            incarnation: Incarnation(1),
-            settings: storage
-        )
+        let directory = try Self.open(disk, as: members[0], segmentBytes: segmentBytes)
         let bootstrapRecord = MembershipCoding.encode(Membership(voters, format: format), cluster: Self.cluster)
         try directory.adopt(cluster: Self.cluster, bootstrap: bootstrapRecord)
         let first = Entry(id: EntryID(term: 1, index: 1), kind: .membership, payload: bootstrapRecord, after: .empty)
@@ -102,8 +95,6 @@ struct TestReplica {
         var settings = ReplicaSettings(url: "http://\(members[0])", flagged: [:], raft: raft, seed: 1)
         settings.tuning = tuning
         settings.copiesMin = copiesMin
-        // Otherwise a single node would upgrade to the latest format at once.
-        if format >= .third { settings.raft.reads = format }
         (settings.retention, settings.isNewCluster) = (retention, isNewCluster)
         try self.init(directory, on: disk, settings: settings, now: Self.start)
     }
@@ -124,6 +115,19 @@ struct TestReplica {
             now: now,
             wall: 1_800_000_000_000_000 + Int64(now.since(Self.start) / .microseconds(1))
         )
+    }
+
+    /// The same node after its process was killed.
+    func restarted(with settings: ReplicaSettings, segmentBytes: Int? = nil) throws -> TestReplica {
+        let disk = self.disk.restartProcess()
+        let directory = try Self.open(disk, as: self.directory.identity.node, segmentBytes: segmentBytes)
+        return try TestReplica(directory, on: disk, settings: settings, now: now)
+    }
+
+    private static func open(_ disk: FaultyDisk, as node: NodeID, segmentBytes: Int?) throws -> DataDirectory {
+        var storage = StorageSettings(preparesInBackground: false)
+        if let segmentBytes { (storage.firstSegmentBytes, storage.segmentBytes) = (segmentBytes, segmentBytes) }
+        return try DataDirectory.open(on: disk, node: node, incarnation: Incarnation(1), settings: storage)
     }
 
     /// Advances the time and handles the inputs in one turn.
@@ -176,12 +180,25 @@ extension TestReplica {
         )
     }
 
+    /// The reply of a peer that grants every vote and stores every entry.
+    static func agreement(with request: RPCRequest) -> RPCReply? {
+        switch request {
+        case .requestVote(let vote):
+            return .requestVote(.init(term: vote.term, isPreVote: vote.isPreVote, granted: true))
+        case .appendEntries(let append):
+            let match = append.previous.index.advanced(by: append.entries.count)
+            return .appendEntries(.init(term: append.term, outcome: .accepted(match: match)))
+        case .heartbeat(let heartbeat): return .heartbeat(.init(term: heartbeat.term, round: heartbeat.round))
+        default: return nil
+        }
+    }
+
     /// A member's reply to this RPC.
     static func answered(
         _ message: OutboundRPC,
         _ reply: RPCReply,
         from peer: MemberIdentity = Self.peer,
-        reads: Format = .first,
+        reads: Format = .latest,
         boots: BootHistory = BootHistory(count: 0),
         roomBytes: Int = 1 << 20
     ) -> ReplicaInput {

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCron
-import TandemFormat
 import TandemRaft
 import XCTest
 
@@ -46,33 +45,6 @@ final class RecurringReplicaTests: XCTestCase {
         let lasting = try XCTUnwrap(queue.messages(to: "q").last)
         XCTAssertEqual(lasting.expires, scheduled[1].due.adding(.seconds(600)))
         XCTAssertEqual(try queue.lease().map(\.id), [lasting.id])
-    }
-
-    func testRecurringMessageRequiresTheFourthFormat() throws {
-        let queue = try ConsumerFixture(format: .third)
-        let told = Told<ConsumerOutcome>()
-        queue.replica.turn(queue.call(everySecond(to: "q"), told))
-        guard case .notAccepted(.notKnownToAll) = told.all.first else { return XCTFail("\(told.all)") }
-    }
-
-    func testRelativeDaysAndNewerProvidersRequireTheFifthFormat() throws {
-        func cron(_ text: String) throws -> ConsumerRequest {
-            let draft = Draft(sender: "cron", recipient: "q", content: "tick")
-            let definition = Recurring.Definition(draft, timetable: .cron(try CronExpression(text), zone: "UTC"))
-            return .recurring(RecurringRequest("r", .set(definition)))
-        }
-        func hook(_ provider: Hook.Provider) -> ConsumerRequest {
-            .hook("h", provider: provider) { _ in Hook(name: "h", recipient: "q", provider: provider, secrets: ["s"]) }
-        }
-        let (old, new) = try (ConsumerFixture(format: .fourth), ConsumerFixture())
-        let crons = try ["0 0 L * *", "0 0 LW * *", "0 0 * * 0#1", "0 0 * * 6L"].map(cron)
-        for request in crons + [hook(.slack), hook(.gitlab)] {
-            let told = Told<ConsumerOutcome>()
-            old.replica.turn(old.call(request, told))
-            guard case .notAccepted(.notKnownToAll) = told.all.first else { return XCTFail("\(told.all)") }
-            XCTAssertNoThrow(try new.request(request).get())
-        }
-        for request in [try cron("0 0 31 JUL 7"), hook(.github)] { XCTAssertNoThrow(try old.request(request).get()) }
     }
 
     func testQuotaBlocksOnlyItsRecipient() throws {

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import XCTest
@@ -152,7 +151,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     /// The disk is full only until the oldest messages are deleted.
     func testWriteWaitsWhileRetentionFreesSpace() throws {
-        var replica = try TestReplica(["a"], format: .second)
+        var replica = try TestReplica(["a"])
         replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
@@ -194,7 +193,7 @@ final class ReplicaCoreTests: XCTestCase {
     }
 
     func testExpiredMessageIsAcceptedOnlyIfItRetriesAStoredWrite() throws {
-        var replica = try TestReplica(["a"], format: .second)
+        var replica = try TestReplica(["a"])
         replica.core.context.step(.campaign)
         replica.turn()
         try replica.writeAll()
@@ -225,7 +224,7 @@ final class ReplicaCoreTests: XCTestCase {
 
     func testRetentionOptionsThatDifferFromTheClusterPolicyWarnOnce() throws {
         let own = RetentionPolicy(maxMessages: 10)
-        var replica = try TestReplica(["a"], format: .second, retention: own)
+        var replica = try TestReplica(["a"], retention: own)
         replica.core.context.step(.campaign)
         for _ in 1...3 {
             replica.turn()
@@ -245,7 +244,7 @@ final class ReplicaCoreTests: XCTestCase {
     /// The first boot may have ended before the retention policy was persisted.
     func testEmptyClusterAdoptsRetentionOptionsAfterRestart() throws {
         let own = RetentionPolicy(maxMessages: 10)
-        var replica = try TestReplica(["a"], format: .second, retention: own, isNewCluster: false)
+        var replica = try TestReplica(["a"], retention: own, isNewCluster: false)
         replica.core.context.step(.campaign)
         for _ in 1...3 {
             replica.turn(after: .seconds(2))
@@ -259,7 +258,6 @@ final class ReplicaCoreTests: XCTestCase {
     func testClusterWithMessagesIgnoresRetentionOptions() throws {
         var replica = try TestReplica(
             ["a"],
-            format: .second,
             retention: RetentionPolicy(maxMessages: 1),
             isNewCluster: false,
             hasMessage: true

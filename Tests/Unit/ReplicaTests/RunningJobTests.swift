@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -93,19 +92,6 @@ final class RunningJobTests: XCTestCase {
         try queue.run(.cancel(ids: ids, reason: nil))
         try queue.run(.redrive(ids: nil, discard: false))
         XCTAssertEqual(try restarts(leasingFor: 1), true, "after a cancellation")
-    }
-
-    func testFifthFormatStoresNothingNew() throws {
-        let queue = try ConsumerFixture(format: .fifth) { $0.keep = true }
-        let id = try queue.send(1)[0]
-        try queue.run(.lease(max: 1, worker: "host:1"))
-        let open = try XCTUnwrap(queue.job(id))
-        XCTAssertNil(open.storedStart)
-        XCTAssertEqual(try queue.run(.nack([Lease(id: id, stamp: open.stamp)], detail: "trace")), .success(.done))
-        var settings = ConsumerSettings(recipient: "q")
-        settings.timeout = .seconds(5)
-        XCTAssertThrowsError(try queue.run(.put(settings)).get())
-        XCTAssertTrue(queue.applied.state.history.isEmpty)
     }
 
     func testEveryWayOutHasItsOutcome() throws {

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import XCTest
 
 @testable import TandemReplica
@@ -23,18 +22,16 @@ final class SeekTests: LaneTestCase {
     }
 
     func testEarlierLeasesRetriesAndDeadLettersStay() throws {
-        for format in [Format.third, .latest] {
-            let queue = try ConsumerFixture(format: format) { $0.keep = true }
-            let ids = try fill(queue)
-            try queue.run(.seek(.after(ids[2])))
-            XCTAssertEqual(try counts(queue), [1, 1, 1])
-            XCTAssertEqual(try lease(from: queue), "-4 -5")
-            XCTAssertEqual(try queue.run(.ack(held("-1"))), .success(.done))
-            let snapshot = queue.replica.core.consumers.snapshot
-            XCTAssertEqual(snapshot.openMessage(ids[2], of: "q")?.reason, "broken")
-            XCTAssertEqual(snapshot.detailRecord(of: ids[2], in: "q") != nil, format == .latest)
-            XCTAssertEqual(snapshot.departures(of: "q"), Departures())
-        }
+        let queue = try ConsumerFixture { $0.keep = true }
+        let ids = try fill(queue)
+        try queue.run(.seek(.after(ids[2])))
+        XCTAssertEqual(try counts(queue), [1, 1, 1])
+        XCTAssertEqual(try lease(from: queue), "-4 -5")
+        XCTAssertEqual(try queue.run(.ack(held("-1"))), .success(.done))
+        let snapshot = queue.replica.core.consumers.snapshot
+        XCTAssertEqual(snapshot.openMessage(ids[2], of: "q")?.reason, "broken")
+        XCTAssertNotNil(snapshot.detailRecord(of: ids[2], in: "q"))
+        XCTAssertEqual(snapshot.departures(of: "q"), Departures())
     }
 
     func testASeekToTheCurrentPositionKeepsTheOpenJobs() throws {

@@ -1,4 +1,3 @@
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -7,14 +6,13 @@ import XCTest
 
 /// Clusters with a round trip of 40 ms, whose jitter reorders the appends. The simulated time makes the speed exact.
 final class DistanceTests: XCTestCase {
-    private func writes(_ nodes: String, window: Int, release: Format = .latest) throws -> Double {
+    private func writes(_ nodes: String, window: Int) throws -> Double {
         var knobs = Knobs()
         (knobs.delayMin, knobs.delayMax) = (16_000, 24_000)
         (knobs.appendsInFlightMax, knobs.appendSpacing) = (window, 500)
         (knobs.clients, knobs.thinkMax, knobs.readPermille, knobs.copiesPermille) = (8, 2000, 0, 0)
         knobs.duration = 2_000_000
         let world = World(Scenario(seed: 1, topology: try XCTUnwrap(Topology(nodes)), knobs: knobs))
-        for machine in world.machines { machine.reads = release }
         XCTAssertEqual(world.run(), [], nodes)
         return Double(world.statistics.acknowledged)
     }
@@ -40,10 +38,5 @@ final class DistanceTests: XCTestCase {
             statistics.add(world.statistics)
         }
         XCTAssertGreaterThan(statistics.leasedEarly, 0)
-    }
-
-    func testEarlierReleaseGetsOneAppendAtATime() throws {
-        try skipUnlessExhaustive()
-        XCTAssertEqual(try writes("3", window: 16, release: .fifth), try writes("3", window: 1, release: .fifth))
     }
 }

@@ -11,10 +11,18 @@ struct FormatLimit: OptionValue {
 
     /// Accepts the formats of later versions too, so that a node's settings still work after a rollback.
     init(parsing argument: String) throws {
-        guard let number = UInt8(argument), number >= Format.first.rawValue else {
+        guard let number = UInt8(argument) else {
             throw ValidationError(
                 "Use the number of a data format, such as \(Format.latest.rawValue). cluster.format in /status shows "
                     + "the one in use."
+            )
+        }
+        // Never ignore a lower limit, because the raise of the format can't be undone.
+        let oldest = Format.oldestWritten.rawValue
+        guard number >= oldest else {
+            throw ValidationError(
+                "This version writes only data format \(oldest) or later. Remove the limit to upgrade the data "
+                    + "permanently, or keep the earlier version."
             )
         }
         format = Format(rawValue: number) ?? .latest

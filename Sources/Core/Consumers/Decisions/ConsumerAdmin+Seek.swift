@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 // A seek back replays the jobs after its target, and leaves the earlier ones as they are. The change `seek` would drop
 // those too, and no format has one that does not. So the primary writes each of the other effects separately.

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Creates, updates and removes consumers, and moves their positions at a client's request.
 final class ConsumerAdmin: DispatcherPart {
@@ -66,7 +65,7 @@ final class ConsumerAdmin: DispatcherPart {
     ) {
         var consumer = Consumer(name: name, created: context.environment.stamp(), settings: settings, after: after)
         // A start of 0 takes no space. Others are stored only where they may matter, to keep mailboxes small.
-        if context.allows(.safeQueues) { consumer.start = start == .after(0) ? 0 : settings.keep ? after : nil }
+        consumer.start = start == .after(0) ? 0 : settings.keep ? after : nil
         define(consumer, replacing: nil)
     }
 
@@ -143,13 +142,8 @@ final class ConsumerAdmin: DispatcherPart {
 
     func check(_ settings: ConsumerSettings, replacing previous: ConsumerSettings?) throws(ConsumerError) {
         try settings.validate()
-        let changesFilter = previous.map { $0.filter != settings.filter } ?? false
-        if !context.allows(.safeQueues), let previous, changesFilter { throw .consumerDiffers(previous) }
-        for setting in ConsumerSettings.table { try setting.requireFormat(in: settings, format: context.format) }
         if settings.keep, previous?.keep != true {
-            let limit =
-                context.allows(.extendedConsumers) ? ConsumerLimits.keepingMax : ConsumerLimits.keepingMaxOfThirdFormat
-            try require(context.state.keeping.count, below: limit, with: "keep")
+            try require(context.state.keeping.count, below: ConsumerLimits.keepingMax, with: "keep")
         }
         if settings.push != nil, previous?.push == nil {
             try require(context.state.pushing.count, below: ConsumerLimits.pushingMax, with: "push")
@@ -215,7 +209,7 @@ final class ConsumerAdmin: DispatcherPart {
     func recordHiddenReplays(_ ids: [UInt64], of name: ExactText) {
         assert(ids.count <= HiddenReplays.countMax && ids == ids.sorted(), "hidden replays are bounded and ascend")
         let hasSpace = context.state.hasSpaceForHistory && context.state.hiddenReplays.hasSpace
-        if !ids.isEmpty, hasSpace, context.allows(.hiddenReplays) { context.remember(.hide(name, ids)) }
+        if !ids.isEmpty, hasSpace { context.remember(.hide(name, ids)) }
     }
 
     /// A message that was leased after the caller's count must not be counted again.

@@ -18,7 +18,7 @@ struct PendingBatch {
 
     private var messages: [[UInt8]] = []
     /// Each schedule is stored in a separate record.
-    private var schedules: [(schedule: Schedule, isLogged: Bool, key: StoredKey?)] = []
+    private var schedules: [(schedule: Schedule, key: StoredKey?)] = []
     private var body: [UInt8] = []
     /// The latest `setPeriods` of each removed queue. A split rewrites those once for each successor, and the
     /// record needs only the last version before any other change of that queue.
@@ -73,30 +73,26 @@ struct PendingBatch {
         payloadBytes = payloads.reduce(payloadBytes) { $0 + $1.count }
     }
 
-    mutating func schedule(_ new: [Schedule], key: IdempotencyKey?, isLogged: Bool, for call: UInt64) {
+    mutating func schedule(_ new: [Schedule], key: IdempotencyKey?, for call: UInt64) {
         let first = schedules.count
-        schedules += new.map { ($0, isLogged, nil) }
+        schedules += new.map { ($0, nil) }
         schedules[first].key = key.map { StoredKey(key: $0, count: UInt32(new.count)) }
         schedulers.append((call, first..<schedules.count))
         payloadBytes = new.reduce(payloadBytes) { $0 + $1.encodedSize }
-        scheduleBytes += Self.stateBytes(of: new, isLogged: isLogged)
-    }
-
-    static func stateBytes(of schedules: [Schedule], isLogged: Bool) -> Int {
-        schedules.reduce(0) { $0 + (isLogged ? ScheduleTable.loggedBytes : $1.encodedSize) }
+        scheduleBytes += new.count * ScheduleTable.loggedBytes
     }
 
     /// Assigns log indexes from `first`: messages, schedules, one record for all other changes, and then details.
     func finish(
         at first: UInt64,
         stamp: () -> HybridTimestamp,
-        numbered: (Schedule, _ isLogged: Bool, _ number: UInt64) -> Void
+        numbered: (Schedule, _ number: UInt64) -> Void
     ) -> ConsumerBatch {
         var payloads = messages
         var replies = replies
-        for (schedule, isLogged, key) in schedules {
-            numbered(schedule, isLogged, first + UInt64(payloads.count))
-            let record = ConsumerRecord([.schedule(schedule, isLogged: isLogged)])
+        for (schedule, key) in schedules {
+            numbered(schedule, first + UInt64(payloads.count))
+            let record = ConsumerRecord([.schedule(schedule, isLogged: true)])
             payloads.append(RecordPayload.unstamped(record.body, key: key))
         }
         var body = body

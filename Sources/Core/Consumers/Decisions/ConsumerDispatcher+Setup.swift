@@ -16,7 +16,6 @@ extension ConsumerDispatcher {
     /// Decides the steps on a copy of the state.
     private func runTrial(of steps: [SetupTransaction.Step]) throws(ConsumerError) {
         let trial = ConsumerDispatcher(state, environment: context.environment)
-        trial.format = format
         trial.setTime(context.now, trusted: context.trustedNow, latest: context.latestNow, isAvailable: true)
         trial.begin(log: context.log, lastIndex: context.lastIndex)
         try trial.performWithinLimit(steps)

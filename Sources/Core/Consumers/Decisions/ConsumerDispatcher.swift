@@ -1,7 +1,6 @@
 import DequeModule
 package import TandemBroker
 import TandemCollections
-package import TandemFormat
 
 /// Makes the primary's decisions about consumers during one term. It routes each request to one of its parts, and
 /// runs the parts in order.
@@ -69,12 +68,6 @@ package final class ConsumerDispatcher {
     }
 
     // MARK: Turns
-
-    /// What all members can read.
-    package var format: Format {
-        get { context.format }
-        set { context.format = newValue }
-    }
 
     /// The limits of the retention rules; nil if there are none.
     package var limits: (any LeaseLimits)? {
@@ -164,7 +157,7 @@ package final class ConsumerDispatcher {
         let pending = context.batch
         context.batch = PendingBatch()
         let finished = pending.finish(at: context.lastIndex + 1, stamp: context.environment.stamp) {
-            scheduler.add($0, isLogged: $1, number: $2)
+            scheduler.add($0, number: $1)
         }
         context.lastIndex += UInt64(finished.payloads.count)
         let firstDetail = context.lastIndex + 1 - UInt64(pending.details.count)

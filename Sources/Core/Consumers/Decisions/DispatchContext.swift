@@ -1,7 +1,6 @@
 import DequeModule
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// What the parts of a `ConsumerDispatcher` share: the pending state, the batch being built, and the time and the log
 /// as of this turn.
@@ -27,7 +26,6 @@ final class DispatchContext {
     /// The last entry of the log, including uncommitted ones.
     var lastIndex: UInt64 = 0
     var erasure = ErasureWatch()
-    var format = Feature.consumers.firstFormat
     var limits: (any LeaseLimits)?
     /// The dropped jobs that the owner has yet to report.
     var dropped: [ExactText: Int] = [:]
@@ -36,8 +34,6 @@ final class DispatchContext {
         self.state = state
         self.environment = environment
     }
-
-    func allows(_ feature: Feature) -> Bool { format.allows(feature) }
 
     /// Adds a change to the batch, and applies it to the state.
     ///
@@ -49,7 +45,7 @@ final class DispatchContext {
 
     /// Adds to the totals of a watched consumer.
     func count(_ departures: Departures, for name: ExactText, becomesWatched: Bool = false) {
-        guard allows(.safeQueues), !departures.isEmpty, becomesWatched || self[name]?.isWatched == true else { return }
+        guard !departures.isEmpty, becomesWatched || self[name]?.isWatched == true else { return }
         write(.count(name, departures.occurring(at: now)))
         if departures.dropped > 0 { dropped[name, default: 0] += Int(departures.dropped) }
     }
@@ -68,12 +64,12 @@ final class DispatchContext {
     /// The id that the batch's next message will get.
     var nextMessageID: UInt64 { lastIndex + 1 + UInt64(batch.messageCount) }
 
-    /// Writes a change of the history, if the format has one.
-    func remember(_ change: HistoryChange) { if allows(.runningJobs) { write(.history(change)) } }
+    /// Writes a change of the history.
+    func remember(_ change: HistoryChange) { write(.history(change)) }
 
     /// Starts to record the outcomes of a consumer's messages, if there is space.
     func beginHistory(of name: ExactText) {
-        guard allows(.runningJobs), state.history.exits.lists[name] == nil else { return }
+        guard state.history.exits.lists[name] == nil else { return }
         guard state.monitored[name] != nil || state.history.exits.acceptsAnyConsumer else { return }
         guard state.hasSpaceForHistory, let consumer = self[name] else { return }
         remember(.begin(name, unknownThrough: state.lastPassed(by: consumer), lastIndex: lastIndex))
@@ -89,15 +85,14 @@ final class DispatchContext {
 
     /// Adds to the totals of moves, which don't require `keep`.
     func countMoves(_ departures: Departures, for name: ExactText) {
-        if allows(.runningJobs), !departures.isEmpty { write(.count(name, departures.occurring(at: now))) }
+        if !departures.isEmpty { write(.count(name, departures.occurring(at: now))) }
     }
 
     /// Makes the cleaner begin an erasure that covers this batch.
     func requestErasure() {
         guard erasure.isEnabled, !batch.requestsErasure else { return }
         batch.requestsErasure = true
-        // Older releases begin an erasure after every `unschedule`.
-        write(allows(.typedMarkers) ? .requestErasure : .unschedule([]))
+        write(.requestErasure)
     }
 
     func activate(_ consumer: Consumer) -> DeliveryQueue {

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCoding
-import TandemFormat
 
 /// Decides what becomes of a message whose lease ends without an ack. An attempt counts only if the handler reported a
 /// failure, or if the lease timed out while the cluster was available.
@@ -61,8 +60,7 @@ final class Attempts: DispatcherPart {
             // The `timeout` has failed this attempt, so it is not reported as an expired lease.
             guard timeout == nil else { return message }
         }
-        // An older format has no field for the expiry, and recognizes it by the reason's text.
-        if context.allows(.typedMarkers) { message.storedExpiry = expiry }
+        message.storedExpiry = expiry
         return message
     }
 

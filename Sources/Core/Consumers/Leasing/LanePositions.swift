@@ -1,7 +1,6 @@
 import DequeModule
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Stores how far a queue has leased, and builds its lanes in memory from that. When it stores a position, it also
 /// counts the lost messages that the position has passed.
@@ -43,12 +42,10 @@ struct LanePositions {
             context.queues.wake(queue)
             return false
         }
-        // Only a watched consumer has a total of expired messages, and only from format 5 on.
-        queue.lanes.countsExpired = consumer.isWatched && context.allows(.safeQueues)
+        // Only a watched consumer has a total of expired messages.
+        queue.lanes.countsExpired = consumer.isWatched
         let watermark = self.watermark(of: consumer)
         queue.lanes.markDiscovered(through: watermark)
-        // Before format 4, every message is plain, so no read needs to look for other lanes.
-        if !context.allows(.extendedConsumers) { queue.lanes.markDiscovered(through: queue.lanes.unobserved) }
         prefetcher.refresh(queue.lanes.plain, of: queue.lanes, watermark: watermark)
         return true
     }
@@ -117,13 +114,8 @@ struct LanePositions {
         let hasPassedMany = lanes.plain.isFinished && knownThrough >= storedThrough + Self.unsavedIDsMax
         guard lanes.hasUnsavedSearch || hasPassedMany else { return }
         lanes.hasUnsavedSearch = false
-        if context.allows(.extendedConsumers) {
-            lanes.markDiscovered(through: knownThrough)
-            saveCursors(of: &consumer, queue, savesFrontier: knownThrough > storedThrough)
-        } else if lanes.plain.position > storedThrough {
-            // Before format 4, only a lease moves the position, so the skipped messages are stored as leased.
-            savePosition(of: &consumer, queue, leased: lanes.plain.position)
-        }
+        lanes.markDiscovered(through: knownThrough)
+        saveCursors(of: &consumer, queue, savesFrontier: knownThrough > storedThrough)
     }
 
     /// Stores the frontier, and the cursors that differ from the stored ones.

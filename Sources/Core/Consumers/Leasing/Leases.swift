@@ -1,7 +1,6 @@
 import TandemBroker
 import TandemCoding
 import TandemCollections
-import TandemFormat
 
 /// Grants leases, and decides the requests of the workers that hold them.
 ///
@@ -28,8 +27,6 @@ struct Leases {
         let name = consumer.name
         let stamp = context.environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
-        // An older format can't store the worker's name.
-        let worker = context.allows(.runningJobs) ? worker : nil
         // `timeout` limits the whole attempt, however often the worker extends its lease.
         let timeLimit = consumer.settings.timeout.map(now.adding)
         let storesStart = worker != nil || timeLimit != nil
@@ -85,7 +82,7 @@ struct Leases {
     func nack(_ held: [OpenMessage], of consumer: Consumer, _ failure: Attempts.Failure, detail: String?) {
         let messages = held.compactMap { attempts.rejected($0, of: consumer, failure) }
         tracker.update(messages, of: consumer.name)
-        guard let detail, !detail.isEmpty, !messages.isEmpty, context.allows(.runningJobs) else { return }
+        guard let detail, !detail.isEmpty, !messages.isEmpty else { return }
         let text = detail.truncatedInTheMiddle(toBytes: ConsumerLimits.detailBytesMax)
         guard context.hasSpace(for: text.utf8.count), context.state.hasSpaceForHistory else { return }
         context.batch.add(detail: text, for: messages.map(\.id), of: consumer.name)

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Writes every change to open messages, and keeps the `OpenIndex` and the queues in step with it. Unread messages are
 /// not indexed, so the code that skips those writes its `.close` changes directly.
@@ -112,7 +111,7 @@ final class OpenTracker: DispatcherPart {
         let open = context.state.open[name]?.detailed
         // Skip a lease that a later request has ended, because nothing would remove it again.
         for lease in leases where open?[lease.id]?.stamp == lease.stamp {
-            forwarded.insert(lease, through: member, needsConfirmation: areNew && context.allows(.deliveryReports))
+            forwarded.insert(lease, through: member, needsConfirmation: areNew)
         }
     }
 
@@ -137,10 +136,10 @@ final class OpenTracker: DispatcherPart {
         return unpacked > context.environment.detailedDeadLetters * 11 / 10
     }
 
-    /// Packs all but the latest dead letters, if there are too many and the cluster's format can store packed ones.
+    /// Packs all but the latest dead letters, if there are too many.
     func packOldestDeadLetters(of consumer: Consumer) {
         let name = consumer.name
-        guard context.allows(.extendedConsumers), hasTooManyUnpacked(name), let dead = index.dead[name] else { return }
+        guard hasTooManyUnpacked(name), let dead = index.dead[name] else { return }
         // Don't pack if the consumer has `deadTo`, because the moved copies need the failure reasons.
         guard consumer.settings.deadTo == nil else { return }
         let kept = context.environment.detailedDeadLetters

@@ -1,7 +1,6 @@
 import DequeModule
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Matches waiting lease requests with messages, and does each queue's maintenance, such as moving its dead letters.
 ///
@@ -38,7 +37,7 @@ struct QueueServer {
         // The first worker makes a consumer watched, which starts its totals of messages that leave without an ack.
         // It also tells a queue that has skipped the stored messages from a mere tap.
         let mustRecordWorker = !consumer.isWatched || consumer.isStillAtLateStart
-        if mustRecordWorker, context.allows(.watchedConsumers) { context.write(.noteWorkers(consumer.name)) }
+        if mustRecordWorker { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.recordRequest(max: max, under: consumer.settings)

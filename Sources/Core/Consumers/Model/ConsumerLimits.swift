@@ -17,8 +17,6 @@ package enum ConsumerLimits {
     package static let urlBytesMax = 2048
     /// The maximum number of consumers with `keep`.
     package static let keepingMax = 20_000
-    /// The same before the fourth format, in which each idle one adds a change to the log every second.
-    static let keepingMaxOfThirdFormat = 1000
     /// The maximum number of consumers with `push`. Each may always use a connection, and memory for one request.
     package static let pushingMax = 1000
     /// A consumer with this many open messages gets no new ones. Packed dead letters do not count.

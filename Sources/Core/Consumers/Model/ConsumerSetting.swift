@@ -1,5 +1,4 @@
 package import TandemBroker
-package import TandemFormat
 
 /// A row of `ConsumerSettings.table`.
 package struct ConsumerSetting: Sendable {
@@ -12,8 +11,7 @@ package struct ConsumerSetting: Sendable {
         /// A list of recipients, which is unset if empty.
         case names(Property<[ExactText]>)
         case match
-        /// Only true is stored, so the default must be false. Responses omit a new flag that is false, so that an older
-        /// node accepts a copy of them.
+        /// Only true is stored, so the default must be false. Without `showsFalse`, responses omit false too.
         case flag(Property<Bool>, showsFalse: Bool = true)
         case number(Property<Int>, ClosedRange<Int>)
         case optionalNumber(Property<Int?>, ClosedRange<Int>)
@@ -24,51 +22,19 @@ package struct ConsumerSetting: Sendable {
         case durations(Property<[Duration]>, ClosedRange<Duration>, count: ClosedRange<Int>)
         case rate(Property<LeaseRate?>)
         case labels
-        /// A webhook. Its options came in a later format than its URL and secrets.
-        case push(optionsNeed: Feature)
+        case push
     }
 
     /// The name in the HTTP API.
     package let name: String
     /// Identifies the setting in the stored encoding.
     let tag: UInt8
-    /// What the cluster's format must allow to store the setting.
-    let feature: Feature
     package let kind: Kind
 
-    init(_ name: String, tag: UInt8, needs feature: Feature, _ kind: Kind) {
+    init(_ name: String, tag: UInt8, _ kind: Kind) {
         self.name = name
         self.tag = tag
-        self.feature = feature
         self.kind = kind
-    }
-
-    /// Throws if the setting is in use, although the cluster's format can't store it.
-    func requireFormat(in settings: ConsumerSettings, format: Format) throws(ConsumerError) {
-        if !format.allows(feature), isSet(in: settings) { throw feature.refusal(of: name) }
-        guard case .push(let optionsFeature) = kind, let option = settings.push?.firstOption else { return }
-        if !format.allows(optionsFeature) { throw optionsFeature.refusal(of: option) }
-    }
-
-    /// Whether the stored encoding of these settings has this one.
-    private func isSet(in settings: ConsumerSettings) -> Bool {
-        func differs<Value: Equatable>(_ property: KeyPath<ConsumerSettings, Value>) -> Bool {
-            settings[keyPath: property] != ConsumerSettings.omitted[keyPath: property]
-        }
-        switch kind {
-        case .name(let property): return differs(property)
-        case .names(let property): return differs(property)
-        case .match: return differs(\.filter.match)
-        case .flag(let property, _): return differs(property)
-        case .number(let property, _): return differs(property)
-        case .optionalNumber(let property, _), .size(let property, _): return differs(property)
-        case .duration(let property, _): return differs(property)
-        case .optionalDuration(let property, _): return differs(property)
-        case .durations(let property, _, _): return differs(property)
-        case .rate(let property): return differs(property)
-        case .labels: return differs(\.labels)
-        case .push: return differs(\.push)
-        }
     }
 
     func validate(in settings: ConsumerSettings) throws(ConsumerError) {

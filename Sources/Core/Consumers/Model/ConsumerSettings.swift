@@ -1,5 +1,4 @@
 package import TandemBroker
-import TandemFormat
 
 /// Which messages a consumer receives, and how they are delivered and retried.
 package struct ConsumerSettings: Hashable, Sendable {
@@ -23,12 +22,8 @@ package struct ConsumerSettings: Hashable, Sendable {
 
         var headerBytes: Int { headers.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count } }
 
-        /// The name of the first option in use. Everything but the URL and the secrets is an option.
-        var firstOption: String? {
-            if !headers.isEmpty { return "push.headers" }
-            if sendsContent { return "push.body" }
-            return rate == nil ? nil : "push.rate"
-        }
+        /// Everything but the URL and the secrets is an option.
+        var hasOptions: Bool { !headers.isEmpty || sendsContent || rate != nil }
     }
 
     package var filter = MessageFilter()
@@ -160,61 +155,40 @@ package struct ConsumerSettings: Hashable, Sendable {
 }
 
 extension ConsumerSettings {
-    /// Every setting, in the order of the API's responses. Validation, the check of the cluster's format, the stored
-    /// encoding and JSON all follow this table.
+    /// Every setting, in the order of the API's responses. Validation, the stored encoding and JSON all follow this
+    /// table.
     ///
     /// The tags are stored on disk: never change or reuse one. Tags 0, 1, 20 and 21 are reserved.
     package static let table: [ConsumerSetting] = [
-        .init("recipient", tag: 2, needs: .consumers, .name(\.recipient)),
-        .init("recipients", tag: 14, needs: .extendedConsumers, .names(\.filter.recipients)),
-        .init("recipientPrefix", tag: 15, needs: .extendedConsumers, .name(\.filter.recipientPrefix)),
-        .init("sender", tag: 3, needs: .consumers, .name(\.sender)),
-        .init("match", tag: 16, needs: .extendedConsumers, .match),
-        .init("lease", tag: 4, needs: .consumers, .duration(\.lease, .zero...ConsumerLimits.leaseMax)),
-        .init(
-            "timeout",
-            tag: 36,
-            needs: .runningJobs,
-            .optionalDuration(\.timeout, .seconds(1)...ConsumerLimits.delayMax)
-        ),
-        .init("attempts", tag: 5, needs: .consumers, .number(\.attempts, 0...ConsumerLimits.attemptsMax)),
+        .init("recipient", tag: 2, .name(\.recipient)),
+        .init("recipients", tag: 14, .names(\.filter.recipients)),
+        .init("recipientPrefix", tag: 15, .name(\.filter.recipientPrefix)),
+        .init("sender", tag: 3, .name(\.sender)),
+        .init("match", tag: 16, .match),
+        .init("lease", tag: 4, .duration(\.lease, .zero...ConsumerLimits.leaseMax)),
+        .init("timeout", tag: 36, .optionalDuration(\.timeout, .seconds(1)...ConsumerLimits.delayMax)),
+        .init("attempts", tag: 5, .number(\.attempts, 0...ConsumerLimits.attemptsMax)),
         .init(
             "backoff",
             tag: 6,
-            needs: .consumers,
             .durations(\.backoff, .zero...ConsumerLimits.delayMax, count: 0...ConsumerLimits.backoffStepsMax)
         ),
-        .init("maxLeased", tag: 7, needs: .consumers, .number(\.maxLeased, 1...ConsumerLimits.openMax)),
-        .init(
-            "maxLeasedPerGroup",
-            tag: 17,
-            needs: .extendedConsumers,
-            .optionalNumber(\.maxLeasedPerGroup, 1...ConsumerLimits.openMax)
-        ),
-        .init("ordered", tag: 8, needs: .consumers, .flag(\.ordered)),
-        .init(
-            "maxBatchPerGroup",
-            tag: 30,
-            needs: .extendedConsumers,
-            .optionalNumber(\.maxBatchPerGroup, 2...ConsumerLimits.batchMax)
-        ),
-        .init("delay", tag: 31, needs: .extendedConsumers, .optionalDuration(\.delay, .zero...ConsumerLimits.leaseMax)),
-        .init("collapse", tag: 33, needs: .safeQueues, .flag(\.collapse, showsFalse: false)),
-        .init("rate", tag: 34, needs: .safeQueues, .rate(\.rate)),
-        .init("ratePerGroup", tag: 35, needs: .safeQueues, .rate(\.ratePerGroup)),
-        .init("keep", tag: 9, needs: .consumers, .flag(\.keep)),
-        .init(
-            "removeHandled",
-            tag: 32,
-            needs: .safeQueues,
-            .optionalDuration(\.removeHandled, .zero...ConsumerLimits.removeHandledMax)
-        ),
-        .init("maxMessages", tag: 37, needs: .queueLimits, .optionalNumber(\.maxMessages, 1...Int(Int32.max))),
-        .init("maxBytes", tag: 38, needs: .queueLimits, .size(\.maxBytes, 1024...Int.max)),
-        .init("paused", tag: 10, needs: .consumers, .flag(\.paused)),
-        .init("deadTo", tag: 12, needs: .consumers, .name(\.deadTo)),
-        .init("labels", tag: 13, needs: .consumers, .labels),
-        .init("push", tag: 11, needs: .consumers, .push(optionsNeed: .extendedConsumers)),
+        .init("maxLeased", tag: 7, .number(\.maxLeased, 1...ConsumerLimits.openMax)),
+        .init("maxLeasedPerGroup", tag: 17, .optionalNumber(\.maxLeasedPerGroup, 1...ConsumerLimits.openMax)),
+        .init("ordered", tag: 8, .flag(\.ordered)),
+        .init("maxBatchPerGroup", tag: 30, .optionalNumber(\.maxBatchPerGroup, 2...ConsumerLimits.batchMax)),
+        .init("delay", tag: 31, .optionalDuration(\.delay, .zero...ConsumerLimits.leaseMax)),
+        .init("collapse", tag: 33, .flag(\.collapse, showsFalse: false)),
+        .init("rate", tag: 34, .rate(\.rate)),
+        .init("ratePerGroup", tag: 35, .rate(\.ratePerGroup)),
+        .init("keep", tag: 9, .flag(\.keep)),
+        .init("removeHandled", tag: 32, .optionalDuration(\.removeHandled, .zero...ConsumerLimits.removeHandledMax)),
+        .init("maxMessages", tag: 37, .optionalNumber(\.maxMessages, 1...Int(Int32.max))),
+        .init("maxBytes", tag: 38, .size(\.maxBytes, 1024...Int.max)),
+        .init("paused", tag: 10, .flag(\.paused)),
+        .init("deadTo", tag: 12, .name(\.deadTo)),
+        .init("labels", tag: 13, .labels),
+        .init("push", tag: 11, .push),
     ]
 
     /// The values that the stored encoding omits. They are part of the format, and stay even if the defaults change.

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 // Removing a queue with `removeHandled` hides it, and later queues continue it. Those with the same name *restore* it,
 // and any queue that gains its messages *takes over* its jobs. See docs/develop/queues.md.
@@ -8,7 +7,7 @@ extension ConsumerAdmin {
     /// Removes a consumer at a client's request.
     func removeRemembering(_ consumer: Consumer) {
         let name = consumer.name
-        guard context.state.isRemembered(consumer), context.allows(.removedQueues) else { return remove(name) }
+        guard context.state.isRemembered(consumer) else { return remove(name) }
         releaseLeases(of: name)
         let passed = context.state.lastPassed(by: consumer)
         if consumer.isStillAtLateStart, context.frontier(of: consumer) == consumer.after {

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Removes each replaced queue that has had neither a job nor a worker for a while. It returns if it is created again.
 final class DrainedQueues: DispatcherPart {
@@ -31,7 +30,7 @@ final class DrainedQueues: DispatcherPart {
 
     override func sweep() {
         // An erasure shortens the memory of a removed queue, so an operator must decide.
-        guard context.allows(.removedQueues), !context.erasure.isEnabled else { return }
+        guard !context.erasure.isEnabled else { return }
         guard !context.state.table.periods.isEmpty else { return quiet.removeAll() }
         if let lastRound, lastRound <= now, now < lastRound.adding(Self.roundInterval) { return }
         lastRound = now

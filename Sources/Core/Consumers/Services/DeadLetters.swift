@@ -1,7 +1,6 @@
 import DequeModule
 package import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Retries dead letters, moves them to `deadTo`, and returns them from there.
 final class DeadLetters: DispatcherPart {
@@ -162,16 +161,14 @@ final class DeadLetters: DispatcherPart {
             copy.recipient = recipient.text
             let expires = message.expires.map { max($0, retention.moment(since: restart ?? message.timestamp)) }
             copy.expires = expires.map(Expiry.at)
-            if context.allows(.extendedConsumers) {
-                copy.dead = DeadLetter(
-                    consumer: queue.name.text,
-                    id: id,
-                    recipient: message.recipient,
-                    attempts: open.attempt,
-                    reason: open.visibleReason
-                )
-            }
-            if context.allows(.runningJobs) { copy.dead?.scheduled = message.scheduled }
+            copy.dead = DeadLetter(
+                consumer: queue.name.text,
+                id: id,
+                recipient: message.recipient,
+                attempts: open.attempt,
+                reason: open.visibleReason
+            )
+            copy.dead?.scheduled = message.scheduled
             let copyID = context.nextMessageID
             let watched = MovedCopy(id: copyID, source: queue.name, recipient: recipient, end: expires ?? .latest)
             context.remember(.watchCopy(watched))
@@ -181,7 +178,7 @@ final class DeadLetters: DispatcherPart {
         }
         guard !moved.isEmpty else { return }
         tracker.close(moved, of: queue.name)
-        if context.allows(.extendedConsumers) { context.write(.moved(queue.name, moved)) }
+        context.write(.moved(queue.name, moved))
         context.countMoves(Departures(moved: UInt64(moved.count)), for: queue.name)
     }
 
@@ -190,7 +187,6 @@ final class DeadLetters: DispatcherPart {
         -> Int
     {
         guard !copies.contains(where: { removals.wasCarried($0.id, after: readAt) }) else { throw .outdatedRead }
-        guard context.allows(.extendedConsumers) else { throw Feature.extendedConsumers.refusal(of: "moved") }
         // A returned copy has a new id, so it would count as its group's latest message.
         guard discard || !consumer.settings.collapse else {
             let cause = "can't be used with collapse, because an old job would replace a newer one"
@@ -204,9 +200,9 @@ final class DeadLetters: DispatcherPart {
             guard !discard, let origin = copy.dead else { continue }
             var draft = Draft(copying: copy)
             draft.recipient = origin.recipient
-            // Workers of every release store a job's result under `scheduled`, where its sender looks for it.
+            // Workers store a job's result under `scheduled`, where its sender looks for it.
             let senderID = origin.scheduled ?? origin.id
-            if context.allows(.runningJobs) { draft.scheduled = senderID }
+            draft.scheduled = senderID
             context.remember(.link(context.nextMessageID, job: senderID))
             context.batch.send([Command.unstampedPayload(of: draft)])
         }

@@ -1,7 +1,6 @@
 import DequeModule
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// Advances the retention hold of each `keep` consumer to just before its first unread message.
 ///
@@ -17,7 +16,7 @@ final class RetentionHolds: DispatcherPart {
     /// The last message at the first step of the round; nil between rounds.
     private var target: UInt64?
     private var isSharedHoldUsed = false
-    /// The last message when the holds were last advanced. Nil before the fourth format, which adds `releaseHolds`.
+    /// The last message when the holds were last advanced.
     private var sharedHold: UInt64?
 
     private let prefetcher: Prefetcher
@@ -58,7 +57,7 @@ final class RetentionHolds: DispatcherPart {
         }
         guard !round.isRunning else { return }
         if isSharedHoldUsed, let shared = sharedHold { context.write(.releaseHolds(from: shared, through: last)) }
-        if context.allows(.extendedConsumers), last > 0 { sharedHold = last }
+        if last > 0 { sharedHold = last }
         isSharedHoldUsed = false
         target = nil
     }

@@ -1,7 +1,6 @@
 import DequeModule
 import TandemBroker
 import TandemCollections
-import TandemFormat
 
 /// The primary's progress in reading the logged schedules that are due within two seconds.
 ///
@@ -38,7 +37,7 @@ final class Scheduler: DispatcherPart {
         // If two clocks disagree, start the delay at the later time, so that the delay is never too short.
         let start = context.latestNow
         let schedules = drafts.map { Schedule($0.draft, due: $0.deliver.moment(since: start)) }
-        let bytes = PendingBatch.stateBytes(of: schedules, isLogged: context.allows(.extendedConsumers))
+        let bytes = schedules.count * ScheduleTable.loggedBytes
         for ((draft, _), schedule) in zip(drafts, schedules) {
             guard schedule.due <= start.adding(ConsumerLimits.delayMax) else {
                 throw .invalid(field: "deliver", rule: "must be within \(ConsumerLimits.delayMax.shortForm)")
@@ -56,11 +55,11 @@ final class Scheduler: DispatcherPart {
 
     /// Adds schedules to the batch. They enter the state through `add`, once the batch has its log indexes.
     func schedule(_ schedules: [Schedule], key: IdempotencyKey?, for call: UInt64) {
-        context.batch.schedule(schedules, key: key, isLogged: context.allows(.extendedConsumers), for: call)
+        context.batch.schedule(schedules, key: key, for: call)
     }
 
-    func add(_ schedule: Schedule, isLogged: Bool, number: UInt64) {
-        context.state.apply(.schedule(schedule, isLogged: isLogged), at: number)
+    func add(_ schedule: Schedule, number: UInt64) {
+        context.state.apply(.schedule(schedule, isLogged: true), at: number)
         indexSchedule(schedule, number: number)
     }
 

@@ -200,7 +200,7 @@ extension [UInt8] {
             append(setting.tag)
             append(push.url, lengthBytes: 2)
             append(list: push.secrets) { $0.append($1, lengthBytes: 2) }
-            if push.firstOption != nil { append(optionsOf: push) }
+            if push.hasOptions { append(optionsOf: push) }
         case .labels:
             for (key, value) in settings.labels.sorted(by: { ExactText($0.key) < ExactText($1.key) }) {
                 append(setting.tag)

@@ -34,7 +34,7 @@ package struct Membership: Hashable, Sendable {
     /// Learners that were voters before the forced promotion, sorted by name. The leader restores their votes
     /// automatically.
     package let returning: [NodeID]
-    /// The format for log entries and RPCs. Every member can read it, and it never decreases.
+    /// The format for log entries and RPCs. It never decreases.
     package let format: Format
     /// The number of votes or acknowledgements in a majority.
     package let quorum: Int

@@ -13,7 +13,7 @@ package enum MembershipChange: Hashable, Sendable {
     case remove(NodeID)
     /// Changes a member's address.
     case move(NodeID, url: String)
-    /// Raises the cluster's format, once all members can read the new one.
+    /// Raises the cluster's format. A member that can't read the new one rejects the entry.
     case raise(Format)
 
     /// Why a change is rejected.

@@ -1,3 +1,5 @@
+import TandemFormat
+
 /// Membership changes: one voter at a time, effective as soon as the entry is appended (dissertation chapter 4).
 extension RaftNode {
     /// The membership at `index`, even if that entry was compacted. Never returns a later membership (E5).
@@ -7,6 +9,10 @@ extension RaftNode {
     var isVoter: Bool { ownKind != nil && ownKind != .learner }
 
     var isWitness: Bool { ownKind == .witness }
+
+    /// Whether this leader must raise the cluster's format before the shell proposes anything. That need not wait for
+    /// the commit, because no later entry commits without it.
+    package var awaitsFormat: Bool { role == .leader && membership.format < settings.formatMin }
 
     // MARK: The log
 

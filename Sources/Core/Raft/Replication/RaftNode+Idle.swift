@@ -1,5 +1,3 @@
-import TandemFormat
-
 /// An idle leader sends fewer heartbeats, because they are an idle node's only CPU cost. Each heartbeat announces the
 /// extra delay before the next one, and the leader and followers extend their timeouts by that amount. Any new work
 /// ends the pause immediately.
@@ -25,8 +23,7 @@ extension RaftNode {
     private func isIdle(_ leading: Leadership) -> Bool {
         guard log.lastIndex == leading.lastAtHeartbeat, commit == log.lastIndex, log.durableIndex == log.lastIndex,
             proposals.isEmpty, reads.isEmpty, transfer == nil, leading.removalNotices.isEmpty,
-            undecidedDifference == nil,
-            membership.format.allows(.idleHeartbeats), leading.backup?.isInSync != false
+            undecidedDifference == nil, leading.backup?.isInSync != false
         else { return false }
         return leading.peers.allSatisfy { $0.match == log.lastIndex && !$0.isRefused }
     }

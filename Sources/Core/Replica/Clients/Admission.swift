@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemRetention
 import TandemStorage
@@ -14,7 +13,6 @@ protocol AdmittedWrite {
     var messageBytes: Int { get }
     /// The messages that a recipient's quota may refuse.
     var payloadsUnderQuota: [[UInt8]] { get }
-    func firstFeature(missingFrom format: Format) -> Feature?
 }
 
 extension AdmittedWrite {
@@ -44,10 +42,6 @@ struct Admission {
     @inline(__always)
     func check(_ write: some AdmittedWrite, as purpose: Purpose, pendingBytes: Int = 0, mayWait: Bool) -> Verdict {
         guard requests.claim == nil else { return .refuse(.removed) }
-        let format = requests.node.membership.format
-        if format < .latest, let feature = write.firstFeature(missingFrom: format) {
-            return .refuse(.notKnownToAll(feature))
-        }
         let hasTime = requests.now < write.holdUntil
         let mayAwaitUsage = mayWait && (hasTime || !write.hasAwaitedUsage || requests.retention.isLoadingUsage)
         switch requests.retention.checkQuotas(write.payloadsUnderQuota, mayWait: mayAwaitUsage) {

@@ -1,5 +1,4 @@
 package import TandemBroker
-import TandemFormat
 package import TandemRaft
 
 /// Controls when the outcome of a write is delivered. Unlike a wrapper closure, it needs no allocation per write.
@@ -68,7 +67,6 @@ package final class ClientWrite: Sendable {
 extension ClientWrite: AdmittedWrite {
     package var messageBytes: Int { payloads.reduce(0) { $0 + $1.count + Entry.overhead } }
     var payloadsUnderQuota: [[UInt8]] { payloads }
-    func firstFeature(missingFrom format: Format) -> Feature? { format.firstMissingFeature(in: payloads) }
 }
 
 /// A client's request for a linearizable read.

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 
 /// The result of looking up an idempotency key in a block.
@@ -80,7 +79,6 @@ package final class KeyTracker: ReplicaComponent {
     func loadIfNeeded() {
         guard let last = unloadedThrough, now >= nextLoad else { return }
         unloadedThrough = nil
-        guard node.membership.format.allows(.idempotencyKeys) else { return writes.add(earlier: KeyTable()) }
         shell.begin(.readKeys(through: last, contents))
     }
 

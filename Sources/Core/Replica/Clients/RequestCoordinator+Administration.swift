@@ -24,9 +24,7 @@ extension RequestCoordinator {
     }
 
     func revoke(_ revocation: Revocation, _ completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
-        guard node.role != .leader || node.membership.format.allows(.revocations) else {
-            return completion(.notAccepted(.notKnownToAll(.revocations)))
-        }
+        guard !node.awaitsFormat else { return completion(.notAccepted(.noPrimary)) }
         retention.propose(.revoke(revocation), for: register(.directive(completion)))
     }
 

@@ -1,15 +1,12 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemRetention
 
 extension RequestCoordinator {
     func change(_ change: RetentionChange, _ completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
         guard node.role == .leader else { return completion(.notAccepted(notPrimary)) }
-        guard node.membership.format.allows(change.feature) else {
-            return completion(.notAccepted(.notKnownToAll(change.feature)))
-        }
+        guard !node.awaitsFormat else { return completion(.notAccepted(.noPrimary)) }
         let directive: Directive
         switch change {
         case .policy(let policy, let options):

@@ -1,7 +1,6 @@
 import DequeModule
 import TandemBroker
 import TandemCoding
-import TandemFormat
 import TandemRaft
 import TandemRetention
 
@@ -55,8 +54,9 @@ package final class RequestCoordinator: ReplicaComponent {
 
     var admission: Admission { Admission(requests: self) }
 
-    /// Whether this node is a sole voter that has just started, and waits for the replies of the other members.
-    package var awaitsMembers: Bool { node.writesHeldUntil.map { now < $0 } ?? false }
+    /// Whether this primary holds writes until other members reply: it is a sole voter that has just started, or it has
+    /// yet to raise the cluster's format.
+    package var awaitsMembers: Bool { node.awaitsFormat || now < node.writesHeldUntil ?? .zero }
 
     /// When the next held request or waiter is due.
     var nextDeadline: Instant {
@@ -92,10 +92,6 @@ package final class RequestCoordinator: ReplicaComponent {
 
     /// Whether to propose the write. If not, this method has already queued or completed it.
     private func admit(_ write: ClientWrite, under key: IdempotencyKey) -> Bool {
-        guard node.membership.format.allows(.idempotencyKeys) else {
-            write.completion(.notAccepted(.notKnownToAll(.idempotencyKeys)))
-            return false
-        }
         switch keys.admit(write, under: key, applied: applier.broker.appliedIndex) {
         case .new:
             guard write.isRepetition else { return true }

@@ -1,5 +1,4 @@
 package import TandemBroker
-package import TandemFormat
 package import TandemRaft
 package import TandemRetention
 
@@ -20,7 +19,7 @@ package enum WriteOutcome: Sendable {
 package enum NotAccepted: Error, Hashable {
     /// Another node is the primary.
     case notPrimary(Primary)
-    /// No primary is known, and none was found while the request was held.
+    /// No primary that accepts writes was found while the request was held.
     case noPrimary
     /// Fewer than a majority of the voters are reachable.
     case noQuorum
@@ -34,8 +33,6 @@ package enum NotAccepted: Error, Hashable {
     case recipientFull(String, QuotaRefusal)
     /// A message has expired, and nothing is stored under the write's key.
     case expired
-    /// Some members run a release that lacks a feature.
-    case notKnownToAll(Feature)
     /// The cluster has not been formed yet.
     case forming
     /// This node was removed from the cluster.

@@ -1,7 +1,6 @@
 package import TandemBroker
 package import TandemConsumers
 import TandemCron
-package import TandemFormat
 package import TandemRaft
 
 /// How a consumer request ended.
@@ -153,43 +152,9 @@ extension ConsumerCall: AdmittedWrite {
         guard case .consumer(_, .sendOnce(let messages), _) = request else { return [] }
         return messages.map(\.payload)
     }
-
-    func firstFeature(missingFrom format: Format) -> Feature? { request.firstFeature(missingFrom: format) }
 }
 
 extension ConsumerRequest {
-    /// What keeps a cluster with this format from storing the request. The dispatcher checks a consumer's settings.
-    package func firstFeature(missingFrom format: Format) -> Feature? {
-        if let feature, !format.allows(feature) { return feature }
-        switch self {
-        case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
-            return format.firstMissingFeature(in: drafts.lazy.map { Command.unstampedPayload(of: $0.draft) })
-        case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send, _), _):
-            return format.firstMissingFeature(in: send)
-        case .consumer(_, .sendOnce(let messages), _):
-            return format.firstMissingFeature(in: messages.lazy.map(\.payload))
-        case .recurring(let request):
-            guard case .set(let definition, _, _) = request.action else { return nil }
-            return format.firstMissingFeature(in: [definition.payload])
-        default: return nil
-        }
-    }
-
-    /// The feature that the request needs, apart from the fields of its messages.
-    private var feature: Feature? {
-        switch self {
-        case .recurring(let recurring) where recurring.hasRelativeDays: .relativeCronDays
-        case .recurring: .recurringMessages
-        case .hook(_, .slack?, _), .hook(_, .gitlab?, _): .slackAndGitLabHooks
-        case .hook: .hooks
-        case .setup: .atomicChanges
-        case .consumer(_, .sendOnce, _): .deduplication
-        case .consumer(_, .cancel, _): .runningJobs
-        case .consumer(_, .startMove, _): .moveTasks
-        default: nil
-        }
-    }
-
     /// The approximate size of each message that the request stores.
     @inline(__always) package var messageSizes: [Int] {
         switch self {
@@ -207,13 +172,6 @@ extension ConsumerRequest {
 
 extension RecurringRequest {
     fileprivate var setsActiveMessage: Bool { if case .set(_, isPaused: false, _) = action { true } else { false } }
-
-    fileprivate var hasRelativeDays: Bool {
-        guard case .set(let definition, _, _) = action, case .cron(let expression, _) = definition.timetable else {
-            return false
-        }
-        return expression.hasRelativeDays
-    }
 }
 
 /// The inputs of a replica that concern consumers.

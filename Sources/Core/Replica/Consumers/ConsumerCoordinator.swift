@@ -1,6 +1,5 @@
 import TandemBroker
 package import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemRetention
 
@@ -133,8 +132,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
 
     /// Starts a session, once the applied state includes every record in the log.
     private func startSession() {
-        guard let since = node.leadingSince, node.membership.format.allows(.consumers) else { return }
-        guard !requests.awaitsMembers else { return }
+        guard let since = node.leadingSince, !requests.awaitsMembers else { return }
         let earlier = previous?.leadership.since == since ? previous : nil
         guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.lastRemoval) else {
             return
@@ -157,7 +155,6 @@ package final class ConsumerCoordinator: ReplicaComponent {
 
     private func reasonToRefuse(_ call: ConsumerCall) -> NotAccepted? {
         if let primary = requests.peers.otherPrimary { return .notPrimary(primary) }
-        if node.role == .leader, !node.membership.format.allows(.consumers) { return .notKnownToAll(.consumers) }
         return requests.reasonNotToHold(until: call.holdUntil)
     }
 }

@@ -168,8 +168,7 @@ final class ConsumerSession: ReplicaComponent {
     func updateDispatcher() {
         observeApplied()
         while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
-        dispatcher.format = node.membership.format
-        dispatcher.limits = dispatcher.format.allows(.queueLimits) ? applier.limits : nil
+        dispatcher.limits = applier.limits
         let clock = applier.clock
         dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
         dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)

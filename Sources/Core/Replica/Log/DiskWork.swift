@@ -130,7 +130,7 @@ extension DiskWork {
             let applied = LogIndex(state.broker.appliedIndex)
             try directory.trim(
                 to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state),
-                applied: directory.identity.format.allows(.syncedEndInSnapshots) ? applied : .zero
+                applied: directory.identity.format >= .seventh ? applied : .zero
             )
             return .trimmed
         case .trimFullLog(let trim):

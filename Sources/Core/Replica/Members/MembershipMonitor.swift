@@ -22,10 +22,11 @@ final class MembershipMonitor: ReplicaComponent {
         guard node.status.membershipIndex <= node.commit else { return false }
         let change = MembershipChange.following(node.membership) { peers.channels[$0.id]?.route.newAddress }
         if case .move(let member, let url) = change { return move(member, to: url) }
-        let own = (context.identity.id, settings.raft.offeredFormat)
-        let raise = MembershipChange.raisingFormat(of: node.membership, own: own, reads: { peers.formats[$0] })
+        let raise = MembershipChange.raisingFormat(of: node.membership, floor: settings.raft.formatMin) {
+            $0 == context.identity.id ? settings.raft.offeredFormat : peers.formats[$0]
+        }
         if let raise {
-            shell.log(.notice, "upgrading the data format, now that all members support it", [:])
+            shell.log(.notice, "upgrading the data format", [:])
             requests.changeMembership(raise) { _ in }
             return true
         }

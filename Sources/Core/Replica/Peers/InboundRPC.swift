@@ -80,9 +80,9 @@ package struct OutboundReply: Sendable {
         /// The request is ignored, because its sender was removed.
         case removed
         /// The request is ignored, because another process was recently active as the same member.
-        case duplicateProcess(reason: String)
+        case duplicateProcess
         /// The request is ignored, because its sender runs on a stale copy of its data directory.
-        case outdated(reason: String)
+        case outdated
     }
 
     package var content: Content

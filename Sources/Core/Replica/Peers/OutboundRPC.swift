@@ -22,8 +22,6 @@ package struct OutboundRPC: Sendable {
     package internal(set) var known: KnownBoot?
     /// Whether the receiver has recorded this node's latest boot.
     package internal(set) var knowsBoot = false
-    /// Whether the receiver accepts entries as raw bytes after the JSON.
-    package internal(set) var takesBytes = false
     package internal(set) var isForWitness = false
 }
 

@@ -51,12 +51,8 @@ package final class RPCReceiver: ReplicaComponent {
             shell.begin(.persistBoot(member, request.boots, thenHandle: .inboundRPC(request)))
         case .notIntroduced:
             request.respond(.unavailable("the primary has not recorded this boot of \(sender.id) yet"))
-        case .duplicateProcess:
-            let reason = "another process is already active as \(sender.id)"
-            refuse(request, .duplicateProcess(reason: reason))
-        case .never(let start):
-            let reason = "\(sender.id) is running on a stale copy of its data, which lacks boot \(start.count)"
-            refuse(request, .outdated(reason: reason))
+        case .duplicateProcess: refuse(request, .duplicateProcess)
+        case .never: refuse(request, .outdated)
         }
     }
 

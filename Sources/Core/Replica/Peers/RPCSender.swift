@@ -70,7 +70,6 @@ package final class RPCSender: ReplicaComponent {
         if context.hasLeft { message.addresses = namedAddresses }
         message.known = context.directory.recordedBoot(of: message.receiver)
         message.knowsBoot = channel.knowsBoot
-        message.takesBytes = formats[peer]?.allows(.binaryAppends) ?? false
         message.isForWitness = node.membership[peer]?.kind == .witness
         shell.send(message)
     }
@@ -172,11 +171,10 @@ package final class RPCSender: ReplicaComponent {
 
     private func updateWindow(after inbound: InboundReply) {
         guard node.role == .leader else { return }
-        // An earlier release rejects appends that arrive out of order, and a full disk takes only one at a time.
-        let mayPipeline = inbound.reads.allows(.pipelinedAppends) && !inbound.diskFull
         // The limit covers an exchange during which a clock was set.
         let roundTrip = min(clock.state.offsets.roundTrip(to: inbound.from.id), settings.raft.appendTimeout)
-        context.step(.roundTrip(mayPipeline ? roundTrip : .zero, to: inbound.from.id))
+        // A full disk takes only one append at a time.
+        context.step(.roundTrip(inbound.diskFull ? .zero : roundTrip, to: inbound.from.id))
     }
 
     /// - Parameter request: nil for a reply.

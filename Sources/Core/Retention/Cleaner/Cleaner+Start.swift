@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -121,7 +120,6 @@ extension Cleaner {
         judge.keysEvictedThrough = host.keysEvictedThrough
         judge.isShortOfSpace = disk.isShortOfSpace
         if broker.compaction.rules.hasLimits, !LogContents(broker).isErasing { judge.ledger = usage.ledger }
-        judge.allowsSafeQueues = node.membership.format.allows(.safeQueues)
         judge.reportTime = host.time
         return judge
     }

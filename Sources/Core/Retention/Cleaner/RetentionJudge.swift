@@ -43,8 +43,6 @@ struct RetentionJudge: Sendable {
     var isShortOfSpace = false
     /// Shows which recipients have replaced markers. Nil during an erasure, which must remove every ended marker.
     var ledger: UsageLedger?
-    /// Whether the cluster has format 5, whose carries count casualties and keep the keys of webhooks.
-    var allowsSafeQueues = false
     /// The time, trusted or not, at which a sweep counts a removed job as expired instead of as dropped.
     var reportTime = Timestamp(millisecondsSinceEpoch: 0)
     /// The id through which idempotency keys were evicted to make room for newer ones.
@@ -143,7 +141,7 @@ struct RetentionJudge: Sendable {
     // MARK: Idempotency keys
 
     /// Whether this is the key of a webhook's delivery, which is remembered for days.
-    func isLasting(_ stored: StoredKey) -> Bool { allowsSafeQueues && stored.key.scope == IdempotencyKey.hookScope }
+    func isLasting(_ stored: StoredKey) -> Bool { stored.key.scope == IdempotencyKey.hookScope }
 
     /// Whether a write's key must be remembered. Without the key, a slow retry would run a handled job again.
     ///

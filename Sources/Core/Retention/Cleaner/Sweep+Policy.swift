@@ -60,8 +60,8 @@ extension Sweep {
     private var mustReadOriginals: Bool {
         let consumers = judge.state.consumers
         let mayHaveSurvivors = judge.state.exemptsFromPolicy || consumers.hasKeepingConsumer || consumers.needsRecords
-        // From format 5 on, a carry counts a consumer's casualties, and keeps the key of a webhook's delivery.
-        let mayLeaveTraces = judge.allowsSafeQueues && (consumers.hasWatchedConsumer || !consumers.hooks.isEmpty)
+        // A carry counts a consumer's casualties, and keeps the key of a webhook's delivery.
+        let mayLeaveTraces = consumers.hasWatchedConsumer || !consumers.hooks.isEmpty
         return mayHaveSurvivors || mayLeaveTraces
     }
 

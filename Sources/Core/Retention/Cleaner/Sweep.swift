@@ -81,13 +81,10 @@ struct Sweep {
     /// consumers for `Carry.losses`, which counts only what a limit removes. So it returns none for an expired message.
     mutating func recordLosses(of item: Carry.Item, _ verdict: RetentionJudge.Verdict) throws -> [ExactText] {
         guard let (envelope, names) = try judge.affectedConsumers(of: item, verdict) else { return [] }
-        // Carries before format 5 have no space for casualties.
-        if judge.allowsSafeQueues {
-            // Without a trusted clock, a limit also removes messages that are already reported as expired.
-            let hasExpired = verdict.hasExpired || (verdict.message?.expires ?? .latest) <= judge.reportTime
-            casualties += names.map { Casualty(id: item.id, envelope: envelope, consumer: $0, hasExpired: hasExpired) }
-            readBudget -= Self.casualtyBytes * names.count
-        }
+        // Without a trusted clock, a limit also removes messages that are already reported as expired.
+        let hasExpired = verdict.hasExpired || (verdict.message?.expires ?? .latest) <= judge.reportTime
+        casualties += names.map { Casualty(id: item.id, envelope: envelope, consumer: $0, hasExpired: hasExpired) }
+        readBudget -= Self.casualtyBytes * names.count
         return verdict.hasExpired ? [] : names
     }
 

@@ -26,9 +26,7 @@ extension TallyKey {
     }
 
     init(savedText text: String) {
-        // Version 0.4.0 had a single pool, whose key was empty.
-        let firstByte = text.utf8.first ?? Tag.pool.rawValue
-        guard let tag = Tag(rawValue: firstByte) else {
+        guard let tag = text.utf8.first.flatMap(Tag.init(rawValue:)) else {
             self = .recipient(ExactText(text))
             return
         }

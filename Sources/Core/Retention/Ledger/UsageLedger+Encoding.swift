@@ -17,34 +17,12 @@ import TandemStateMachine
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
-    /// The first byte.
+    /// The first byte. A file with any other is ignored, and the usage is counted again.
     private enum Encoding: UInt64 {
-        /// Version 0.4.0 wrote a flag after the precision, had a single pool, and had no category `rejected`.
-        case release4 = 2
-        /// Version 0.5.0 had no windows, wrote every category, and let a cleanup finish job results
-        /// (the messages to `QUEUE.results.ID`).
-        case release5 = 3
-        /// Versions 0.6.0 and 0.7.0 had no gaps.
-        case release7 = 5
         /// Versions up to 0.15.0 let a cleanup cover the messages that its queue rejects, and their windows omitted the
         /// finished messages.
         case release15 = 6
         case current = 7
-
-        var hasFlagAfterPrecision: Bool { self == .release4 }
-        var hasAgedThrough: Bool { rawValue >= Self.release7.rawValue }
-        /// Whether the sections `windows` and `dropped` exist.
-        var hasWindows: Bool { rawValue >= Self.release7.rawValue }
-        var hasGaps: Bool { rawValue >= Self.release15.rawValue }
-
-        /// The bits of the categories that every tally has; nil if each tally stores its own bits.
-        var fixedCategoryBits: UInt64? {
-            switch self {
-            case .release4: 0b11_1111
-            case .release5: 0b111_1111
-            case .release7, .release15, .current: nil
-            }
-        }
     }
 
     var encoded: [UInt8] {
@@ -82,28 +60,27 @@ extension UsageLedger {
             throw ByteCodingError("another release has saved the usage")
         }
         let precision = Int(try reader.number(bytes: 1))
-        if encoding.hasFlagAfterPrecision { _ = try reader.number(bytes: 1) }
-        let agedThrough = try encoding.hasAgedThrough ? reader.number(bytes: 8) : 0
+        let agedThrough = try reader.number(bytes: 8)
         let time = try reader.number(bytes: 8)
         let lastErasableRecord = try reader.number(bytes: 8)
-        let tallies = try Self.tallies(from: &reader, encoding)
+        let tallies = try Self.tallies(from: &reader)
         let deadlines = try Self.deadlines(from: &reader)
-        let openWindows = try encoding.hasWindows ? reader.savedIDs() : []
-        let dropped = try encoding.hasWindows ? reader.savedIDs() : []
-        let savedGaps = try encoding.hasGaps ? RecipientGaps(from: &reader) : nil
+        let openWindows = try reader.savedIDs()
+        let dropped = try reader.savedIDs()
+        let savedGaps = try RecipientGaps(from: &reader)
         let state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
 
         self.init(state: state, precision: precision, time: time, tallies: tallies, deadlines: deadlines)
         self.agedThrough = agedThrough
         self.lastErasableRecord = lastErasableRecord
-        gaps = savedGaps ?? gaps
+        gaps = savedGaps
         gaps.record([:], through: state.broker.compaction.lastCarry)
         try restoreWindows(openWindows)
         for (recipient, id) in dropped {
             droppedThrough.set(ExactText(recipient), id)
             dirtyRecipients.set(ExactText(recipient), ())
         }
-        if encoding != .current { convert(from: encoding) }
+        if encoding == .release15 { convertFromRelease15() }
         // The file does not say which windows were in place, so all are checked again.
         for (key, _) in self.tallies {
             if let recipient = key.ownRecipient { markDirty(recipient) }
@@ -121,28 +98,19 @@ extension UsageLedger {
         }
     }
 
-    private static func tallies(from reader: inout ByteReader, _ encoding: Encoding) throws(ByteCodingError)
-        -> SortedMap<TallyKey, Tally>
-    {
+    private static func tallies(from reader: inout ByteReader) throws(ByteCodingError) -> SortedMap<TallyKey, Tally> {
         var tallies = SortedMap<TallyKey, Tally>()
         for _ in 0..<(try reader.number(bytes: 8)) {
             let key = TallyKey(savedText: try reader.text(lengthBytes: 2))
             var tally = Tally()
             tally.firstID = try reader.number(bytes: 8)
-            let categoryBits = try Self.categoryBits(from: &reader, encoding)
+            let categoryBits = try reader.number(bytes: 1)
             for category in RetentionCategory.allCases where categoryBits & UInt64(category.savedBit) != 0 {
                 tally[category] = try reader.amount()
             }
             tallies.set(key, tally)
         }
         return tallies
-    }
-
-    private static func categoryBits(from reader: inout ByteReader, _ encoding: Encoding) throws(ByteCodingError)
-        -> UInt64
-    {
-        if let bits = encoding.fixedCategoryBits { return bits }
-        return try reader.number(bytes: 1)
     }
 
     private static func deadlines(from reader: inout ByteReader) throws(ByteCodingError) -> SortedMap<Deadline, Amount>
@@ -159,13 +127,13 @@ extension UsageLedger {
         return deadlines
     }
 
-    /// Converts the ledger of an earlier release. It keeps the tallies that are never pooled and whose categories are
+    /// Converts the ledger of version 0.15.0. It keeps the tallies that are never pooled and whose categories are
     /// still right, so that their limits stay in force. A recount fills the others.
-    private mutating func convert(from encoding: Encoding) {
+    private mutating func convertFromRelease15() {
         removeTallies(Set(windows.map { TallyKey.window($0.key) }))
         let rules = ChargeRules(state, precision: precision)
         let keeping = KeepingConsumers(state.consumers)
-        guard !encoding.hasWindows || keeping.mayReject(MessageFilter()) else { return }
+        guard keeping.mayReject(MessageFilter()) else { return }
         resetAll { key, _ in
             if case .queue = key { return true }
             guard let recipient = key.ownRecipient else { return false }

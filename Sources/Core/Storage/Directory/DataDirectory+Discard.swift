@@ -51,8 +51,8 @@ extension DataDirectory {
         }
         loss.mayHaveMembership = loss.end != nil
         loss.recordBytes = loss.end == nil ? 0 : nil
-        let knowsDirectives = identity.format.allows(.retention)
-        let knowsRecords = identity.format.allows(.consumers)
+        let knowsDirectives = identity.format >= .second
+        let knowsRecords = identity.format >= .third
         loss.mayHaveDirective = knowsDirectives && loss.end != nil
         loss.mayHaveRecord = knowsRecords && loss.end != nil
         let newest = published.withLock { $0.memberships.newest }

@@ -13,8 +13,7 @@ struct ClientHandler: RouteHandler {
 
     func receive(_ call: RoutedRequest) throws(Problem) {
         let request = call.exchange.request
-        // Stream to a forwarding witness only if it supports chunks. Earlier releases can only relay a page.
-        var read = try messages.parse(call, mayStream: !request.isForwarded || request.header(.acceptsChunks) != nil)
+        var read = try messages.parse(call)
         // A consumer's filter must be looked up before it can be authorized.
         if let queues, let consumer = try queues.consumer(of: &read, for: call) {
             return try queues.receive(read, of: consumer, for: call)

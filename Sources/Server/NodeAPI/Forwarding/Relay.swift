@@ -52,8 +52,7 @@ package struct Relay: Sendable {
             pass(pending, to: primary)
         case .overwritten where pending.hold > .zero:
             pending.attempt(pending)
-        case .noPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll,
-            .forming,
+        case .noPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .forming,
             .removed, .repairing, .overwritten, .stopping:
             pending.refuse(mayNameNodes(to: request) ? Problem(reason, knowing: replica.status) : Problem(reason))
         }
@@ -121,9 +120,7 @@ package struct Relay: Sendable {
                 if request.waitsForMessages { pending.holdUntil = min(pending.answerBy, .now + hold) }
                 recheck(pending, after: primary)
             case .success(let response) where response.saysRouteIsUnknown:
-                pending.refuse(Problem(requiringUpgrade: "This request"))
-            case .success(let response) where response.saysParameterIsUnknown(to: request):
-                pending.refuse(Problem(requiringUpgrade: "The parameter \(request.newestParameter ?? "")"))
+                pending.refuse(.requiresUpgrade)
             // Report an unknown outcome: this attempt was rejected, but an earlier one may have taken effect.
             case .success(let response) where pending.isInDoubt && response.status.leavesOutcomeUnknown:
                 pending.refuse(.timedOut)
@@ -187,22 +184,10 @@ extension HTTPResponse.Status {
     fileprivate var leavesOutcomeUnknown: Bool { kind != .successful && self != .unprocessableContent }
 }
 
-extension Request {
-    /// Among the parameters that some released versions lack, the one that requires the newest version.
-    fileprivate var newestParameter: String? {
-        ["until", "contains"].first { name in query.contains { $0.name == name } }
-    }
-}
-
 extension Response {
     /// Whether the primary does not know the route. This node does, so the primary must run an older version.
     fileprivate var saysRouteIsUnknown: Bool {
         status == .methodNotAllowed || status == .notFound && Problem(self)?.type == .noSuchPath
-    }
-
-    /// The same for a recent parameter of `GET /messages`.
-    fileprivate func saysParameterIsUnknown(to request: Request) -> Bool {
-        status == .badRequest && request.newestParameter != nil && Problem(self)?.type == .unknownParameter
     }
 
     /// Whether the responding node is not this cluster's primary. A 421 can also have other causes.

@@ -1,6 +1,5 @@
 import HTTPTypes
 import TandemAPI
-import TandemFormat
 import TandemHTTPServer
 import TandemNodeRuntime
 import TandemRaft
@@ -24,16 +23,17 @@ extension Problem {
         switch reason {
         // Use the first problem. A node that can't take part in the cluster reports only the reasons for that.
         case .forming, .removed, .repairing: if let cause = problems.first { detail = cause.detail }
-        case .noPrimary: if let cause = problems.first(where: { $0.name == .noPrimary }) { detail = cause.detail }
+        case .noPrimary:
+            let name: StatusProblemName = status.awaitsFormat ? .mixedVersions : .noPrimary
+            if let cause = problems.first(where: { $0.name == name }) { detail = cause.detail }
         case .noQuorum: if let cause = status.missingMajority { detail = cause }
-        case .notPrimary, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll, .overwritten,
-            .stopping:
+        case .notPrimary, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .overwritten, .stopping:
             break
         }
     }
 
-    init(requiringUpgrade subject: String) {
-        self.init(.notSupportedYet, "\(subject) requires \(Feature.upgradeRemedy).")
+    static var requiresUpgrade: Problem {
+        Problem(.notSupportedYet, "This request requires a newer version on the primary. Finish the upgrade.")
     }
 
     /// The problem for a request that the cluster did not accept.
@@ -63,7 +63,6 @@ extension Problem {
         case .recipientFull(let recipient, let cause):
             self.init(.recipientFull, "The recipient \(recipient) has reached its quota. \(cause.advice)")
         case .expired: self = .invalidField("expires", "is in the past")
-        case .notKnownToAll(let feature): self.init(requiringUpgrade: feature.name)
         case .forming:
             self.init(.forming, "This node is starting. Retry, or see what it waits for in /status.")
         case .removed: self = .removed

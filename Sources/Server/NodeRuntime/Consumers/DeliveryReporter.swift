@@ -5,7 +5,6 @@ import Synchronization
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemHTTPClient
 import TandemHTTPTransport
 import TandemRaft
@@ -58,8 +57,7 @@ final class DeliveryReporter: Sendable {
 
     private func send(from node: NodeRuntime) {
         let stamps = unreported.withLock { exchange(&$0, with: []) }
-        let status = node.status
-        guard let primary = status.leader, status.format?.allows(.deliveryReports) == true else { return }
+        guard let primary = node.status.leader else { return }
         node.send(DeliveryReport(from: node.own.id.rawValue, stamps: stamps), to: primary)
     }
 }

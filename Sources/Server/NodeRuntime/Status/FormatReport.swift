@@ -18,7 +18,10 @@ struct FormatReport {
         let names = older.map(\.member.rawValue).sorted().joined(separator: ", ")
         let subject = "Nodes with an earlier version of tandem, or with a lower --max-format: \(names)."
         let consequence =
-            if current < settings.offeredFormat {
+            if current < settings.formatMin {
+                "This primary accepts no writes in data format \(current.rawValue). Upgrade them, or restart them "
+                    + "without that option."
+            } else if current < settings.offeredFormat {
                 "New features are disabled until they are upgraded, or restarted without that option. Until then, you "
                     + "can still roll back."
             } else {

@@ -1,6 +1,5 @@
 import Synchronization
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemReplica
 import TandemStorage
@@ -23,7 +22,7 @@ final class PublishedRevocations: Sendable {
         var loaded = State()
         var unapplied = RevocationList()
         var next = LogIndex(core.applier.appliedIndex).next
-        while membership.format.allows(.revocations), next <= log.summary.last.index {
+        while next <= log.summary.last.index {
             for entry in try log.entries(from: next, through: log.summary.last.index, bytesMax: 1 << 20) {
                 if entry.kind == .directive, case .revoke(let revocation) = try Directive(payload: entry.payload) {
                     unapplied.add(revocation)

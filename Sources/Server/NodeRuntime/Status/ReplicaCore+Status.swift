@@ -38,6 +38,7 @@ extension ReplicaCore {
         published.lacksCarries = applier.lacksCarries
         published.mayLackAfter = mayLackAfter?.rawValue
         published.format = context.node.membership.format
+        published.awaitsFormat = context.node.awaitsFormat
         published.term = status.term.rawValue
         published.leader = status.leader.flatMap { leader in
             context.node.membership[leader].map { Primary(id: leader, url: peers.address(of: $0)) }

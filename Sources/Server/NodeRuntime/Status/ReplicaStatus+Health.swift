@@ -1,5 +1,4 @@
 package import TandemAPI
-import TandemFormat
 import TandemRaft
 import TandemReplica
 
@@ -18,7 +17,8 @@ extension ReplicaStatus {
         guard reachesPrimary, !members.contains(where: { $0.id == primary && $0.reachable == false }) else {
             return HealthVerdict(.unavailable, "\(nodeID) can't reach the primary, \(primary)")
         }
-        return addingProblems(to: role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary))
+        guard role != .leader else { return addingProblems(to: verdictAsPrimary) }
+        return addingProblems(to: reported ?? verdict(of: primary, currentCopies: dataMembers.count))
     }
 
     /// Why a node that follows a primary can't forward requests to it yet.
@@ -27,15 +27,12 @@ extension ReplicaStatus {
         return "\(nodeID) is still copying the log from the primary, \(primary); use another node"
     }
 
-    /// What a primary reports to the other members. It omits `ok` only if they take its silence for that.
+    /// What a primary reports to the other members. They take its silence for `ok`.
     var verdictForPeers: HealthVerdict? {
         guard role == .leader else { return nil }
         let verdict = verdict()
-        return verdict.health == .ok && doAllVersionsReport ? nil : verdict
+        return verdict.health == .ok ? nil : verdict
     }
-
-    /// Whether the cluster's format proves that every member's version can report a verdict.
-    private var doAllVersionsReport: Bool { format?.allows(.healthVerdicts) == true }
 
     /// Set on the voters of a pair without a witness. A single node's summary says that it has the only copy, and a
     /// voter that has only a witness reports `degraded`.
@@ -75,20 +72,15 @@ extension ReplicaStatus {
         guard voters.count(where: \.isWorking) >= quorum else {
             return HealthVerdict(.unavailable, "\(isPrimary), but has no quorum; a write needs \(quorumText)")
         }
+        if awaitsFormat {
+            return HealthVerdict(.unavailable, "\(isPrimary), but holds writes until \(quorumText) are upgraded")
+        }
         if let availableCopies, availableCopies < copiesMin {
             return HealthVerdict(.unavailable, "\(isPrimary), but can't store the \(copiesMin) copies of --min-copies")
         }
         let ofCopies = verdict(of: nodeID, currentCopies: dataMembers.count(where: isCurrent))
         // A slow voter may delay no write now, but the election and the writes after a failure can depend on it.
         return voters.filter(\.hasSlowDisk).reduce(ofCopies) { $0.addingWarning("the disk of \($1.id) is slow") }
-    }
-
-    /// A primary reports no verdict while it is `ok`, unless its version can't report one at all.
-    private func unreportedVerdict(of primary: NodeID) -> HealthVerdict {
-        guard doAllVersionsReport else {
-            return HealthVerdict(.warning, "\(primary) is the primary; an upgrade of the cluster is not finished")
-        }
-        return verdict(of: primary, currentCopies: dataMembers.count)
     }
 
     private func verdict(of primary: NodeID, currentCopies: Int) -> HealthVerdict {

@@ -1,6 +1,5 @@
 import TandemAPI
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemReplica
 package import TandemRetention
@@ -52,7 +51,7 @@ extension ReplicaStatus {
             found.append(Problem(name: .rulesPaused, detail: detail))
         }
         let isUndecided = compaction.options.keepsPerMessage == nil
-        if role == .leader, keepHoldsLog, isUndecided, format?.allows(.compaction) == true {
+        if role == .leader, keepHoldsLog, isUndecided {
             let detail =
                 "As in version 0.2.0, one unhandled message of a consumer with keep suspends retention for all later "
                 + "messages. To protect only each consumer's own messages, run tandem retention set --keep messages. "

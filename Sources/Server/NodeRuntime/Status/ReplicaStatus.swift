@@ -77,8 +77,10 @@ package struct ReplicaStatus: Sendable {
     package var epoch: UInt64 = 0
     /// The last entry that this epoch shares with the previous one.
     package var fork: UInt64 = 0
-    /// The latest format that every member can read; nil until the cluster is formed.
+    /// The cluster's format; nil until the cluster is formed.
     package var format: Format?
+    /// Whether this primary holds writes until it has raised the format.
+    package var awaitsFormat = false
     package var role: Role
     /// Whether the role is `forming` only because the replica has yet to start. The node already has a cluster.
     package var isRestarting = false

@@ -13,7 +13,6 @@ import TandemStorage
 final class PeerTransport: Sendable {
     private let node: NodeRuntime
     private let cluster: ClusterID
-    private let mediaType = CompactMediaType()
     private let refusals = Mutex<[NodeID: AppendRefusal]>([:])
 
     /// The timeout for an append. It is very long because the stall timeout catches failures, and slow links need time.
@@ -72,16 +71,12 @@ final class PeerTransport: Sendable {
         (isControl ? node.controlClient : node.client).send(outgoing) { [self] result in
             switch result {
             case .success(let response) where response.status == .ok:
-                if !CompactFrame.matches(response.body), case .heartbeat = message.request {
-                    mediaType.record(response, from: message.receiver.incarnation)
-                }
                 do {
                     report(try answer(to: message, response, clock))
                 } catch {
                     report(RPCCompletion(of: message, .undelivered(reason: "invalid response: \(error)")))
                 }
             case .success(let response):
-                mediaType.record(nil, from: message.receiver.incarnation)
                 if !isControl {
                     let refusal = AppendRefusal(status: response.status, time: Clocks.monotonic())
                     refusals.withLock { $0[message.receiver.id] = refusal }
@@ -93,7 +88,6 @@ final class PeerTransport: Sendable {
                 let isPeer = response.status == .serviceUnavailable
                 report(RPCCompletion(of: message, isPeer ? .notReady(reason: reason) : .undelivered(reason: reason)))
             case .failure(let error):
-                mediaType.record(nil, from: message.receiver.incarnation)
                 address.doubt()
                 let outcome: RPCCompletion.Outcome =
                     error.code == .refused ? .refused(reason: error.message) : .undelivered(reason: error.message)
@@ -109,16 +103,14 @@ final class PeerTransport: Sendable {
     {
         let path: String
         let body: [UInt8]
-        let isCompact = mediaType.isAccepted(by: message.receiver.incarnation)
         switch message.request {
         case .appendEntries(let append):
             path = PeerPath.replicate
-            let isBinary = isCompact || message.takesBytes
-            let head = ReplicateBody(append, entryBytes: isBinary ? EntryCoding.size(of: append.entries) : nil)
-            body = try encode(head, message, clock, entries: isBinary ? append.entries : [], isCompact: isCompact)
+            let head = ReplicateBody(append, entryBytes: EntryCoding.size(of: append.entries))
+            body = try encode(head, message, clock, entries: append.entries, isCompact: true)
         case .heartbeat(let heartbeat):
             path = PeerPath.replicate
-            body = try encode(ReplicateBody(heartbeat), message, clock, isCompact: isCompact)
+            body = try encode(ReplicateBody(heartbeat), message, clock, isCompact: true)
         case .requestVote(let vote):
             path = PeerPath.vote
             body = try encode(vote, message, clock)
@@ -168,8 +160,7 @@ final class PeerTransport: Sendable {
             addresses: message.addresses,
             body: body
         )
-        if isCompact { return try CompactFrame.encode(envelope, entries: entries) }
-        return try WireJSON.encode(envelope) + EntryCoding.encode(entries)
+        return try isCompact ? CompactFrame.encode(envelope, entries: entries) : WireJSON.encode(envelope)
     }
 
     // MARK: Replies

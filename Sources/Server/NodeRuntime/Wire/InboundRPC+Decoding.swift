@@ -70,7 +70,6 @@ extension InboundRPC {
         let question = ReplyEncoder.RequestContext(
             sender: envelope.from,
             received: envelope.clock.map { _ in answering.received },
-            hasBootMetadata: envelope.boots != nil,
             isCompact: isCompact
         )
         return .success(

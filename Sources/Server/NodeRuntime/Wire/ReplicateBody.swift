@@ -52,8 +52,8 @@ package struct ReplicateReplyBody: WireObject {
 }
 
 extension ReplicateBody {
-    /// - Parameter entryBytes: the size of the entries if they are sent as raw bytes after the JSON. Nodes that support
-    ///   only format 1 can't read that form.
+    /// - Parameter entryBytes: the size of the entries if they follow as raw bytes. Without it, they are in base64,
+    ///   as the last release sends them after an election.
     init(_ append: AppendEntries, entryBytes: Int? = nil) {
         self.append = Append(
             term: append.term,

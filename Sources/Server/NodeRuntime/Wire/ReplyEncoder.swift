@@ -15,8 +15,6 @@ struct ReplyEncoder: Sendable {
         let sender: MemberIdentity
         /// When the request arrived, in microseconds since 1970; nil if the request had no clock data.
         let received: Int64?
-        /// Whether the sender supports `BootMetadata`. Older releases only count boots.
-        let hasBootMetadata: Bool
         /// A reply uses the encoding of its request, unless it has a field that needs JSON.
         var isCompact = false
     }
@@ -26,7 +24,6 @@ struct ReplyEncoder: Sendable {
         case .foreign(let reason): return .foreign(reason)
         case .unavailable(let reason): return .unavailable(reason)
         case .answer(let answer):
-            if !question.hasBootMetadata, let reason = answer.content.reasonToEnd { return .foreign(reason) }
             do {
                 return .answer(try encode(answer, question), sender: question.sender.id)
             } catch {
@@ -73,16 +70,6 @@ struct ReplyEncoder: Sendable {
         case .readIndex(let reply): try encode(reply)
         case .timeoutNow(let reply): try encode(reply)
         case .installSnapshot(let reply): try encode(reply)
-        }
-    }
-}
-
-extension OutboundReply.Content {
-    /// Why the sender must exit: it is a duplicate process, or runs on a stale data directory.
-    fileprivate var reasonToEnd: String? {
-        switch self {
-        case .duplicateProcess(let reason), .outdated(let reason): reason
-        case .reply, .otherEpoch, .removed: nil
         }
     }
 }

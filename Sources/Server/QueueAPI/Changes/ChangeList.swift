@@ -1,7 +1,6 @@
 package import TandemAPI
 package import TandemBroker
 package import TandemConsumers
-import TandemFormat
 import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
@@ -37,7 +36,6 @@ package struct ChangeList: Sendable {
         async throws
     {
         let status = step.replica.status
-        if isAtomic, status.format?.allows(.atomicChanges) == false { throw Problem(.notKnownToAll(.atomicChanges)) }
         let limit = isAtomic ? SetupTransaction.changesMax : Self.previewedMax
         let changes = try ListedChange.all(in: body, limit: limit, isAtomic: isAtomic)
         resources =

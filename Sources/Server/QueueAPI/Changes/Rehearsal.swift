@@ -1,7 +1,6 @@
 import TandemAPI
 import TandemBroker
 package import TandemConsumers
-import TandemFormat
 import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
@@ -69,20 +68,15 @@ final class Rehearsal {
         case "POST /consumers/NAME/redrive":
             let consumer = try caller.consumer(name, in: before.consumers)
             let redrive = try RedriveRequest(change.body(RedriveRequest.names))
-            if redrive.isMoved, !dispatcher.format.allows(.extendedConsumers) {
-                throw Problem(Feature.extendedConsumers.refusal(of: "moved"))
-            }
             notices += redrive.notices(for: consumer, in: before.consumers)
         case "PUT /retention":
             let fields = try change.body(ResourceKind.policy.fieldNames)
             after.policy = try RetentionPolicy(fields, bytesMin: RetentionPolicy.bytesMin)
             let options = try RetentionOptions(fields)
-            try require(RetentionChange.policy(after.policy, options).feature)
             after.options.apply(options)
             directives.append(.configure(after.policy, options))
         case "PUT /retention/rules/NAME", "PATCH /retention/rules/NAME": try setRule(change)
         case "DELETE /retention/rules/NAME":
-            try require(RetentionChange.removeRule(name).feature)
             after.rules.remove(try existingRule(name).name)
             directives.append(.removeRule(name))
         case "PUT /hooks/NAME":
@@ -105,7 +99,6 @@ final class Rehearsal {
         let rule = try RulePatch(name: change.name, fields).applied(
             to: change.isPatch ? existingRule(change.name) : nil
         )
-        try require(RetentionChange.setRule(rule).feature)
         if let refusal = after.rules.refusal(of: rule) { throw Problem(refusal, of: rule) }
         after.rules.set(rule)
         directives.append(.setRule(rule))
@@ -156,14 +149,8 @@ final class Rehearsal {
     }
 
     private func decide(_ request: ConsumerRequest) throws {
-        try require(.consumers)
-        if let feature = request.firstFeature(missingFrom: dispatcher.format) { try require(feature) }
         try dispatcher.rehearse([.request(request)])
         requests.append(request)
-    }
-
-    private func require(_ feature: Feature) throws(Problem) {
-        guard dispatcher.format.allows(feature) else { throw Problem(.notKnownToAll(feature)) }
     }
 }
 
@@ -192,7 +179,6 @@ extension ConsumerDispatcher {
             sweepInterval: .seconds(1)
         )
         let dispatcher = ConsumerDispatcher(snapshot.state, environment: environment)
-        dispatcher.format = step.replica.status.format ?? .latest
         dispatcher.begin(log: snapshot.log, lastIndex: snapshot.log.applied)
         return dispatcher
     }

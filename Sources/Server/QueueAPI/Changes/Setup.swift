@@ -1,6 +1,5 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemFormat
 import TandemNodeRuntime
 import TandemReplica
 import TandemRetention
@@ -13,7 +12,6 @@ package struct Setup: Sendable {
     package var options: RetentionOptions
     package let logBytes: UInt64
     package let unhandledBytes: UInt64
-    private let remembersRemovedQueues: Bool
 
     init(_ consumers: ConsumerSnapshot, _ status: ReplicaStatus) {
         self.consumers = consumers
@@ -22,12 +20,11 @@ package struct Setup: Sendable {
         options = status.compaction.options
         logBytes = status.uncutBytes
         unhandledBytes = UInt64(clamping: status.cleaning.usage?.total.unhandledBytes ?? 0)
-        remembersRemovedQueues = status.format?.allows(.removedQueues) != false
     }
 
     /// Whether the cluster may forget a removed consumer while it still stores the consumer's handled jobs.
     package func mayForget(_ consumer: Consumer) -> Bool {
-        !remembersRemovedQueues || consumer.settings.removeHandled == nil || options.eraseWithin != nil
+        consumer.settings.removeHandled == nil || options.eraseWithin != nil
     }
 }
 

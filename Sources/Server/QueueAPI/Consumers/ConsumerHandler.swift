@@ -2,7 +2,6 @@ import HTTPTypes
 import TandemBroker
 import TandemCoding
 import TandemConsumers
-import TandemFormat
 import TandemHTTPServer
 import TandemNodeRuntime
 import TandemRaft
@@ -124,8 +123,6 @@ struct ConsumerHandler: QueueRouteHandler {
     /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.
     private func addPushCredentials(of consumer: Consumer, for caller: Caller, to json: inout [UInt8]) {
         guard let push = consumer.settings.push, caller.has(.admin) else { return }
-        // An older primary would reject the field if a client sent the response back with `PUT`.
-        guard replica.status.format?.allows(.pushCredentials) != false else { return }
         json.append(jsonKey: "pushCredentials")
         json.appendObject {
             $0.add("headers", push.headers.keys.sorted())

@@ -52,8 +52,6 @@ extension [UInt8] {
         if backlog.isLowerBound { add("unreadIsLowerBound", true) }
         add("backlog", backlog.count)
         add("backlogAgeSeconds", backlog.ageSeconds)
-        // An older primary would reject these fields if a client sent the response back with `PUT`.
-        guard check.countsDepartures else { return }
         var totals = check.snapshot.departures(of: backlog.consumer.name)
         totals.expired = Swift.max(totals.expired, backlog.expired)
         add(totals, evenIfZero: backlog.consumer.settings.keep)

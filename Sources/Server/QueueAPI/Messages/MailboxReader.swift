@@ -2,7 +2,6 @@ import HTTPTypes
 import Synchronization
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemHTTPServer
 import TandemHTTPTransport
 import TandemNodeRuntime
@@ -112,8 +111,7 @@ struct MailboxReader: QueueRouteHandler {
         let start = read.resumed?.message ?? position
         try call.caller.requireEarlierFilters(of: consumer, after: start)
         read.filterWatch = watch(consumer.filter, of: name, in: snapshot, for: call)
-        // An older node would reject the parameter.
-        if replica.status.format?.allows(.atomicChanges) == true { read.selection.via = name.text }
+        read.selection.via = name.text
         read.selection.filter = consumer.filter
         guard !isLink else { return }
         // The link of a draining consumer resumes from an id, so it reports gaps like any other link.

@@ -50,7 +50,6 @@ struct AttentionCheck {
     let table: BacklogTable
     let histories: ConsumerHistories
     let now: Timestamp
-    let countsDepartures: Bool
     private let knowsAttempts: Bool
 
     /// How many open messages of a consumer are searched for a failed attempt.
@@ -66,7 +65,6 @@ struct AttentionCheck {
         table = recent?.table ?? BacklogTable()
         histories = recent?.histories ?? ConsumerHistories()
         now = replica.time
-        countsDepartures = replica.status.countsDepartures
         knowsAttempts = recent != nil
     }
 

@@ -3,7 +3,6 @@ import Synchronization
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemHTTPServer
 import TandemNodeRuntime
 import TandemRaft
@@ -101,7 +100,6 @@ struct RetentionHandler: QueueRouteHandler {
         try queues.serve(call) { step in
             try await step.requirePrimary()
             let status = replica.status
-            if status.format?.allows(.compaction) == false { throw Problem(.notKnownToAll(.compaction)) }
             guard var usage = RetentionUsage(status, limit: limit) else {
                 throw Problem(.measuring, "The primary is still reading its log. Retry shortly.")
             }

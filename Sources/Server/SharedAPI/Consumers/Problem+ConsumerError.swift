@@ -14,8 +14,7 @@ extension Problem {
             let filter = "\(recipient) and \(sender)" + (settings.filter.match.isEmpty ? "" : ", with match")
             self.init(
                 .consumerDiffers,
-                "The consumer exists for \(filter). Repeat that filter, or change it with PATCH /consumers/NAME, "
-                    + "unless --max-format or an old node holds the cluster below data format 5."
+                "The consumer exists for \(filter). Repeat that filter, or change it with PATCH /consumers/NAME."
             )
         case .positionDiffers(let after):
             self.init(.positionDiffers, "The consumer's position is \(after). Read again from there.")

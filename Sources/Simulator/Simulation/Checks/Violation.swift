@@ -21,7 +21,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case realTimeOrder, readIsNoPrefix, staleRead
         // Rules for consumers.
         case leasedTwice, leasedAfterAck, leaseNotAllowed, messageSkipped, notStoredOnce, workerMisled, consumerStalls
-        case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, formatTooNew, leasingInconsistent
+        case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, leasingInconsistent
         case expiredLeaseSent, jobWithheld
         // Rules for retention.
         case removedWrongly, survivorChanged, removedReappears, gapUnreported, onlyCopyCut, diskNotFreed, notErased

@@ -21,8 +21,6 @@ final class ClientCall {
     let operation: Int
     let machine: Int
     let request: Request
-    /// Whether the write was rejected because not all nodes support idempotency keys.
-    var isKeyRefused = false
     /// The timeline of the responding node.
     var line = 0
     /// Whether the call has completed or timed out.

@@ -177,9 +177,6 @@ extension World {
     private func tryAgain(_ call: ClientCall, at primary: Int?) {
         var client = clients[call.client]
         client.target = primary ?? anyMachine(&client)
-        if call.isKeyRefused, !client.isInDoubt, case .send(let drafts, _, let copies) = call.request {
-            client.request = .send(drafts, key: nil, copies: copies)
-        }
         clients[call.client] = client
         guard client.attempts < SimulatedClient.attemptsMax, !client.isDone else {
             if !client.isInDoubt { statistics.refused += 1 }

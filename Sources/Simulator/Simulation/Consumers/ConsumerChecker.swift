@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemReplica
 
@@ -17,7 +16,6 @@ struct ConsumerChecker {
     /// The jobs that the current batch reports as beyond a limit. `CarryChecker` verifies that they are.
     private var drops: [(queue: ExactText, ids: [UInt64])] = []
     private var index: UInt64 = 0
-    private var format: Format = .first
     private var recordTime: Timestamp = .latest
     /// An upper bound on the primary's view of the time when it wrote the current entry.
     private var latestTime: Timestamp = .latest
@@ -93,8 +91,6 @@ struct ConsumerChecker {
                 case .seekBack(let name, let target): consumers[name]?.seekBack(to: target)
                 }
             }
-        } else if entry.kind == .membership {
-            format = MembershipCoding.format(of: entry.payload)
         } else if entry.kind == .noop, hasExactClocks {
             recordFailover()
         }
@@ -120,7 +116,6 @@ struct ConsumerChecker {
     }
 
     private mutating func apply(_ change: ConsumerChange) {
-        require(format >= change.firstFormat, .formatTooNew, "\(change) is written in format \(format.rawValue)")
         switch change {
         case .define(let new):
             if consumers[new.name] == nil { consumers[new.name] = .init(settings: new.settings, after: new.after) }
@@ -325,10 +320,6 @@ struct ConsumerChecker {
         }
         guard let position else { return false }
         let origin = derived.remove(at: position).dead
-        guard format >= .fourth else {
-            require(origin == nil, .formatTooNew, "a copy has an origin in format \(format.rawValue)")
-            return true
-        }
         let isRight =
             origin?.consumer == name.text && origin?.attempts == message.attempt && origin?.reason == message.reason
         require(isRight, .deadLetterWrong, "the copy of \(message) has the origin \(origin as Any)")

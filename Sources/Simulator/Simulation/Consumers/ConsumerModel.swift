@@ -21,7 +21,7 @@ struct ConsumerModel {
     var cursors: [LaneKey: UInt64] = [:]
     /// For a `keep` consumer, the id through which its retention hold is released.
     var released: UInt64 = 0
-    /// The last lease of each message that was moved to `deadTo` in format 4.
+    /// The last lease of each message that was moved to `deadTo`.
     var moved: Set<Lease> = []
     /// The leases that the current primary has granted to workers with the current rates.
     var grants: [OpenMessage] = []

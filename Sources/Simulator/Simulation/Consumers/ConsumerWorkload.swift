@@ -99,7 +99,7 @@ final class ConsumerWorkload {
         return settings
     }
 
-    /// Settings that require the fourth format.
+    /// Settings with filters and lanes.
     private func drawRoutedSettings() -> ConsumerSettings {
         var settings = drawSettings(recipient: "r2")
         settings.drawRouting(with: &random)

@@ -1,13 +1,11 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 
 /// Replays a committed log, and checks that no occurrence of a recurring message is stored twice, early or not at all.
 struct RecurringChecker {
     private let oracle: Oracle
     private var index: UInt64 = 0
-    private var format: Format = .first
     private var defined: [ExactText: Recurring] = [:]
     /// The planned time of the latest occurrence under each name.
     private var latest: [ExactText: Timestamp] = [:]
@@ -32,8 +30,6 @@ struct RecurringChecker {
         if let message = Message(entry), ExactText(message.sender) == ExactText(RecurringWorkload.sender) {
             // Dead letters and the messages of a move task are copies, and not further occurrences.
             if message.recipient != ConsumerHistory.deadRecipient { unclaimed.append(message) }
-        } else if entry.kind == .membership {
-            format = MembershipCoding.format(of: entry.payload)
         } else if entry.kind == .record, !Carry.isCarry(entry.payload) {
             // `ConsumerChecker` reports a record that can't be decoded.
             let changes = try? ConsumerRecord(body: RecordPayload.body(of: entry.payload)).changes
@@ -46,7 +42,6 @@ struct RecurringChecker {
     }
 
     private mutating func apply(_ change: RecurringChange, latestTime: Timestamp) {
-        require(format >= .fourth, .formatTooNew, "\(change) is written in format \(format.rawValue)")
         switch change {
         case .define(let recurring):
             // A client has removed it, and created another one under the same name.

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemReplica
 import TandemStateMachine
@@ -18,7 +17,6 @@ struct TotalsChecker {
 
     private let oracle: Oracle
     private var state = ReplicatedState()
-    private var format = Format.first
     private var messages: [UInt64: Message] = [:]
     private var periods: [ExactText: Period] = [:]
 
@@ -34,7 +32,6 @@ struct TotalsChecker {
     private var snapshot: ConsumerSnapshot { ConsumerSnapshot(state.consumers) }
 
     private mutating func apply(_ entry: Entry) {
-        if entry.kind == .membership { format = MembershipCoding.format(of: entry.payload) }
         if let message = Message(entry) {
             messages[message.id] = message
             for name in periods.keys where snapshot[name].map({ isUnread(message, by: $0) }) == true {
@@ -63,7 +60,7 @@ struct TotalsChecker {
             let gained = pending(for: name).subtracting(earlier)
             periods[name]?.owed.formUnion(gained)
         }
-        for name in restarted where format >= .fifth && snapshot[name]?.isWatched == true {
+        for name in restarted where snapshot[name]?.isWatched == true {
             periods[name] = Period(owed: pending(for: name), countedBefore: counted(for: name))
         }
     }

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemReplica
 import TandemStateMachine
@@ -14,8 +13,7 @@ extension SimulatedReplica {
         let number = call.number
         switch call.request {
         case .send(let drafts, let key, let copies):
-            let known = drafts.map { $0.readable(in: node.membership.format) }
-            let payloads = Command.unstampedPayloads(of: known, key: key)
+            let payloads = Command.unstampedPayloads(of: drafts, key: key)
             let write = ClientWrite(payloads: payloads, key: key, copies: copies, holdUntil: holdUntil) { outcome in
                 completions.enqueue(.write(number, outcome))
             }
@@ -45,7 +43,6 @@ extension SimulatedReplica {
             guard let stamps = try? stamps(of: ids) else { return answer(call, .unknown) }
             answer(call, .acknowledged(ids: ids, stamps: stamps, copies: copies))
         case .notAccepted(let reason):
-            if case .notKnownToAll = reason { call.isKeyRefused = true }
             answer(call, .notAccepted(primary: machineNumber(of: reason)))
         }
     }
@@ -109,12 +106,4 @@ extension SimulatedReplica {
     }
 
     private static var pageEntries: UInt64 { 6 }
-}
-
-extension Draft {
-    /// The draft without the fields that members of an earlier release can't read.
-    fileprivate func readable(in format: Format) -> Draft {
-        guard format < .fourth else { return self }
-        return Draft(sender: sender, recipient: recipient, content: content, expires: format >= .second ? expires : nil)
-    }
 }

@@ -1,4 +1,3 @@
-import TandemFormat
 import TandemRaft
 
 /// A simulated cluster: nodes, their disks, and the packets between them. The test drives every step, and `checker`
@@ -79,11 +78,10 @@ struct Network {
         witnesses: [NodeID] = [],
         spares: [NodeID] = [],
         logs: [NodeID: [UInt64]] = [:],
-        format: Format = .first,
         settings: RaftSettings = RaftSettings(),
         seed: UInt64 = 1
     ) {
-        founders = Fixture.membership(voters: voters, learners: learners, witnesses: witnesses).with(format)
+        founders = Fixture.membership(voters: voters, learners: learners, witnesses: witnesses)
         self.settings = settings
         self.seed = seed
         for member in founders.members {

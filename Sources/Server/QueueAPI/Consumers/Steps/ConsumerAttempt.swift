@@ -1,7 +1,6 @@
 import HTTPTypes
 package import TandemBroker
 package import TandemConsumers
-import TandemFormat
 package import TandemHTTPServer
 import TandemMessageQueries
 import TandemNodeRuntime
@@ -52,7 +51,6 @@ package struct ConsumerAttempt: RequestAttempt {
     package var now: Timestamp { replica.time }
     /// The first 64 bits of the cluster's id, which distinguish its message ids from those of other clusters.
     package var clusterPrefix: UInt64 { replica.status.clusterID?.high ?? 0 }
-    package var allowsRemoveHandled: Bool { replica.status.format?.allows(.safeQueues) == true }
     package var messageLimits: MessageLimits { node.configuration.messageLimits }
 
     package var access: AccessCheck { AccessCheck(step: self) }

@@ -1,7 +1,6 @@
 import Logging
 package import TandemBroker
 package import TandemConsumers
-import TandemFormat
 import TandemMessageQueries
 import TandemNodeRuntime
 import TandemRaft
@@ -40,9 +39,7 @@ package struct SkippedCounter: AttemptPart {
         except filter: MessageFilter? = nil,
         hidesExcess: Bool = false
     ) async -> (departures: Departures, isExact: Bool) {
-        guard replica.status.countsDepartures, caller.mayConsume(consumer.settings.filter),
-            snapshot.mayHaveUnread(consumer)
-        else {
+        guard caller.mayConsume(consumer.settings.filter), snapshot.mayHaveUnread(consumer) else {
             return (Departures(), true)
         }
         let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 2
@@ -202,9 +199,4 @@ private struct SkippedCount {
         guard result.stoppedAt == nil else { throw OutOfTime() }
         return result.count
     }
-}
-
-extension ReplicaStatus {
-    /// False during an upgrade to the format that stores the totals of consumers.
-    var countsDepartures: Bool { format?.allows(.safeQueues) ?? true }
 }

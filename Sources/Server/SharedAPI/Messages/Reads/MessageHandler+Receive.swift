@@ -22,16 +22,14 @@ package struct MessageRead: Sendable {
 
 /// `GET /messages`.
 extension MessageHandler {
-    private static let pageTypes = [MediaType.json, MediaType.lines]
     private static let streamTypes = [MediaType.lines, MediaType.events]
-    private static let allTypes = pageTypes + [MediaType.events]
+    private static let allTypes = [MediaType.json, MediaType.lines, MediaType.events]
 
-    /// - Parameter mayStream: whether `Accept` alone may select a stream.
-    package func parse(_ call: RoutedRequest, mayStream: Bool = true) throws(Problem) -> MessageRead {
+    package func parse(_ call: RoutedRequest) throws(Problem) -> MessageRead {
         try call.exchange.request.requireNoMessageInBody()
         try call.query.refuseTimesAsIDs()
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
-        let types = selection.isFollowed ? Self.streamTypes : mayStream ? Self.allTypes : Self.pageTypes
+        let types = selection.isFollowed ? Self.streamTypes : Self.allTypes
         let type = MediaType.choose(among: types, for: call.exchange.request)
         let lines: StreamFormat = selection.reportsPositions ? .linesWithPositions : .lines
         let format = type == MediaType.events ? .events : selection.isFollowed ? lines : nil
