@@ -36,6 +36,8 @@ public struct TandemError: Error, Hashable, Sendable {
         public static let noResult = Code("noResult")
         /// A message or a result does not have the expected type.
         public static let undecodable = Code("undecodable")
+        /// A redrive by reason has taken effect, but could not check the older dead letters, which stay dead.
+        public static let incomplete = Code("incomplete")
 
         /// The name of the code.
         public let description: String

@@ -159,7 +159,8 @@ extension TandemConsumer {
 
     /// Like `redrive(ids:discard:)`, or with `moved` like `redriveMoved(ids:discard:)`, but only for the dead letters
     /// that match a search. With the state `waiting`, it ends the backoff of jobs instead. A reason selects only among
-    /// the latest 1,000 dead letters, because the older ones have lost theirs.
+    /// the latest 1,000 dead letters, because the older ones have lost theirs. If there are any, it then throws
+    /// `.incomplete`.
     ///
     /// ```swift
     /// try await orders.redrive(matching: .init(reason: "timeout"))
@@ -171,7 +172,10 @@ extension TandemConsumer {
         discard: Bool = false,
         moved: Bool = false
     ) async throws(TandemError) -> Int {
-        try await redriveResult(ids: ids, matching: search, discard: discard, moved: moved).count
+        let result = try await redriveResult(ids: ids, matching: search, discard: discard, moved: moved)
+        guard let left = result.withoutReason, left > 0 else { return result.count }
+        let cause = "\(left) older dead letters stay dead, because the queue has forgotten their reasons"
+        throw TandemError(.incomplete, "\(result.count) matched, but \(cause); omit the reason, or give their ids")
     }
 
     package struct RedriveResult: Decodable, Sendable {

@@ -83,6 +83,25 @@ class ConsumerClientTests: AcceptanceTestCase {
         XCTAssertEqual(status.attention, ["dead"])
     }
 
+    func testRedriveByReasonThrowsIfOlderDeadLettersHaveLostTheirReasons() async throws {
+        let queue = try await queue(Array(repeating: "1", count: 750))
+        _ = try await client.send((1...750).map { OutgoingMessage(sender: "a", recipient: party, content: "\($0)") })
+        while case let deliveries = try await queue.lease(max: 1000), !deliveries.isEmpty {
+            try await queue.nack(deliveries, reason: "timeout", dead: true)
+        }
+        // The primary forgets the reasons in the background.
+        let deadline = ContinuousClock.now + .seconds(20)
+        var failure: TandemError?
+        while failure == nil, ContinuousClock.now < deadline {
+            do throws(TandemError) {
+                try await queue.redrive(matching: .init(reason: "other"))
+            } catch {
+                failure = error
+            }
+        }
+        XCTAssertEqual(failure?.code, .incomplete)
+    }
+
     func testWorkerRetriesFailuresAndStoresOneResult() async throws {
         let queue = try await queue(["1", "2", "3", "4", "{}"])
         try await queue.workAndSend(.init(untilEmpty: true)) { [party] delivery in
