@@ -1690,8 +1690,9 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Move the position, forwards or backwards.
       description: |
-        The jobs after the ID become unread. A seek back, or to the current position, keeps the earlier unhandled jobs.
-        With groups or priorities, any ID up to the last one that the queue has read ahead to counts as a seek back.
+        The jobs after the ID become unread. A seek that repeats a job goes back, and keeps the earlier unhandled jobs.
+        Any other goes forward. If it would drop jobs, but the queue already continues after the ID, or a job to repeat
+        may have been removed, it gets 422. To drop those jobs, ack with `through`.
 
         A seek forward or to 0 drops all leases, retries and dead letters. In a queue, the messages that it passes count as
         `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can
@@ -5617,7 +5618,7 @@ components:
           enum: [messages, log, null]
           description: |
             What a consumer with `keep` protects: its own unhandled `messages` (the default), or the whole `log` from
-            its first unhandled message on, as in version 0.2.0.
+            its first unhandled message on. With `log`, `maxBytes` drops unhandled messages, whatever `whenFull` is.
     RetentionRuleSettings:
       type: object
       description: A rule has exactly one of `recipient` and `recipientPrefix`. A null field has its default.
@@ -5771,7 +5772,7 @@ components:
                   dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
                   already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
                   resumed, incomplete-rollback, stored-messages, unserved-recipient, sqs-queue, workers-polling,
-                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog]
+                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog, backlog-kept]
               detail: { type: string }
               consumer: { $ref: '#/components/schemas/Party' }
         lastMessage:

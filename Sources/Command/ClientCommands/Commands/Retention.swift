@@ -126,7 +126,7 @@ extension Retention {
         @Option("If unhandled messages exceed half of --max-bytes, refuse their senders (default) or drop the oldest.")
         var whenFull: MessageRetention.WhenFull?
 
-        @Option("What a queue with keep protects from the limits.")
+        @Option("What a queue with keep protects from the limits. With log, --max-bytes drops unhandled jobs.")
         var keep: MessageRetention.Keep?
 
         @OptionGroup var check: ChangeCheck
