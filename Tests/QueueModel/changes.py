@@ -191,7 +191,8 @@ class Changes(Takeovers):
             for name, settings in routes.items():
                 queues.pop(name, None)
                 if settings:
-                    queues[name] = {"removeHandled": None} | {k: v for k, v in settings.items() if k != "paused"}
+                    given = {k: v for k, v in settings.items() if k != "paused"}
+                    queues[name] = {"removeHandled": None, "keep": None} | given
 
         def follow() -> None:
             earlier = {name: model.consumers[name].route for name in routes.keys() & model.consumers.keys()}

@@ -20,7 +20,10 @@ final class SetupDirectoryTests: SecuredArchiveTestCase {
         let applied = try tandem("apply", "-f", "setup.yaml", "--dry-run")
         XCTAssertTrue(applied.contains("No changes"), applied)
         // Version 2 of the file spells out what version 1 omitted.
-        let exported = try tandem("export").replacing(#/ +(recipient|removeHandled): null\n/#, with: "")
+        let exported = try tandem("export").replacing(
+            #/ +(recipient: null|removeHandled: null|keep: false)\n/#,
+            with: ""
+        )
         XCTAssertTrue(exported.contains(try archive.text(of: "export.yaml")), exported)
     }
 

@@ -149,6 +149,18 @@ final class SetupTests: XCTestCase {
         XCTAssertEqual(try plan(from: plain, to: Export.document(of: cluster(plain)).yaml()).lines, [])
     }
 
+    func testAQueueWithoutACleanupHasKeepUnlessTheFileSaysOtherwise() throws {
+        let file = "version: 2\nqueues: {mail: {removeHandled: null}}"
+        XCTAssertEqual(try plan(to: file).changes.map { $0.body["keep"]?.literal }, ["true"])
+        let cleaning = "queues: {mail: {recipient: mail, removeHandled: 1d}}"
+        XCTAssertEqual(try plan(from: cleaning, to: file).changes.map { $0.body["keep"] == nil }, [true])
+        for existing in ["{recipient: mail}", "{recipient: mail, keep: true}"].map({ "queues: {mail: \($0)}" }) {
+            XCTAssertEqual(try plan(from: existing, to: file).lines, [])
+            let exported = try Export.document(of: cluster(existing)).yaml()
+            XCTAssertEqual(try plan(to: exported).lines, try plan(to: existing).lines)
+        }
+    }
+
     func testAliasesOfALongStringAreRefused() throws {
         for alias in ["*a, ", "{*a : 1}, "] {
             let text =

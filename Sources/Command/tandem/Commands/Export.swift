@@ -69,6 +69,8 @@ struct Export: AsyncParsableCommand {
                     for (field, _) in SetupFile.queueDefaults(of: name, missingFrom: settings) {
                         settings[field] = .null
                     }
+                    let lacksKeep = all["keep"]?.literal != "true"
+                    if lacksKeep { settings["keep"] = SetupValue(.literal("false")) }
                 }
                 if kind == .hook { settings["secrets"] = SetupValue(.list([reference("hook \(name) secret")])) }
                 guard var push = settings["push"] else { return (name, settings) }

@@ -59,6 +59,18 @@ struct SetupEntry {
         return entry
     }
 
+    /// Turning off the cleanup must not expose jobs to retention. So unless the file says otherwise, such a queue gets
+    /// `keep` if it is new, and does not lose it.
+    func withDefaultKeep(current: SetupValue?) -> SetupEntry {
+        guard kind == .consumer, source["removeHandled"]?.isNull == true, source["keep"] == nil else { return self }
+        guard current == nil || current?["keep"]?.literal == "true" else { return self }
+        var entry = self
+        entry.settings["keep"] = SetupValue(.literal("true"))
+        // A comparison depends on the order of the fields.
+        entry.settings = kind.settings(in: entry.settings)
+        return entry
+    }
+
     /// Gives the fields that the file omits the values that they have on a gateway.
     func withGatewayDefaults(current: SetupValue?) -> SetupEntry {
         var entry = self

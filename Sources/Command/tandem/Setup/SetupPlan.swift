@@ -50,7 +50,9 @@ struct SetupPlan {
                 if let refusal = cluster.refusals[written.kind] { throw written.error(refusal.message) }
                 if written.kind == .rule { try Self.claimScope(of: written, among: &ruleNames) }
                 let current = cluster[written.kind, written.name]
-                let entry = try written.withStoredURL(current: current)
+                var entry = try written.withStoredURL(current: current)
+                // A gateway may refuse `keep`, depending on the limits of its streams.
+                if !cluster.isGateway { entry = entry.withDefaultKeep(current: current) }
                 let stored = entry.kind == .consumer ? cluster.pushCredentials(of: entry.name) : nil
                 entries.append(entry)
                 let wanted = cluster.isGateway ? entry.withGatewayDefaults(current: current) : entry

@@ -32,9 +32,9 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             exposed try queue set late --to x --keep false
             exposed try queue set late --attempts 3
             exposed try queue set kept --to x
-            exposed apply 'queues: {listed: {recipient: x, removeHandled: null}}'
-            exposed apply 'queues: {wide: {recipientPrefix: x, removeHandled: null}}'
-            exposed apply 'queues: {apart: {recipientPrefix: z, removeHandled: null}}'
+            exposed apply 'queues: {listed: {recipient: x, removeHandled: null, keep: false}}'
+            exposed apply 'queues: {wide: {recipientPrefix: x, removeHandled: null, keep: false}}'
+            exposed apply 'queues: {apart: {recipientPrefix: z, removeHandled: null, keep: false}}'
             tandem queue set owner --to y --keep true >log
             tandem retention rule set done --to y --until-handled >log
             exposed try queue set guest --to y --keep false
