@@ -145,7 +145,7 @@ extension Command {
 
     /// Makes a relative expiry in one of this process's own payloads count from `start` instead of from its stamp.
     package static func startExpiry(of payload: inout [UInt8], at start: Timestamp) {
-        guard (try? expires(payload)) == true else { return }
+        guard (try? findExtension(in: expiryTag...expiryTag, payload)) != nil else { return }
         var draft = Self.draft(ofOwn: payload)
         draft.expires = draft.expires.map { .at($0.moment(since: start)) }
         payload = unstampedPayload(of: draft)
