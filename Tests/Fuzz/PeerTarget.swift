@@ -73,7 +73,7 @@ struct PeerTarget: FuzzTarget {
             guard let entries = EntryCoding.decode(body[...]) else { throw Rejected() }
             precondition(EntryCoding.encode(entries) == body, "the entries changed in a round trip")
         case "command":
-            _ = (try? Command.key(of: body), try? Command.expiry(of: body), try? Command.messageStamp(of: body))
+            _ = (try? Command.key(of: body), try? Command.expires(body), try? Command.messageStamp(of: body))
             _ = try Command(payload: body)
         case "directive": _ = try Directive(payload: body)
         case "membership": _ = try MembershipCoding.decode(body)

@@ -62,6 +62,13 @@ extension Command {
         return StoredKey(key: key, count: count)
     }
 
+    /// Whether a message expires, read without decoding it.
+    ///
+    /// - Throws: like `init(payload:)`, for the part that is read.
+    package static func expires(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
+        try findExtension(in: expiryTag...expiryTag, payload) != nil
+    }
+
     /// When a message expires, read without decoding it; nil if it never does.
     package static func expiry(of payload: [UInt8]) throws(ByteCodingError) -> Timestamp? {
         guard var reader = try findExtension(in: expiryTag...expiryTag, payload) else { return nil }
@@ -145,7 +152,7 @@ extension Command {
 
     /// Makes a relative expiry in one of this process's own payloads count from `start` instead of from its stamp.
     package static func startExpiry(of payload: inout [UInt8], at start: Timestamp) {
-        guard (try? findExtension(in: expiryTag...expiryTag, payload)) != nil else { return }
+        guard (try? expires(payload)) == true else { return }
         var draft = Self.draft(ofOwn: payload)
         draft.expires = draft.expires.map { .at($0.moment(since: start)) }
         payload = unstampedPayload(of: draft)

@@ -12,7 +12,7 @@ final class ExpiryTests: XCTestCase {
     private func message(_ expiry: Expiry?) throws -> Message {
         let draft = Draft(sender: "a", recipient: "b", content: "c", expires: expiry)
         let payload = Command.message(draft, hlc: stamp).payload
-        XCTAssertEqual(try Command.expiry(of: payload) != nil, expiry != nil)
+        XCTAssertEqual(try Command.expires(payload), expiry != nil)
         let command = try Command(payload: payload)
         XCTAssertEqual(command, .message(draft, hlc: stamp))
         var broker = Broker()
