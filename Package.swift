@@ -292,9 +292,9 @@ let package = Package(
             [
                 "APITestSupport", "OpenAPITestSupport", "SocketTestSupport", "TandemAPI", "TandemBroker",
                 "TandemCoding", "TandemConsumers", "TandemFormat", "TandemHTTPClient", "TandemHTTPServer",
-                "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime", "TandemPush",
-                "TandemQueueAPI", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSecurity", "TandemSharedAPI",
-                "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
+                "TandemHTTPTransport", "TandemMessageIndex", "TandemMessageQueries", "TandemNodeAPI",
+                "TandemNodeRuntime", "TandemPush", "TandemQueueAPI", "TandemRaft", "TandemReplica", "TandemRetention",
+                "TandemSecurity", "TandemSharedAPI", "TandemSimulatedDisk", "TandemStorage", httpTypes, logging,
             ]
         ),
         tests("Tests/Unit/SQSTests", ["TandemBroker", "TandemHTTPServer", "TandemSQS", "TandemSecurity", httpTypes]),

@@ -17,7 +17,7 @@ package final class NodeServer: Sendable {
 
     /// - Parameters:
     ///   - service: the caller starts it, and stops it after `stop()`.
-    ///   - makeQueues: without queues, the node refuses `deliver`, and knows no consumers.
+    ///   - makeQueues: without queues, the node refuses `deliver`, and ignores `consumer` and `via`.
     package init(
         configuration: APIConfiguration,
         service: any ReplicaService,
