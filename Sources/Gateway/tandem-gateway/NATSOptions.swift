@@ -47,10 +47,7 @@ struct NATSOptions: ParsableArguments {
     var idsAbove: UInt64?
 
     @Flag(
-        help: """
-            Enable batches, deliver and the removal of expired messages in existing streams. It can't be undone, so \
-            first upgrade every NATS server and every gateway.
-            """
+        help: "Enable batches, deliver and the removal of expired messages in existing streams. It can't be undone."
     )
     var upgradeStreams = false
 

@@ -22,7 +22,7 @@ extension ConsumerSettings {
         if body["maxLeased"] == nil, base == nil || body.mentions("maxLeased") { maxLeased = ConsumerLimits.openMax }
         let hasDefaultAttempts = base == nil && deadTo == nil && body["attempts"] == nil
         if hasDefaultAttempts, retriesForever || defaultDeadTo(of: name) == nil { attempts = 0 }
-        // Store the default, because older gateways rely on it.
+        // Dead letters go only to a stored `deadTo`, so store the default too.
         if deadTo == nil, attempts > 0 { deadTo = defaultDeadTo(of: name) }
         // A flag may be false, because the response to a `GET` has them all.
         for field in Self.table.map(\.name) where !Self.supported.contains(field) {

@@ -8,7 +8,7 @@ import TandemThreads
 /// to. Each pull in flight therefore has an inbox of its own. Inboxes are reused, because every server of the cluster
 /// must learn of a new subscription.
 ///
-/// Since NATS 2.11, messages wait until their delivery is replicated, so the status that ends a pull can overtake them.
+/// Messages wait until their delivery is replicated, so the status that ends a pull can overtake them.
 final class Puller: Sendable {
     struct Item: Sendable {
         let subject: String

@@ -67,7 +67,7 @@ struct StreamSetup: Sendable {
 
     private typealias Stream = (config: StreamConfiguration, reply: [UInt8])
 
-    /// Nil if the account allows no further stream. 0.3.0 did not need this one, and an upgrade must not fail for it.
+    /// Nil if the account allows no further stream. Existing partitions may fill its limit, and work without this one.
     private func provideAttemptStream() async throws(SetupError) -> Stream? {
         do { return try await provide(.attempts) } catch {
             // `--ids-above` needs this stream's reply, which shows whether NATS is new enough.

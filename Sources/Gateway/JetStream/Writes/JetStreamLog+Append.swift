@@ -8,7 +8,7 @@ import TandemThreads
 
 /// `POST /messages`.
 extension JetStreamLog {
-    private static let upgradeAdvice: String = "Start one gateway with --upgrade-streams."
+    static let upgradeAdvice: String = "Start one gateway with --upgrade-streams."
 
     package func append(_ write: MessageWrite) throws(Problem) {
         let drafts = write.drafts

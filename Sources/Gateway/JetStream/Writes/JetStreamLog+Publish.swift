@@ -176,7 +176,7 @@ extension JetStreamLog {
             return Problem(.tooManyMessages, "NATS rejected the batch: \(reason). Send smaller batches.")
         }
         if Rejection.notEnabled.contains(code) {
-            return .notOnThisEngine("This write", advice: "NATS rejected it: \(reason). Upgrade NATS and its streams.")
+            return .notOnThisEngine("This write", advice: "NATS rejected it: \(reason). \(upgradeAdvice)")
         }
         if Rejection.shortages.contains(code) || code == Rejection.storeFailed && reason.hasPrefix("maximum") {
             return Problem(.diskFull, "NATS rejected the message: \(reason). Raise its limits, or delete messages.")
