@@ -68,11 +68,7 @@ final class MailboxFeeds: Sendable {
         guard let sequence = UInt64(String(decoding: announcement.data, as: UTF8.self)), sequence < 1 << 54 else {
             return
         }
-        queue.async { [self] in
-            guard let mailbox = feeds.withLock({ $0[key]?.mailbox }) else { return }
-            streams[mailbox.partition.number].quietMailboxes.discardTally(of: mailbox.subject)
-            advance(key, toSequence: sequence)
-        }
+        queue.async { [self] in advance(key, toSequence: sequence) }
     }
 
     /// After a reconnection, catches up on missed announcements. Without a connection, disconnects subscribers.

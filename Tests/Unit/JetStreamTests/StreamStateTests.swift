@@ -53,44 +53,6 @@ final class StreamStateTests: XCTestCase {
         XCTAssertNil(marks.unstored)
     }
 
-    func testATallyEndsWithAnotherCountALimitOrAnAnnouncement() throws {
-        let tally = QuietMailboxes.Tally(count: 2, last: 30, watched: 10, in: try info())
-        XCTAssertTrue(tally.isCurrent(count: 2, in: try info(first: 10)))
-        XCTAssertFalse(tally.isCurrent(count: 3, in: try info(first: 10)))
-        XCTAssertFalse(tally.isCurrent(count: 2, in: try info(first: 11)))
-        let mailboxes = QuietMailboxes()
-        mailboxes.record(.counted(tally), for: "bob")
-        XCTAssertEqual(mailboxes.entry(for: "bob")?.ends(before: 31), true)
-        XCTAssertEqual(mailboxes.entry(for: "bob")?.ends(before: 30), false)
-        mailboxes.discardTally(of: "bob")
-        XCTAssertNil(mailboxes.entry(for: "bob"))
-    }
-
-    func testTheEndIsNearWithinTwoFilesOfMessagesOfTheMeanSize() {
-        func state(messages: UInt64) -> StreamInfo.State {
-            StreamInfo.State(
-                messages: messages,
-                bytes: messages << 20,
-                firstSeq: 1,
-                lastSeq: 100,
-                numDeleted: 100 - messages,
-                consumerCount: nil,
-                subjects: nil
-            )
-        }
-        XCTAssertEqual([1, 84, 85, 100, 200].map(state(messages: 100).isNearEnd), [false, false, true, true, true])
-        XCTAssertTrue(state(messages: 16).isNearEnd(1))
-        XCTAssertFalse(state(messages: 0).isNearEnd(100))
-    }
-
-    func testProbesCoverTheWayToTheEndAndAreShared() throws {
-        let short = try info(last: 100).state
-        XCTAssertEqual([101, 100, 90].map(short.probePositions), [[], [100], [90, 92, 96, 100]])
-        let long = try info(last: 100_000).state
-        XCTAssertEqual(long.probePositions(from: 1000), [1000] + (1...24).map { $0 * 4096 } + [100_000])
-        XCTAssertEqual(long.probePositions(from: 1000).dropFirst(), long.probePositions(from: 2000).dropFirst())
-    }
-
     func testOldServersAreRefused() throws {
         var config = try info().config
         for version in [nil, "2.11.9", "2.12.2", "2.12.2-RC.3"] {

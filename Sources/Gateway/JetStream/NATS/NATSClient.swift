@@ -27,6 +27,8 @@ final class NATSClient: Sendable {
 
     /// Runs on the thread that delivers all replies, so it must not block.
     typealias Completion = @Sendable (Result<NATSMessage, Failure>) -> Void
+    /// Returns whether the reply is one part of several, so that the request continues. It must not block either.
+    typealias PartHandler = @Sendable (NATSMessage) -> Bool
 
     struct Observer: Sendable {
         var connectionChanged: @Sendable () -> Void
@@ -42,6 +44,7 @@ final class NATSClient: Sendable {
 
     private struct Request {
         let deadline: MonotonicInstant
+        let takePart: PartHandler?
         let completion: Completion
         var isSent = false
     }
@@ -156,6 +159,7 @@ final class NATSClient: Sendable {
     /// Completes the request whose number ends the message's subject.
     @Sendable func receive(reply: NATSMessage) {
         guard let number = reply.requestNumber else { return }
+        if let takePart = state.withLock({ $0.requests[number]?.takePart }), takePart(reply) { return }
         complete(number, reply.hasNoResponders ? .failure(.notDelivered) : .success(reply))
     }
 
@@ -219,13 +223,14 @@ final class NATSClient: Sendable {
         after preceding: ArraySlice<Outgoing> = [],
         until deadline: MonotonicInstant,
         replyPrefix: ((UInt64) -> String)? = nil,
+        takePart: PartHandler? = nil,
         completion: @escaping Completion
     ) {
         let added = state.withLock { state -> Result<UInt64, Failure> in
             guard state.isConnected else { return .failure(.notDelivered) }
             guard state.requests.count < Self.requestsMax else { return .failure(.overloaded) }
             state.lastNumber += 1
-            state.requests[state.lastNumber] = Request(deadline: deadline, completion: completion)
+            state.requests[state.lastNumber] = Request(deadline: deadline, takePart: takePart, completion: completion)
             if !state.isSweepScheduled { scheduleSweep(&state) }
             return .success(state.lastNumber)
         }

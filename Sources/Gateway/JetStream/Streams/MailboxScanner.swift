@@ -86,10 +86,12 @@ final class MailboxScanner: Sendable {
         }
         let last = partition.sequence(through: ids.upperBound)
         guard scan.query.order == .ascending else { return beginBackward(scan, in: next...last) }
-        let before = scan.stream.knownInfo
-        if scan.stream.isQuietNearEnd(scan.mailbox.subject, from: next) {
-            return confirm(from: next, isNearEnd: true, through: ids.upperBound, in: scan, before: before)
+        let empty = scan.stream.proofs.withLock { $0.quiet.emptyRange(of: scan.mailbox.subject) }
+        if let empty, empty.contains(next) {
+            scan.skip(to: partition.id(of: empty.upperBound))
+            return step(scan)
         }
+        let before = scan.stream.knownInfo
         // One message beyond the limit tells whether there are more.
         let wanted = scan.query.limit - scan.page.withLock { $0.builder.ids.count }
         let count = Int(min(UInt64(min(width - 1, wanted)), last - next)) + 1
@@ -112,9 +114,7 @@ final class MailboxScanner: Sendable {
             guard let ids = scan.remainingIDs else { break }
             switch reply {
             case .failure(let failure): return finish(scan, .failure(failure))
-            case .success(nil):
-                let isNearEnd = scan.stream.isNearEnd(sequence)
-                return confirm(from: sequence, isNearEnd: isNearEnd, through: ids.upperBound, in: scan, before: before)
+            case .success(nil): return confirm(from: sequence, through: ids.upperBound, in: scan, before: before)
             case .success(let stored?):
                 add(stored, within: ids, to: scan)
                 next = max(sequence, stored.sequence) + 1
@@ -126,14 +126,14 @@ final class MailboxScanner: Sendable {
     }
 
     /// Ends the page at `id` if the mailbox has no message from this sequence number on. Otherwise, the page continues.
-    private func confirm(from sequence: UInt64, isNearEnd: Bool, through id: UInt64, in scan: Scan, before: StreamInfo?)
-    {
+    private func confirm(from sequence: UInt64, through id: UInt64, in scan: Scan, before: StreamInfo?) {
         let receive: @Sendable (Reply) -> Void = { [self] reply in
             guard case .success(nil) = reply else { return add([reply], from: sequence, to: scan, before: before) }
-            confirmEnd(of: scan, at: id, before: before)
+            confirmEnd(of: scan, from: sequence, at: id, before: before)
         }
-        if isNearEnd {
-            scan.stream.messageNearEnd(from: sequence, of: scan.mailbox.subject, completion: receive)
+        // If the page has a message, NATS has just loaded the file with the mailbox's last one.
+        if scan.page.withLock({ $0.builder.ids.isEmpty }) {
+            scan.stream.confirmIdle(from: sequence, of: scan.mailbox.subject, completion: receive)
         } else {
             scan.stream.confirmNone(from: sequence, of: scan.mailbox.subject, completion: receive)
         }
@@ -145,10 +145,14 @@ final class MailboxScanner: Sendable {
 
     func mayContinue(_ scan: Scan) -> Bool { .now < scan.end && heldBytes.load(ordering: .relaxed) < Self.heldBytesMax }
 
-    private func confirmEnd(of scan: Scan, at id: UInt64, before: StreamInfo?) {
-        confirmAbsence(through: scan.mailbox.partition.sequence(through: id), in: scan, before: before) { [self] in
+    private func confirmEnd(of scan: Scan, from sequence: UInt64, at id: UInt64, before: StreamInfo?) {
+        let last = scan.mailbox.partition.sequence(through: id)
+        confirmAbsence(through: last, in: scan, before: before) { [self] info in
+            if sequence <= last {
+                scan.stream.proofs.withLock { $0.quiet.record(sequence...last, for: scan.mailbox.subject) }
+            }
             scan.skip(to: id)
-            finish(scan, .success($0))
+            finish(scan, .success(info))
         }
     }
 

@@ -1,15 +1,15 @@
-import TandemBroker
 import TandemMessageQueries
 import TandemThreads
 
 /// Reads that tell a missing message from one that NATS failed to load.
 ///
-/// NATS replies "no message found" to every error of its store, such as a lack of file descriptors. These reads report
-/// absence only with evidence: a later message, an earlier last message, or a count, which NATS keeps in memory.
+/// NATS replies "no message found" to every error of its store, such as a lack of file descriptors, so that reply is
+/// never evidence. A subject has no message in a range only if NATS returns a later one as its next or an earlier one
+/// as its last, if its count is zero, or if the gateway has read every message of the range.
 extension StreamReader {
     static let anySubject: String = ">"
 
-    enum Finding {
+    private enum Finding {
         case message(StoredMessage)
         case absent
         case unreadable
@@ -49,21 +49,33 @@ extension StreamReader {
         }
     }
 
+    /// Like `confirmNone`, for a poll that has found nothing, and whose mailbox's last message may be old.
+    func confirmIdle(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>) {
+        retry(completion) { [self] deadline throws(ReadFailure) in
+            let (count, info) = try await count(of: subject, until: deadline)
+            guard count > 0 else { return .absent }
+            if await recentMessagesLack(subject, from: sequence, in: info.state, until: deadline) { return .absent }
+            return try await findWithProof(from: sequence, of: subject, until: deadline)
+        }
+    }
+
     func lastMessage(of subject: String, completion: @escaping Completion<StoredMessage?>) {
         retry(completion) { [self] deadline throws(ReadFailure) in try await last(of: subject, until: deadline) }
     }
 
-    func findWithProof(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
+    private func findWithProof(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
         async throws(ReadFailure) -> Finding
     {
-        if try await hasNone(from: sequence, of: subject, until: deadline) { return .absent }
+        let finding = try await last(of: subject, until: deadline)
+        guard case .message(let newest) = finding else { return finding }
+        guard newest.sequence >= sequence else { return .absent }
         // The message may have arrived after the first request.
         let next = try await get(.next(from: sequence, subject: subject), until: deadline)
         return next.map(Finding.message) ?? .unreadable
     }
 
     /// Repeats the read while it finds a file unreadable, for up to `hold`.
-    func retry(
+    private func retry(
         _ completion: @escaping Completion<StoredMessage?>,
         _ read: @escaping @Sendable (MonotonicInstant) async throws(ReadFailure) -> Finding
     ) {
@@ -83,51 +95,6 @@ extension StreamReader {
                 completion(.failure(error))
             }
         }
-    }
-
-    private func hasNone(from sequence: UInt64, of subject: String, until deadline: MonotonicInstant)
-        async throws(ReadFailure) -> Bool
-    {
-        let entry: QuietMailboxes.Entry? = subject == Self.anySubject ? .cheap : quietMailboxes.entry(for: subject)
-        // The count precedes the last message, so that it never includes a later one.
-        var counted: (count: UInt64, info: StreamInfo)?
-        switch entry {
-        case .cheap?: break
-        case .counted(let tally)?:
-            let (count, info) = try await count(of: subject, until: deadline)
-            if tally.last < sequence, tally.isCurrent(count: count, in: info) { return true }
-            counted = (count, info)
-        case .uncounted?, nil:
-            let (count, info) = try await count(of: subject, until: deadline)
-            guard count > 0 else { return true }
-            counted = (count, info)
-        }
-        switch try await last(of: subject, until: deadline) {
-        case .unreadable: return false
-        case .absent: return true
-        case .message(let last):
-            if subject != Self.anySubject { try await remember(last, of: subject, counted, until: deadline) }
-            return last.sequence < sequence
-        }
-    }
-
-    private func remember(
-        _ last: StoredMessage,
-        of subject: String,
-        _ counted: (count: UInt64, info: StreamInfo)?,
-        until deadline: MonotonicInstant
-    ) async throws(ReadFailure) {
-        guard QuietMailboxes.isCostlyToRead(last) else { return quietMailboxes.record(.cheap, for: subject) }
-        let uncounted = QuietMailboxes.Entry.uncounted(last: last.sequence)
-        guard let (count, info) = counted else { return quietMailboxes.record(uncounted, for: subject) }
-        var watched: StoredMessage? = last
-        if info.config.hasLimits, count > 1 {
-            watched = try await get(.next(from: 1, subject: subject), until: deadline)
-        }
-        let tally = watched.map {
-            QuietMailboxes.Tally(count: count, last: last.sequence, watched: $0.sequence, in: info)
-        }
-        quietMailboxes.record(tally.map(QuietMailboxes.Entry.counted) ?? uncounted, for: subject)
     }
 
     private func last(of subject: String, until deadline: MonotonicInstant) async throws(ReadFailure) -> Finding {

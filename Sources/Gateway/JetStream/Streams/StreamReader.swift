@@ -56,14 +56,12 @@ final class StreamReader: Sendable {
 
     let partition: Partition
     private let wanted: StreamConfiguration
-    private let client: NATSClient
+    let client: NATSClient
     /// Shared by all streams. It can mistake a slow server for a stuck one, so each stream also has a strict limit.
     private let largeReplies: LargeReplyLimit
     private let ownLargeReplies = LargeReplyLimit(reclaims: false)
     let hold: Duration
-    let quietMailboxes = QuietMailboxes()
-    /// The requests of `probe` that polls can share, by sequence number.
-    let probes = Mutex<[UInt64: Task<UInt64?, Never>]>([:])
+    let proofs = Mutex(Proofs())
     private let state = Mutex(State())
 
     /// - Parameter hold: for how long a request is retried.
@@ -113,6 +111,9 @@ final class StreamReader: Sendable {
 
     private func requestInfo(for callers: [Completion<StreamInfo>]) {
         markedInfo { [self] result in
+            // A stream that has lost its end assigns those sequence numbers again.
+            let previousEnd: UInt64 = latestInfo?.state.lastSeq ?? 0
+            if case .success(let info) = result, info.state.lastSeq < previousEnd { proofs.withLock { $0 = Proofs() } }
             let (next, fault) = state.withLock { state in
                 let info = try? result.get()
                 let next = state.waiting ?? []
