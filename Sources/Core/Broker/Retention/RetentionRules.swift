@@ -16,6 +16,9 @@ package struct RetentionRules: Hashable, Sendable {
     package var isEmpty: Bool { byName.isEmpty }
     package var hasLimits: Bool { limitCount > 0 }
 
+    /// Whether a rule replaces markers. It visits all rules.
+    package var hasMarkers: Bool { byName.values.contains { $0.limitsSize && $0.keepsOnlyLatest } }
+
     /// All rules, in the byte order of their names.
     package var sorted: [RetentionRule] { byName.values.sorted { $0.name < $1.name } }
 

@@ -50,9 +50,11 @@ extension Cleaner {
         return true
     }
 
-    /// Whether the next run may keep the pace of the message index, which readers need. Space and deadlines come first.
-    private var mayWaitForIndex: Bool {
-        guard term.hasCopied, !wakeups.contains(.tick) else { return false }
+    /// Whether the next run may keep the pace of the message index, which readers need.
+    private var mayWaitForIndex: Bool { term.hasCopied && !wakeups.contains(.tick) && mayDelayPass }
+
+    /// Space and deadlines come before any reason to wait.
+    private var mayDelayPass: Bool {
         let exceedsMaxBytes = broker.retention?.maxBytes.map { log.uncutBytes(of: broker) > $0 } ?? false
         let isErasureUrgent = ErasureSchedule.isUrgent(broker, at: host.time)
         // Senders are throttled for as long as a pass is behind.
@@ -69,17 +71,16 @@ extension Cleaner {
         let isBusy = measurements.growth.appended > term.reviewedGrowth
         if measurements.samples.isDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
         if broker.hasPolicyLimits, term.policyCursor.isDue { due.insert(.enforcePolicy) }
-        if pass != nil { due.insert(.compact) }
+        let awaitsScan = measurements.scans.isAwaitedByErasure && mayDelayPass
+        if pass != nil, !awaitsScan { due.insert(.compact) }
         // An erasure for which a member had no space must be repeated.
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
         let isErasureDue = term.erasure.isDue(broker, hasRemovedContent: isMissed ? true : hasRemovedContent, now: now)
-        // An erasure removes a deleted marker, so it needs the cutoff for the one that this has replaced.
-        let beginsScan = due.contains(.scan) && !measurements.scans.isScanning && !isBehind
         return CleanerTask.Situation(
             wakeups: wakeups,
             due: due,
-            isErasureDue: isErasureDue && !beginsScan,
+            isErasureDue: isErasureDue,
             isFloorUnannounced: hasWitness && LogContents(broker).isCompacted && broker.floor > term.announcedFloor,
             isBlocked: term.obstacle != nil,
             isBehind: isBehind
@@ -119,7 +120,7 @@ extension Cleaner {
         var judge = RetentionJudge(state, now: host.trustedTime, cutoffs: cutoffs, tuning: tuning)
         judge.keysEvictedThrough = host.keysEvictedThrough
         judge.isShortOfSpace = disk.isShortOfSpace
-        if broker.compaction.rules.hasLimits, !LogContents(broker).isErasing { judge.ledger = usage.ledger }
+        if broker.compaction.rules.hasLimits { judge.ledger = usage.ledger }
         judge.reportTime = host.time
         return judge
     }

@@ -41,7 +41,7 @@ struct RetentionJudge: Sendable {
     var isOverBudget: Bool = false
     /// Whether the disk is nearly full, so that `held` messages may be removed.
     var isShortOfSpace = false
-    /// Shows which recipients have replaced markers. Nil during an erasure, which must remove every ended marker.
+    /// Shows which recipients have replaced markers.
     var ledger: UsageLedger?
     /// The time, trusted or not, at which a sweep counts a removed job as expired instead of as dropped.
     var reportTime = Timestamp(millisecondsSinceEpoch: 0)
@@ -103,7 +103,10 @@ struct RetentionJudge: Sendable {
         }
         let recipient = ExactText(envelope.recipient)
         let isReplaced = WindowKind.allCases.contains { id <= cutoffs[$0.scope(of: recipient)] }
-        let mayHideOthers = !isReplaced && ledger?.mayHaveExcess(of: recipient, under: rule, through: id) == true
+        // An erasure must remove the marker, so it waits for the cutoff instead. See `isAwaitedByErasure`.
+        let isErased = LogContents(state.broker).isErasing && id <= state.broker.compaction.eraseThrough
+        let mayStay = !isReplaced && !isErased
+        let mayHideOthers = mayStay && ledger?.mayHaveExcess(of: recipient, under: rule, through: id) == true
         return Verdict(fate: isRemovable && !mayHideOthers ? .finished : .kept, endedMarkerOf: recipient)
     }
 

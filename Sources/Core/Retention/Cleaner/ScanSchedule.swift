@@ -24,6 +24,10 @@ final class ScanSchedule: RetentionComponent {
     private(set) var scannedErasure: UInt64?
     /// The time, the appended bytes and the tallies' version when the latest scan began; nil skips the next pause.
     private var lastScan: LogGrowth.Mark?
+    /// The basis of the survey with which the latest scan began.
+    private var surveyBasis: UInt64 = 0
+    /// The same for the latest complete scan. Its cutoffs account for every message up to this index.
+    private var scannedThrough: UInt64 = 0
     /// How much the latest complete scan has read.
     private var lastScanBytes = 0
 
@@ -45,10 +49,17 @@ final class ScanSchedule: RetentionComponent {
         return survey.exceeded.version > lastScan.version || hasNewSettings || hasNewErasure
     }
 
-    var isScanning: Bool { scan != nil }
+    /// Whether the running erasure lacks cutoffs. It removes every deleted or expired marker, so it needs a scan that
+    /// has seen all of its entries. Otherwise the markers that those have replaced would come back.
+    var isAwaitedByErasure: Bool {
+        guard LogContents(broker).isErasing, broker.compaction.rules.hasMarkers else { return false }
+        guard let survey = surveys.latest, survey.basis >= broker.compaction.eraseThrough else { return true }
+        return !survey.exceeded.limits.isEmpty && scannedThrough < broker.compaction.eraseThrough
+    }
 
     func isDue() -> Bool {
         guard scan == nil else { return true }
+        if isAwaitedByErasure { return (surveys.latest?.basis ?? 0) >= broker.compaction.eraseThrough }
         guard needsScan else { return false }
         guard let last = lastScan else { return true }
         // Rate-limit scans: wait for a time or for writes in proportion to the size of the last one.
@@ -66,6 +77,7 @@ final class ScanSchedule: RetentionComponent {
         scan = LimitScan(survey.exceeded.limits, under: survey.settings)
         hasExcess = false
         scannedErasure = survey.finishedErasure
+        surveyBasis = survey.basis
         lastScan = growth.mark(version: survey.exceeded.version)
         return scan
     }
@@ -76,6 +88,7 @@ final class ScanSchedule: RetentionComponent {
         guard result.isScanComplete, let finished = scan else { return false }
         cutoffs = finished.cutoffs
         hasExcess = finished.hasExcess
+        scannedThrough = surveyBasis
         lastScanBytes = finished.bytesRead
         scan = nil
         return true
