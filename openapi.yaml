@@ -486,11 +486,8 @@ paths:
         removes them. The request is idempotent. With the number of a scheduled message, it cancels that message, or
         deletes it once it is delivered.
 
-        Its copies in `deadTo` are deleted too. A copy can stay in these cases, where `DELETE /messages` still finds it:
-
-        - Its queue was removed or has another `deadTo`, and the copy is handled or older than about 100,000 waiting ones.
-        - The queue of that name no longer receives the job's recipient, or was created again without `deadTo`.
-        - A seek has replayed the job, and the queue has moved 1,000 others since.
+        Its copies in `deadTo` are deleted too. If the node can't search for them, as while it rebuilds its message index,
+        the response is 504. Repeat the request then.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/messages/1042

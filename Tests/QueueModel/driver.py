@@ -102,8 +102,6 @@ class Driver(Workers):
 
     def delete(self) -> None:
         lasting = [message for message in self.model.stored() if message.expires > time.time() + 600]
-        # The node can miss the copies of a queue that is removed, or that has lost the job's recipient.
-        lasting = [each for each in lasting if self.model.has_mover(each) or not self.model.copies_of(each)]
         for message in self.random.sample(lasting, min(2, len(lasting))):
             self.call("DELETE", f"/messages/{message.id}", also=404)
             if self.status == 404:

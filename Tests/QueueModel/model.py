@@ -71,11 +71,6 @@ class Model:
     def copies_of(self, message: Message) -> list[Message]:
         return [copy for copy in self.copies[message.id] if copy.is_stored]
 
-    def has_mover(self, message: Message) -> bool:
-        """Whether a consumer that has moved the message to `deadTo` still matches it."""
-        movers = [each for each in self.consumers.values() if "deadTo" in each.settings and each.matches(message)]
-        return any(job.message is message for each in movers for job in each.having("moved"))
-
     def seek(self, consumer: Consumer, after: int, kept: Collection[Job] = ()) -> None:
         """`kept` are the unhandled jobs that a seek back leaves as they are."""
         self.doubt_heirs(consumer)

@@ -12,7 +12,7 @@ struct ShardHeader: Sendable {
 /// The SQLite schema of the message index.
 enum IndexSchema {
     /// An index of another version is rebuilt from the log.
-    private static let version: Int64 = 10
+    private static let version: Int64 = 11
     private static let headerBytes: Int = 100
 
     /// Whether the file predates page checksums. SQLite can't tell, because it can't read such a file.

@@ -93,7 +93,7 @@ struct MessageLists: Sendable {
     /// The position of a name in `names`.
     func place(of name: ExactText) -> Int32? { table.place(of: name) }
 
-    /// - Parameter records: their ids ascend.
+    /// - Parameter records: their ids ascend. A message has a further record for each `SuccessorList` that it is in.
     mutating func append(_ records: ArraySlice<IndexedMessage>) {
         if let first = records.first, let last = messages.last, first.id <= last.id { isAscending = false }
         for start in stride(from: records.startIndex, to: records.endIndex, by: Self.lookupCount) {
@@ -167,7 +167,7 @@ struct MessageLists: Sendable {
                 let message = messages[
                     query.newestFirst ? range.upperBound - 1 - step : range.lowerBound + step
                 ]
-                if isWanted(message) { ids.append(message.id) }
+                if isWanted(message), ids.last != message.id { ids.append(message.id) }
                 if ids.count == query.limit { break }
             }
             return ids
@@ -182,8 +182,8 @@ struct MessageLists: Sendable {
                 }
             }
         }
-        // A message can be in the list of its sender and in that of its recipient.
-        if rarest.alternatives.count > 1 { ids = Array(Set(ids)) }
+        // A message can be in the list of its sender and in that of its recipient, or in two lists of successors.
+        if rarest.alternatives.reduce(0, { $0 + $1.names.count }) > 1 { ids = Array(Set(ids)) }
         if query.newestFirst { ids.sort(by: >) } else { ids.sort() }
         return ids.count > query.limit ? Array(ids.prefix(query.limit)) : ids
     }

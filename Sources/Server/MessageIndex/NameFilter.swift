@@ -12,7 +12,7 @@ struct NameFilter: Sendable {
     /// A shard with more names has no filter, because over a quarter of its searches would be false positives.
     static let namesMax = 600_000
     /// The filter omits the names in this range. They belong to lanes, and every message may have its own.
-    static let omitted: Range<ExactText> = "\u{3}"..<" "
+    static let omitted: Range<ExactText> = "\u{3}"..<SuccessorList.prefix
     /// These give about 1 % false positives.
     private static let bitsPerName = 10
     private static let probes: UInt64 = 5

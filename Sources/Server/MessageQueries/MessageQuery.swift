@@ -25,6 +25,8 @@ package struct MessageQuery: Hashable, Sendable {
     package var scanBytesMax: Int?
     /// Only messages with this group and priority.
     package var lane: LaneKey?
+    /// Unless it is empty, only the messages that succeed one of these ids. See `Command.predecessors`.
+    package var predecessors: Set<UInt64> = []
     /// Only messages with a greater id.
     package var after: UInt64
     /// Only messages with an id up to this one, the last index visible to the read.
@@ -82,6 +84,7 @@ package struct MessageQuery: Hashable, Sendable {
     /// Whether the query has a condition that the index can look up.
     package var usesIndex: Bool {
         filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty || lane?.isPlain == false
+            || !predecessors.isEmpty
     }
 }
 

@@ -1,19 +1,22 @@
 import TandemBroker
 
-/// Tests a query's `contains` and attributes on the stored bytes, so that a scan decodes only the messages that pass.
+/// Tests a query's `contains`, attributes and predecessors on the stored bytes, so that a scan decodes only the
+/// messages that pass.
 final class PayloadFilter: Sendable {
     private let text: ContentMatcher?
     /// Each accepted value with its name, as stored.
     private let attributes: [[UInt8]]
     private let attributeNameCount: Int
+    private let predecessors: Set<UInt64>
     /// The prefix of a search for a text; empty if it has none.
     private let prefix: [UInt8]
     /// The participant whose messages the query selects in addition to those of the prefix.
     private let participant: [UInt8]?
 
-    /// Nil if the query has neither condition.
+    /// Nil if the query has none of these conditions.
     init?(_ query: MessageQuery) {
-        guard query.contains != nil || !query.filter.match.isEmpty else { return nil }
+        guard query.contains != nil || !query.filter.match.isEmpty || !query.predecessors.isEmpty else { return nil }
+        predecessors = query.predecessors
         // Other attributes apply to the messages of earlier periods.
         let match = query.filter.periods.isEmpty ? query.filter.match : [:]
         text = query.contains.map { ContentMatcher($0.text) }
@@ -38,6 +41,7 @@ final class PayloadFilter: Sendable {
     /// False if the payload is a message that fails a condition.
     func admits(_ payload: [UInt8]) throws -> Bool {
         guard let fields = try StoredFields(payload) else { return true }
+        if !predecessors.isEmpty, try predecessors.isDisjoint(with: Command.predecessors(of: payload)) { return false }
         // A message has each name once, so every condition is met if the counts agree.
         if attributeNameCount > 0, try fields.countAttributes(among: attributes, in: payload) < attributeNameCount {
             return false

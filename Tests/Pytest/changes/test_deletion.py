@@ -1,6 +1,7 @@
 """What is deleted is gone: one job with its copies, and all messages of a person or a room."""
 
 import contextlib
+import itertools
 import os
 import pty
 import subprocess
@@ -85,21 +86,75 @@ def test_a_copy_is_deleted_after_a_seek_has_replayed_its_job(node: Node) -> None
     assert node.contents("failed") == ["b"]
 
 
-def test_a_waiting_copy_is_deleted_after_its_queue_is_removed(node: Node) -> None:
+def handle_copies(node: Node) -> None:
+    node.call("POST", "/consumers/failed/ack", {"leases": [each["lease"] for each in lease(node, "failed")]})
+
+
+def carry_messages(node: Node) -> None:
+    """Lets an erasure move every stored message into a block."""
+    [garbage] = send(node, draft("shop", "garbage"))
+    node.call("DELETE", f"/messages/{garbage}")
+    node.call("PUT", "/retention", {"eraseWithin": "1m"})
+    wait_until("the erasure", lambda: node.status()["storage"]["erasedThrough"] > garbage)
+
+
+@pytest.mark.parametrize(
+    "requests",
+    [
+        [("DELETE", None)],
+        [("PATCH", {"deadTo": "elsewhere"})],
+        [("PATCH", {"recipient": "other"})],
+        [("DELETE", None), ("PUT", {"recipient": "jobs"})],
+    ],
+    ids=["removed", "another deadTo", "another recipient", "created again"],
+)
+def test_a_handled_copy_is_deleted_after_a_change_of_its_queue(
+    node: Node, requests: list[tuple[str, Json | None]]
+) -> None:
     add_queue(node, "jobs", deadTo="failed")
+    add_queue(node, "failed")
     job, _ = send(node, draft("shop", "jobs", "a"), draft("shop", "jobs", "b"))
     fail_jobs(node, "jobs", "failed")
-    node.call("DELETE", "/consumers/jobs")
+    handle_copies(node)
+    for method, body in requests:
+        node.call(method, "/consumers/jobs", body)
     node.call("DELETE", f"/messages/{job}")
     assert node.contents("failed") == ["b"]
 
 
-def test_only_a_moved_job_causes_a_search_after_a_thousand_moves(node: Node) -> None:
+def test_the_index_finds_a_copy_in_its_files_and_in_a_block(node: Node) -> None:
+    add_queue(node, "jobs", deadTo="failed")
+    add_queue(node, "failed")
+    jobs = send(node, *(draft("shop", "jobs", content) for content in "abcd"))
+    fail_jobs(node, "jobs", "failed")
+    handle_copies(node)
+    node.call("DELETE", "/consumers/jobs")
+    steps = [node.stop_and_restart, lambda: carry_messages(node), node.stop_and_restart]
+    for job, step, left in zip(jobs, steps, ["bcd", "cd", "d"], strict=False):
+        step()
+        node.call("DELETE", f"/messages/{job}")
+        assert node.contents("failed") == list(left)
+
+
+def test_a_schedule_loses_its_message_and_the_copy_of_that(node: Node) -> None:
+    add_queue(node, "jobs", deadTo="failed")
+    number, _ = send(node, *(draft("shop", "jobs", content, deliver="1ms") for content in "ab"))
+    node.wait_for(2, "jobs")
+    fail_jobs(node, "jobs", "failed")
+    for _ in range(2):
+        node.call("DELETE", f"/messages/{number}")
+        assert [node.contents(name) for name in ("jobs", "failed")] == [["b"]] * 2
+
+
+def test_a_deletion_finds_its_copy_among_a_thousand_without_reading_them(node: Node) -> None:
     def bytes_read() -> int:
         return int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
 
     add_queue(node, "jobs", deadTo="failed")
-    acked = send(node, *[draft("shop", "jobs")] * 10)
+    [replayed] = send(node, draft("shop", "jobs"))
+    fail_jobs(node, "jobs", "failed")
+    node.call("POST", "/consumers/jobs/seek", {"after": 0})
+    acked = send(node, *[draft("shop", "jobs")] * 9)
     node.call("POST", "/consumers/jobs/ack", {"leases": [each["lease"] for each in lease(node, "jobs")]})
     count, size = 1100, 4000
     moved = [job for _ in range(11) for job in send(node, *[draft("shop", "jobs", "x" * size)] * 100)]
@@ -108,13 +163,14 @@ def test_only_a_moved_job_causes_a_search_after_a_thousand_moves(node: Node) -> 
         leases = [each["lease"] for each in lease(node, "jobs", 1000)]
         node.call("POST", "/consumers/jobs/nack", {"leases": leases, "dead": True})
         failed += len(leases)
-    wait_until("the moves", lambda: node.call("GET", "/consumers/jobs").json()["totals"].get("moved") == count)
+    wait_until("the moves", lambda: node.call("GET", "/consumers/jobs").json()["totals"].get("moved") == count + 1)
 
+    # After a clean restart, the index has every message, so no search scans the end of the log.
+    node.stop_and_restart()
     before = bytes_read()
-    for job in acked:
+    for job in *acked, replayed, moved[0]:
         node.call("DELETE", f"/messages/{job}")
     assert bytes_read() - before < len(acked) * count * size / 2
-    node.call("DELETE", f"/messages/{moved[0]}")
     copies = node.pages("/messages?recipient=failed&limit=1000", "messages")
     assert sorted(each["dead"]["id"] for each in copies) == moved[1:]
 
@@ -174,7 +230,7 @@ def test_a_name_loses_a_handled_copy_of_a_removed_queue(node: Node, parameter: s
         add_queue(node, name, deadTo="failed")
         send(node, draft("shop", name, name))
         fail_jobs(node, name, "failed")
-        node.call("POST", "/consumers/failed/ack", {"leases": [each["lease"] for each in lease(node, "failed")]})
+        handle_copies(node)
         node.call("DELETE", f"/consumers/{name}")
     assert node.call("DELETE", f"/messages?{parameter}=zelda").json()["count"] == 2
     assert node.contents("failed") == ["link"]
@@ -271,6 +327,22 @@ def test_the_command_waits_until_no_data_node_has_the_bytes(sandbox: Sandbox) ->
     assert process.communicate(timeout=TIMEOUT)[0].endswith("Every data node has erased the bytes.\n")
     assert files_with(b"zelda", sandbox.directory) == []
     assert stored(late) == [("shop", "user:link")]
+
+
+def test_an_erasure_brings_back_no_replaced_marker(node: Node) -> None:
+    node.call("PUT", "/retention/rules/read", {"recipientPrefix": "read.", "maxMessages": 1})
+    node.call("PUT", "/retention", {"eraseWithin": "1m"})
+    names = itertools.count()
+
+    def delete_markers_until_erased() -> bool:
+        """Some markers are thus deleted just before the erasure begins."""
+        name = f"read.{next(names)}"
+        _, new = send(node, draft("ann", name, "old"), draft("ann", name, "new"))
+        node.call("DELETE", f"/messages/{new}")
+        return bool(node.status()["storage"]["erasedThrough"])
+
+    wait_until("the erasure", delete_markers_until_erased)
+    wait_until("the limit", lambda: not stored(node))
 
 
 def name_of(node: Node) -> str:

@@ -15,6 +15,8 @@ extension ConsumerSnapshot {
 
     package func openMessage(_ id: UInt64, of name: ExactText) -> OpenMessage? { state.open[name]?[id] }
 
+    package func isDeleted(_ id: UInt64) -> Bool { state.deleted.contains(id) }
+
     package func isScheduled(_ number: UInt64) -> Bool { state.schedules.contains(number) }
 
     /// The consumer has no unread message up to this id.

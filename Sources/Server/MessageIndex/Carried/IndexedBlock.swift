@@ -56,12 +56,15 @@ package struct IndexedBlock: Sendable {
             guard let envelope else { continue }
             let recipient = List.recipient.name(ExactText(envelope.recipient))
             let sender = List.sender.name(ExactText(envelope.sender))
-            let expires = try Command.expiry(of: item.payload)
+            let message = item.payload
+            let expires = try Command.expiry(of: message)
             messages.append(
                 IndexedMessage(id: item.id, sender: sender.text, recipient: recipient.text, expires: expires)
             )
             lists.add(slice, to: recipient)
             lists.add(slice, to: sender)
+            let predecessors = try Command.predecessors(of: message)
+            for name in SuccessorList.names(of: predecessors) { lists.add(slice, to: name) }
             guard !isPlain else { continue }
             lists.add(slice, to: List.lane.name(envelope.lane.indexName))
             lists.add(slice, to: List.anyLane.name())

@@ -21,6 +21,10 @@ struct IndexBatch {
         case .command:
             guard let message = try IndexedMessage(payload: entry.payload, id: index.rawValue) else { break }
             messages.append(message)
+            let predecessors = try Command.predecessors(of: entry.payload)
+            for name in SuccessorList.names(of: predecessors) {
+                messages.append(IndexedMessage(id: message.id, sender: "", recipient: name.text))
+            }
         case .record where Carry.isCarry(entry.payload):
             blocks.append(try IndexedBlock(payload: entry.payload, at: index.rawValue))
         case .directive where Directive.beginsErasure(entry.payload):

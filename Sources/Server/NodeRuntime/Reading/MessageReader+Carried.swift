@@ -123,6 +123,7 @@ extension MessageReader {
         let conditions: [[ExactText]?] = [
             query.lane.flatMap { $0.isPlain ? nil : [List.lane.name($0.indexName)] },
             recipients,
+            query.predecessors.isEmpty ? nil : SuccessorList.names(of: query.predecessors),
             filter.sender.map { [List.sender.name($0)] },
         ]
         return conditions.compactMap { $0 } + participants

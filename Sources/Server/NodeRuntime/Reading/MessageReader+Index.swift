@@ -50,14 +50,14 @@ extension MessageReader {
     func plan(_ query: MessageQuery, above floor: UInt64, namesMax: Int = IndexPlan.namesMax) -> IndexPlan? {
         guard let indexer else { return nil }
         let filter = query.filter
-        let named = filter.recipientNames
+        let named = query.predecessors.isEmpty ? filter.recipientNames : SuccessorList.names(of: query.predecessors)
         var plan = IndexPlan(
             indexed: indexer.position.rawValue,
             recipients: named.isEmpty ? nil : named,
             sender: filter.sender,
             participants: filter.participants,
             lane: query.lane,
-            isExact: filter.needsOnlyNames
+            isExact: filter.needsOnlyNames && query.predecessors.isEmpty
         )
         let after = max(query.after, floor)
         let covered = max(after, plan.indexed)

@@ -22,13 +22,7 @@ struct DeletionHandler: QueueRouteHandler {
             if let copies = try await cancelSchedule(id, in: snapshot, step) {
                 return .noContent.stored(copies: copies)
             }
-            var copies = try await deleteMessage(id, step)
-            var last = id
-            while let next = try await step.staleSnapshot().messages(continuing: id).first(where: { $0 > last }) {
-                copies = try await deleteMessage(next, step) ?? copies
-                last = next
-            }
-            guard let copies else { throw missing }
+            guard let copies = try await deleteMessage(id, step) else { throw missing }
             return .noContent.stored(copies: copies)
         }
     }
@@ -46,16 +40,34 @@ struct DeletionHandler: QueueRouteHandler {
 
     /// Returns the number of copies of the deletion, or nil if the caller has no such message.
     private func deleteMessage(_ id: UInt64, _ step: ConsumerAttempt) async throws -> Int? {
-        let deleter = MessageDeleter(step: step)
         let readAt = step.replica.status.appliedIndex
-        guard let message = try await step.reader.storedMessage(id)?.message else {
-            return try await deleter.deleteCopies(ofRemoved: id) > 0 ? step.copies : nil
+        if let message = try await step.reader.storedMessage(id)?.message {
+            guard step.caller.mayDelete(message) else { return nil }
+            return try await delete(message, readAt: readAt, step)
         }
-        guard step.caller.mayDelete(message) else { return nil }
+        // The id is that of a delivered schedule, or compaction has removed the message.
+        var copies: Int?
+        try await MessageDeleter(step: step).forEachPage(succeeding: [id]) { successors, readAt in
+            for message in successors where step.caller.mayDelete(predecessorOf: message) {
+                copies = try await delete(message, readAt: readAt, step)
+            }
+        }
+        return copies
+    }
+
+    /// Deletes a message and its successors. Returns the number of copies of the deletion.
+    private func delete(_ message: Message, readAt: UInt64, _ step: ConsumerAttempt) async throws -> Int {
+        let deleter = MessageDeleter(step: step)
         try await awaiting { done in step.access.charge(1, of: .deletions) { done(()) } }
-        let copies = try await deleter.delete(id, message.envelope, readAt: readAt)
-        // The job can no longer move, so this search misses no copy.
-        try await deleter.deleteCopies(of: [message])
+        let copies = try await deleter.delete(message.id, message.envelope, readAt: readAt)
+        do {
+            // The job can no longer move, so this search misses no copy.
+            try await deleter.deleteSuccessors(of: [message])
+        } catch let failure as ReadFailure {
+            if case .storage = failure { throw failure }
+            // The usual 503 would say that nothing was stored.
+            throw Problem(.timedOut, "The message is deleted, but this node can't search for its copies now. Retry.")
+        }
         return copies
     }
 
@@ -71,16 +83,16 @@ struct DeletionHandler: QueueRouteHandler {
         try queues.serve(call, isRepeatable: true) { step in
             let deleter = MessageDeleter(step: step)
             let applied = try await step.snapshotOnPrimary().log.applied
-            // No index has the origin of a copy, and the state forgets where handled copies are.
+            // No index has the original recipient of a copy, whose job may be removed.
             let page = try await deleter.scan(after: after, through: applied) {
                 party.owns($0) && (caller.mayDelete($0) || caller.mayDelete(original: $0))
             }
             let found = page.messages
             try await awaiting { done in step.access.charge(found.count, of: .deletions) { done(()) } }
             // A copy that has moved again no longer has the name, and a job may move until its deletion.
-            var count = try await deleter.deleteCopies(of: found.filter(party.ownsOriginal)) + found.count
+            var count = try await deleter.deleteSuccessors(of: found.filter(party.ownsOriginal)) + found.count
             let (index, copies) = try await deleter.delete(found, readAt: applied)
-            count += try await deleter.deleteCopies(of: found, after: applied)
+            count += try await deleter.deleteSuccessors(of: found, after: applied)
             // Keep the ids of other messages out of the link, unless it would not advance otherwise.
             let last = found.last?.id ?? (page.more ? page.scannedThrough : after)
             let response = call.page(after: "\(last)", more: page.more) { json in

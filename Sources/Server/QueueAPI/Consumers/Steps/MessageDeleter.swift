@@ -5,17 +5,16 @@ import TandemNodeRuntime
 import TandemSharedAPI
 import TandemThreads
 
-/// Deletes stored messages, and the copies that queues have moved to `deadTo`. The caller checks the scopes.
+/// Deletes stored messages, and their successors, such as the copies in `deadTo`. The caller checks the scopes.
 struct MessageDeleter: AttemptPart {
     let step: ConsumerAttempt
 
     /// Reads one page of the messages that are not deleted, including those that have expired or are beyond a limit.
-    private func page(of filter: MessageFilter, after: UInt64, through: UInt64) async throws -> QueryResult {
+    private func page(after: UInt64, through: UInt64) async throws -> QueryResult {
         try step.requireTimeLeft()
-        let query = MessageQuery(filter, after: after, through: through, limit: ConsumerLimits.batchMax)
-        var stored = query.includingExpired
-        stored.bytesMax = CandidateRead.bytesMax
-        return try await replica.page(stored)
+        var query = MessageQuery(after: after, through: through, limit: ConsumerLimits.batchMax).includingExpired
+        query.bytesMax = CandidateRead.bytesMax
+        return try await replica.page(query)
     }
 
     /// Reads all stored messages in order, until the wanted ones fill a page or a quarter of the time is used.
@@ -24,7 +23,7 @@ struct MessageDeleter: AttemptPart {
         var found = QueryResult(messages: [], more: true, scannedThrough: after)
         var bytes = 0
         repeat {
-            let next = try await page(of: MessageFilter(), after: found.scannedThrough, through: through)
+            let next = try await page(after: found.scannedThrough, through: through)
             for message in next.messages where isWanted(message) {
                 guard found.messages.count < ConsumerLimits.batchMax, bytes < CandidateRead.bytesMax else {
                     found.scannedThrough = message.id - 1
@@ -77,49 +76,48 @@ struct MessageDeleter: AttemptPart {
         }
     }
 
-    // MARK: Copies in deadTo
+    // MARK: Successors
 
-    /// Deletes the copies of messages in ascending order, and returns their number.
+    /// Passes the stored successors of these ids to `visit`, a page at a time, with an index that was applied before
+    /// the page was read. It continues until no further one has appeared.
     ///
-    /// - Parameter after: no copy up to this id is left.
+    /// Deleted messages are included, because a redrive deletes a copy when it stores the next successor.
+    ///
+    /// - Parameter after: only greater ids are searched.
+    func forEachPage(
+        succeeding ids: [UInt64],
+        after: UInt64 = 0,
+        visit: ([Message], _ readAt: UInt64) async throws -> Void
+    ) async throws {
+        guard let first = ids.min() else { return }
+        var query = MessageQuery(after: max(after, first), through: 0, limit: ConsumerLimits.batchMax)
+        query.predecessors = Set(ids)
+        query.withExpired = true
+        query.bytesMax = CandidateRead.bytesMax
+        while true {
+            query.through = try await step.staleSnapshot().log.applied
+            let page = try await replica.page(query)
+            guard page.more || !page.messages.isEmpty else { return }
+            try await visit(page.messages, query.through)
+            try step.requireTimeLeft()
+            query.after = page.scannedThrough
+        }
+    }
+
+    /// Deletes the successors of messages and all of theirs, and returns their number.
+    ///
+    /// - Parameter after: no successor up to this id is left.
     @discardableResult
-    func deleteCopies(of jobs: [Message], after: UInt64 = 0) async throws -> Int {
-        guard let first = jobs.first else { return 0 }
-        let ids = Set(jobs.map(\.id))
+    func deleteSuccessors(of messages: [Message], after: UInt64 = 0) async throws -> Int {
         var count = 0
-        for recipient in try await step.staleSnapshot().recipientsOfCopies(of: jobs) {
-            let filter = MessageFilter(recipient: recipient.text, sender: jobs.count == 1 ? first.sender : nil)
-            count += try await deleteCopies(matching: filter, after: max(after, first.id)) { copy in
-                copy.dead.map { ids.contains($0.id) } ?? false
-            }
-        }
-        return count
-    }
-
-    /// Deletes the copies of a message that compaction has removed, if the caller could have sent it.
-    func deleteCopies(ofRemoved id: UInt64) async throws -> Int {
-        var count = 0
-        for recipient in try await step.staleSnapshot().recipientsOfCopies(ofRemoved: id) {
-            count += try await deleteCopies(matching: MessageFilter(recipient: recipient.text), after: id) { copy in
-                copy.dead?.id == id && caller.mayDelete(original: copy)
-            }
-        }
-        return count
-    }
-
-    private func deleteCopies(matching filter: MessageFilter, after first: UInt64, where isCopy: (Message) -> Bool)
-        async throws -> Int
-    {
-        let applied = try await step.staleSnapshot().log.applied
-        var after = first
-        var count = 0
-        while after < applied {
-            let page = try await page(of: filter, after: after, through: applied)
-            let copies = page.messages.filter(isCopy)
-            // A copy may have moved again. Delete the later one first, because a retry could no longer find it.
-            count += try await deleteCopies(of: copies) + copies.count
-            if !copies.isEmpty { _ = try await delete(copies, readAt: applied) }
-            after = page.more ? page.scannedThrough : applied
+        try await forEachPage(succeeding: messages.map(\.id), after: after) { found, readAt in
+            // A copy may have moved again. Delete the later one first, because a retry may no longer find this one.
+            count += try await deleteSuccessors(of: found)
+            let snapshot = try await step.staleSnapshot()
+            let remaining = found.filter { !snapshot.isDeleted($0.id) }
+            if !remaining.isEmpty { _ = try await delete(remaining, readAt: readAt) }
+            // It could also move until its deletion.
+            count += try await deleteSuccessors(of: found, after: readAt) + remaining.count
         }
         return count
     }
@@ -127,6 +125,11 @@ struct MessageDeleter: AttemptPart {
 
 extension Caller {
     func mayDelete(_ message: Message) -> Bool { maySend(from: message.sender, to: ExactText(message.recipient)) }
+
+    /// Whether the caller could have sent the message or the schedule that this one succeeds.
+    func mayDelete(predecessorOf message: Message) -> Bool {
+        message.dead == nil ? mayDelete(message) : mayDelete(original: message)
+    }
 
     /// Whether the message is a moved dead letter whose original the caller may delete.
     func mayDelete(original copy: Message) -> Bool {
