@@ -103,7 +103,7 @@ paths:
         A batch (an array, or NDJSON) is stored atomically and gets consecutive IDs. Its response is an array. A
         generated client sends it with `sendBatch`.
 
-        **With `sender` and `recipient` in the URL**, any UTF-8 body is the content, byte for byte, whatever its media
+        **With `sender` and `recipient` in the URL**, any UTF-8 text is the content, byte for byte, whatever its media
         type. Two types are special: with `application/x-ndjson`, each non-blank line is the content of one message, and
         `text/plain` loses a leading byte order mark. Encode binary data as base64.
 

@@ -6,15 +6,16 @@ package enum UTF8Text {
     package static let cutAdvice =
         "If the text was shortened, it may have been cut inside a character, such as an emoji."
 
-    private static let sampleBytes = 16
-
     /// The bytes as a string, unchanged. Nil if they are not UTF-8 text.
     package static func decode(_ bytes: ArraySlice<UInt8>) -> String? {
-        // UTF-16 without a byte order mark can be valid UTF-8, in which every second byte is a control character. A
-        // stray NUL is still text, and so is a run of them, as in a log file after a crash.
-        let sample = bytes.prefix(sampleBytes)
-        let controls = sample.count { $0 < UInt8(ascii: "\t") }
-        guard controls * 3 <= sample.count || controls == sampleBytes else { return nil }
-        return String(validating: bytes, as: UTF8.self)
+        looksWide(bytes.prefix(16)) ? nil : String(validating: bytes, as: UTF8.self)
+    }
+
+    /// UTF-16 and UTF-32 without a byte order mark can be valid UTF-8, with control characters between all letters. A
+    /// stray NUL is still text, and so is a run of them, as in a padded field or in a log file after a crash.
+    private static func looksWide(_ start: ArraySlice<UInt8>) -> Bool {
+        let tab = UInt8(ascii: "\t")
+        let controls: Int = start.count { $0 < tab }
+        return controls * 3 > start.count && start.split(whereSeparator: { $0 >= tab }).allSatisfy { $0.count < 4 }
     }
 }

@@ -120,7 +120,11 @@ class BadInputTests: APITestCase {
             ])
         }
         let fields: [UInt8] = "content=a".utf8.flatMap { byte -> [UInt8] in [byte, 0] }
-        try await checkSends([Row(bytes: fields, 422, "invalid-body", headers: form, says: advice)])
+        try await checkSends([
+            Row(bytes: fields, 422, "invalid-body", headers: form, says: advice),
+            Row(bytes: ascii + [0x0A] + little, 400, "malformed-json", headers: lines, says: advice),
+            Row(bytes: little, 400, "malformed-json", says: "column 2: it is not UTF-8"),
+        ])
     }
 
     func testShellMangledQuotesAreDiagnosed() async throws {

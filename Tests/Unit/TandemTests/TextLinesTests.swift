@@ -52,7 +52,8 @@ final class TextLinesTests: XCTestCase {
     }
 
     func testStrayControlCharactersAreText() {
-        let texts = ["a\0bc", "ls\0-l\0", "\u{1B}[1m\ta\t\t", String(repeating: "\0", count: 100) + "restarted"]
+        let hole = String(repeating: "\0", count: 100)
+        let texts = ["a\0bc", "ls\0-l\0", "\u{1B}[1m\ta\t\t", "ab\0\0\0\0\0\0", hole + "restarted"]
         XCTAssertEqual(lines(Array(texts.joined(separator: "\n").utf8)), texts)
     }
 

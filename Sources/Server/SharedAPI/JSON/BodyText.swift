@@ -4,12 +4,13 @@ import TandemCoding
 enum BodyText {
     /// The bytes as a string, unchanged.
     static func string(_ bytes: ArraySlice<UInt8>) throws(Problem) -> String {
-        guard let text = UTF8Text.decode(bytes) else { throw Problem(.invalidBody, advice(forNonUTF8: bytes)) }
+        guard let text = UTF8Text.decode(bytes) else { throw Problem(.invalidBody, "The body \(defect(of: bytes))") }
         return text
     }
 
-    static func advice(forNonUTF8 bytes: ArraySlice<UInt8>) -> String {
-        if bytes.starts(with: [0x1F, 0x8B]) { return "The body is compressed: add Content-Encoding: gzip." }
-        return "The body \(UTF8Text.refusal) Encode binary data as base64."
+    /// Why bytes that are not text are refused. It follows the name of the input.
+    static func defect(of bytes: ArraySlice<UInt8>) -> String {
+        if bytes.starts(with: [0x1F, 0x8B]) { return "is compressed: add Content-Encoding: gzip." }
+        return "\(UTF8Text.refusal) Encode binary data as base64."
     }
 }

@@ -25,14 +25,21 @@ extension JSONDocument {
         do throws(JSONSyntaxError) {
             return try scan(text)
         } catch {
-            let remedy = Self.advice(forMalformed: body, error).map { " \($0)" } ?? ""
-            throw Problem(.malformedJSON, "The body is not JSON: \(error).\(remedy)")
+            let cause = Self.explanation(of: error, in: body[...])
+            throw Problem(.malformedJSON, "The body is not JSON: line \(error.line), column \(error.column): \(cause)")
         }
     }
 
-    /// Advice for a body with the wrong encoding or half of a character, or whose quotes a shell has changed.
-    static func advice(forMalformed body: [UInt8], _ error: JSONSyntaxError) -> String? {
-        guard UTF8Text.decode(body[...]) != nil else { return BodyText.advice(forNonUTF8: body[...]) }
+    /// The cause of a syntax error and its remedy, to follow the error's position.
+    static func explanation(of error: JSONSyntaxError, in body: ArraySlice<UInt8>) -> String {
+        // In another encoding, the syntax error is only a symptom.
+        guard UTF8Text.decode(body) != nil else { return "it \(BodyText.defect(of: body))" }
+        guard let remedy = advice(forMalformed: body, error) else { return "\(error.reason)." }
+        return "\(error.reason). \(remedy)"
+    }
+
+    /// Advice for a body with half of a character, or whose quotes a shell has changed.
+    private static func advice(forMalformed body: ArraySlice<UInt8>, _ error: JSONSyntaxError) -> String? {
         if error.reason.contains("surrogate") { return UTF8Text.cutAdvice }
         let text = String(decoding: body.prefix(1024), as: UTF8.self).drop(while: \.isWhitespace)
         let inside: Substring = text.hasPrefix("{") ? text.dropFirst().drop(while: \.isWhitespace) : ""

@@ -105,24 +105,26 @@ package struct MessageBody: Sendable {
         guard !body.isEmpty else { throw Problem(.emptyBody, "Each line must look like \(MessageFields.example).") }
         isBatch = true
         var file = MessageFile(membersMax: Self.membersMax, elementsMax: limits.batchMax)
-        func addAll(_ records: [MessageFile.Record]) throws(Problem) {
+        func addAll(_ records: [MessageFile.Record], through line: ArraySlice<UInt8>) throws(Problem) {
             for record in records {
                 switch record.document {
                 case .success(let document): try add(document, limits)
                 case .failure(let error):
-                    let advice = JSONDocument.advice(forMalformed: body, error).map { " \($0)" } ?? ""
+                    // Lines that were appended to a file may have another encoding than its start.
+                    let source = UTF8Text.decode(line) == nil ? line : body[...]
+                    let cause = JSONDocument.explanation(of: error, in: source)
                     throw Problem(
                         .malformedJSON,
-                        "Line \(error.line) is not JSON: column \(error.column): \(error.reason).\(advice)",
+                        "Line \(error.line) is not JSON: column \(error.column): \(cause)",
                         .init(position: payloads.count + 1)
                     )
                 }
             }
         }
         for (index, line) in LineSequence(body).enumerated() {
-            try addAll(file.read(line, number: index + 1))
+            try addAll(file.read(line, number: index + 1), through: line)
         }
-        try addAll(file.finish())
+        try addAll(file.finish(), through: [])
     }
 
     private mutating func add(_ document: JSONDocument, _ limits: MessageLimits) throws(Problem) {
