@@ -103,7 +103,7 @@ final class CarriedReadTests: XCTestCase {
                 var query = MessageQuery(filter, after: 0, through: last, limit: 3)
                 query.lane = lane
                 let expected = survivors.filter { $0.lane == lane && filter.matches($0) }.prefix(3)
-                XCTAssertEqual(try replica.reader.page(query).messages.map(\.id), expected.map(\.id))
+                XCTAssertEqual(try replica.reader.readPage(query).messages.map(\.id), expected.map(\.id))
             }
         }
     }
@@ -279,12 +279,12 @@ final class CarriedReadTests: XCTestCase {
             listed.recipients = ["rare", "user 3"]
             prefixed.recipientPrefix = "user "
             prefixed.match = ["parity": ["1"]]
-            let lanes = try reader.lanes(matching: prefixed, after: 0, through: last, limit: 9)
+            let lanes = try LaneFinder.lanes(in: reader, of: prefixed, after: 0, through: last, limit: 9)
             XCTAssertEqual(lanes.found.map(\.lane.group), ["group 0", "group 1"])
             for lane in lanes.found.map(\.lane) + [.plain] {
                 var query = MessageQuery(after: 0, through: last, limit: 999)
                 query.lane = lane
-                XCTAssertEqual(try reader.page(query).messages, survivors.filter { $0.lane == lane })
+                XCTAssertEqual(try reader.readPage(query).messages, survivors.filter { $0.lane == lane })
             }
             for filter in filters + [listed, prefixed] {
                 let expected = survivors.filter(filter.matches)
@@ -357,7 +357,7 @@ final class CarriedReadTests: XCTestCase {
             for limit in [50, 999] {
                 var snapshots = [outdated]
                 let query = MessageQuery(filter, after: 0, through: last, order: order, limit: limit)
-                let page = try replica.reader.page(
+                let page = try replica.reader.readPage(
                     query,
                     snapshots: { try snapshots.popLast() ?? replica.reader.snapshot() }
                 )

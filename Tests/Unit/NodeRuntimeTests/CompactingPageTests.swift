@@ -49,7 +49,7 @@ final class CompactingPageTests: XCTestCase {
             order: .descending,
             limit: 10
         )
-        XCTAssertEqual(try replica.reader.page(query).messages.map(\.content), ["hello"])
+        XCTAssertEqual(try replica.reader.readPage(query).messages.map(\.content), ["hello"])
     }
 
     func testFirstPagesStayFullWhileCompactionOutrunsTheIndex() throws {

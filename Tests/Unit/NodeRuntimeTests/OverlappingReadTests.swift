@@ -48,7 +48,7 @@ final class OverlappingReadTests: XCTestCase {
         var query = MessageQuery(room, after: 0, through: id, limit: 9)
         query.excess = .hidden
         try cluster.eventually("the limit applies") { () -> Bool? in
-            (try? replica.reader.page(query))?.messages.map(\.id) == [id] ? true : nil
+            (try? replica.reader.readPage(query))?.messages.map(\.id) == [id] ? true : nil
         }
     }
 
@@ -63,9 +63,9 @@ final class OverlappingReadTests: XCTestCase {
         for order in MessageQuery.Order.allCases {
             var query = MessageQuery(room, after: 0, through: index, order: order, limit: 9)
             (query.excess, query.latestThrough) = (.hidden, .max)
-            XCTAssertEqual(try replica.reader.page(query).messages.map(\.id), [id], line: line)
+            XCTAssertEqual(try replica.reader.readPage(query).messages.map(\.id), [id], line: line)
             query.latestThrough = id - 1
-            XCTAssertEqual(try replica.reader.page(query).messages, [], line: line)
+            XCTAssertEqual(try replica.reader.readPage(query).messages, [], line: line)
         }
         var filter = MessageFilter()
         filter.participants = ["room"]
@@ -106,10 +106,10 @@ final class OverlappingReadTests: XCTestCase {
                 var deleted = IDSet()
                 deleted.insert(old)
                 reader.hide(deleted)
-                pages.append(try reader.page(query, in: attempt).messages.map(\.id))
+                pages.append(try reader.visiblePage(query, in: attempt).messages.map(\.id))
                 try compact(leaving: new)
             }
-            pages.append(try reader.page(query, in: attempt).messages.map(\.id))
+            pages.append(try reader.visiblePage(query, in: attempt).messages.map(\.id))
         }
         XCTAssertEqual(pages.first, [old])
         XCTAssertEqual(pages.last, [new])
@@ -124,7 +124,7 @@ final class OverlappingReadTests: XCTestCase {
         nonisolated(unsafe) let test = self
         let page = try reader.readLatestState(within: .zero) { attempt in
             let snapshots = { try reader.snapshot(for: attempt) }
-            let page = try reader.page(query, snapshots: snapshots) { builder in
+            let page = try reader.buildPage(query, snapshots: snapshots) { builder in
                 builder.limits = { _ in
                     do {
                         try test.compact(leaving: test.send())
@@ -134,7 +134,7 @@ final class OverlappingReadTests: XCTestCase {
                     return .visible
                 }
             }
-            XCTAssertThrowsError(try reader.page(query, in: attempt), "the page would have neither value")
+            XCTAssertThrowsError(try reader.visiblePage(query, in: attempt), "the page would have neither value")
             return page
         }
         XCTAssertEqual(page.messages.map(\.id), [first])
@@ -146,7 +146,7 @@ final class OverlappingReadTests: XCTestCase {
     private func gaps(of query: MessageQuery) throws -> [UInt64] {
         var query = query
         (query.excess, query.endsBeforeGap) = (.reportedAsGap, true)
-        let page = try replica.reader.page(query)
+        let page = try replica.reader.readPage(query)
         query.after = page.scannedThrough
         return try [page.forgottenThrough].compactMap { $0 } + (page.more ? gaps(of: query) : [])
     }
@@ -220,7 +220,7 @@ final class OverlappingReadTests: XCTestCase {
         query.endsBeforeGap = true
         nonisolated(unsafe) let test = self
         let snapshots = { try self.replica.reader.snapshot() }
-        let page = try replica.reader.page(query, snapshots: snapshots) { builder in
+        let page = try replica.reader.buildPage(query, snapshots: snapshots) { builder in
             builder.limits = { message in
                 do {
                     if message.id == read { try test.compact(leaving: last) }
@@ -241,10 +241,10 @@ final class OverlappingReadTests: XCTestCase {
         var query = MessageQuery(room, after: 1, through: last, limit: 9)
         query.filter.periods = [.init(MessageFilter(recipient: "former"), through: kept)]
         (query.excess, query.endsBeforeGap) = (.reportedAsGap, true)
-        let first = try replica.reader.page(query)
+        let first = try replica.reader.readPage(query)
         XCTAssertEqual(first.messages.map(\.id), [kept])
         XCTAssertNil(first.forgottenThrough)
         query.after = first.scannedThrough
-        XCTAssertEqual(try replica.reader.page(query).forgottenThrough, lost)
+        XCTAssertEqual(try replica.reader.readPage(query).forgottenThrough, lost)
     }
 }

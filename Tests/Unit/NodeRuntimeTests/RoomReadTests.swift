@@ -43,7 +43,7 @@ final class RoomReadTests: XCTestCase {
         (query.excess, query.endsBeforeGap) = (.reportedAsGap, true)
         var events: [String] = []
         while true {
-            let page = try replica.reader.page(query)
+            let page = try replica.reader.readPage(query)
             if page.forgottenThrough == nil {
                 events += page.messages.map(\.recipient)
             } else if events.last != "gap" {
@@ -91,7 +91,9 @@ final class RoomReadTests: XCTestCase {
         }
         var filter = MessageFilter()
         (filter.participants, filter.recipientPrefix) = (["a"], "room ")
-        let page = try replica.reader.page(MessageQuery(filter, after: 0, through: last, order: .descending, limit: 9))
+        let page = try replica.reader.readPage(
+            MessageQuery(filter, after: 0, through: last, order: .descending, limit: 9)
+        )
         XCTAssertEqual(page.messages.map(\.recipient), ["a"] + rooms.suffix(8).reversed())
     }
 }

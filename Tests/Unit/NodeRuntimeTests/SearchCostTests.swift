@@ -71,7 +71,7 @@ final class SearchCostTests: XCTestCase {
         query.scanBytesMax = scanBytesMax
         var steps: [QueryResult] = []
         while steps.last?.more ?? true {
-            let step = try replica.reader.page(query)
+            let step = try replica.reader.readPage(query)
             steps.append(step)
             if order == .ascending { query.after = step.scannedThrough }
             if order == .descending { query.through = step.scannedThrough - 1 }
@@ -166,7 +166,7 @@ final class SearchCostTests: XCTestCase {
         filter.participants = ["alice"]
         var query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, limit: 100)
         query.contains = "word"
-        let found = try replica.reader.page(query).messages.map(\.content)
+        let found = try replica.reader.readPage(query).messages.map(\.content)
         XCTAssertEqual(found, [0, 194, 291, 388, 582].map { "Word \($0)" })
     }
 
@@ -190,7 +190,7 @@ final class SearchCostTests: XCTestCase {
         func scannedBytes(of filter: MessageFilter) throws -> Int {
             var query = MessageQuery(filter, after: 8500, through: replica.status.appliedIndex, limit: 1000)
             query.contains = "word"
-            return try replica.reader.page(query).scannedBytes
+            return try replica.reader.readPage(query).scannedBytes
         }
         let all = try scannedBytes(of: MessageFilter())
         let keptNoiseBytes = 16_000

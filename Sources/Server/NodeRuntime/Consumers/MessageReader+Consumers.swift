@@ -18,13 +18,14 @@ extension MessageReader {
                     )
                     query.lane = span.lane
                     query.time = wanted.time
-                    let found = try page(query)
+                    let found = try readPage(query)
                     return Candidates(found.messages, through: found.scannedThrough)
                 }
             }
         case .lanes(let after, let through, let limit):
             read(completion) { [self] in
-                let result = try lanes(matching: wanted.filter, after: after, through: through, limit: limit)
+                let filter = wanted.filter
+                let result = try LaneFinder.lanes(in: self, of: filter, after: after, through: through, limit: limit)
                 return Candidates(lanes: result.found, through: result.through)
             }
         case .schedules(let numbers):

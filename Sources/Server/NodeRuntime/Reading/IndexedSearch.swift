@@ -40,7 +40,7 @@ struct IndexedSearch: RecipientSearch {
         let snapshot = MessageReader.Snapshot(contents: contents, isDeleted: { _ in false }, floor: contents.floor)
         // The index forgets the entries that are cut, even if these contents still need them.
         func isCurrent() -> Bool { (try? reader.snapshot())?.contents.cutThrough == contents.cutThrough }
-        guard isCurrent(), let page = try? reader.page(query, snapshots: { snapshot }), isCurrent() else { return nil }
-        return page
+        guard isCurrent(), let page = try? reader.buildPage(query, snapshots: { snapshot }) else { return nil }
+        return isCurrent() ? page : nil
     }
 }

@@ -6,33 +6,6 @@ import TandemStorage
 
 // Reads the messages that compaction has moved into blocks.
 extension MessageReader {
-    /// Adds the matching messages up to the compaction floor to the page.
-    func readCarried(_ snapshot: Snapshot, into page: inout PageBuilder, with effort: SearchEffort) throws
-        -> SourceOutcome
-    {
-        guard let remaining = page.remaining, remaining.lowerBound <= snapshot.floor else { return .exhausted }
-        guard page.mayRead else { return .pageEnds }
-        let ids = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
-        let isAscending = page.query.order == .ascending
-        var checked: UInt64?
-        // Keep the progress through blocks without a match, even if a trim interrupts the scan.
-        defer { if let checked { page.skip(to: checked) } }
-        let (bytesMax, namesMax) = (min(effort.budget.bytesLeft, page.searchBytesLeft), effort.namesMax)
-        let query = page.query
-        let stop = try visitCarried(ids, query, in: snapshot, bytesMax: bytesMax, namesMax: namesMax) { item in
-            page.skip(before: item.id)
-            _ = try page.offer(item.payload, id: item.id)
-            return !page.isDone
-        } screen: { payload in
-            try page.screen(payload)
-        } didCheck: { id in
-            checked = id
-        }
-        guard !page.isDone else { return .pageEnds }
-        page.skip(to: stop ?? (isAscending ? ids.upperBound : ids.lowerBound))
-        return stop == nil ? .exhausted : .pageEnds
-    }
-
     /// Visits the carried messages that match the query's filter and lane, in its order, until `visit` returns false.
     ///
     /// - Parameters:

@@ -81,8 +81,8 @@ extension MessageReader {
         }
         var position = max(indexed, LogIndex(snapshot.floor))
         while position < last {
-            let entries = try log.entries(from: position.next, through: last, bytesMax: Self.scanStepBytes)
-            for entry in entries where entry.kind == .command && !entry.payloadElsewhere {
+            let entries = try log.entries(from: position.next, through: last, bytesMax: ScanBudget.stepBytes)
+            for entry in entries where entry.holdsCommand {
                 let message = try IndexedMessage(payload: entry.payload, id: entry.index.rawValue)
                 if let message { search.add(message) }
             }

@@ -53,7 +53,7 @@ extension MessageReader {
         var result = MessageCount(0, emptyThrough: query.after)
         var rest = query
         for _ in 0..<Self.countedPagesMax {
-            let found = try page(rest)
+            let found = try readPage(rest)
             if result.count == 0 { result.emptyThrough = found.firstID.map { $0 - 1 } ?? found.scannedThrough }
             result.count += found.messages.count
             rest.limit -= found.messages.count
@@ -106,7 +106,7 @@ extension MessageReader {
         page.isDeleted = isDeleted
         var budget = ScanBudget()
         while count < limit, position < last, !budget.isSpent {
-            let entries = try log.entries(from: position.next, through: last, bytesMax: Self.scanStepBytes)
+            let entries = try log.entries(from: position.next, through: last, bytesMax: ScanBudget.stepBytes)
             budget.spend(on: entries)
             count += try entries.count { entry in
                 guard let message = try Self.message(entry) else { return false }

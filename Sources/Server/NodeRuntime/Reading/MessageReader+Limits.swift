@@ -63,7 +63,7 @@ extension MessageReader {
         return limits.mayHideMessages(of: query.filter) ? limits : nil
     }
 
-    func page(_ query: MessageQuery, within limits: RuleLimits, in attempt: Attempt?) throws -> QueryResult {
+    func pageWithinLimits(_ query: MessageQuery, _ limits: RuleLimits, in attempt: Attempt?) throws -> QueryResult {
         let now = time.now
         let extent = try extent(of: query, limits, at: now)
         let prior = try priorLosses(of: query)
@@ -81,7 +81,7 @@ extension MessageReader {
             lastHidden = try lastGap(of: query, through: extent.allThrough, since: prior, judge)
         }
         let snapshots = { try self.snapshot(for: attempt) }
-        var result = try page(visible, snapshots: snapshots) { page in
+        var result = try buildPage(visible, snapshots: snapshots) { page in
             if query.order == .ascending { page.skip(to: extent.allThrough) }
             page.lastHidden = lastHidden
             page.limits = judge
@@ -97,7 +97,7 @@ extension MessageReader {
         var stored = query
         stored.excess = .included
         stored.through = try extent(of: query, limits, at: now).someThrough
-        var result = try page(stored)
+        var result = try readPage(stored)
         result.messages.removeAll { limits.visibility(of: $0, at: now).isVisible }
         return result
     }
@@ -132,7 +132,7 @@ extension MessageReader {
         // The last message settles it, unless it is a handled job.
         for limit in [1, 1000] {
             hidden.limit = limit
-            let found = try page(hidden)
+            let found = try readPage(hidden)
             let lost = found.messages.first { judge($0).isGap }
             if let lost { return lost.id }
             guard found.more else { return 0 }

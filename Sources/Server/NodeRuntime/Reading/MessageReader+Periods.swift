@@ -17,7 +17,7 @@ extension MessageReader {
             segment.limit -= result.messages.count
             segment.bytesMax -= result.approximateBytes
             segment.allowsEncoded = false
-            let part = try page(segment, in: attempt)
+            let part = try visiblePage(segment, in: attempt)
             // A page has one gap at most, and that precedes its messages.
             let hasContents = !result.messages.isEmpty || result.forgottenThrough != nil
             if query.endsBeforeGap, hasContents, part.forgottenThrough != nil {
@@ -48,17 +48,6 @@ extension MessageReader {
             total.stoppedAt = part.stoppedAt
         }
         return total
-    }
-
-    /// Ends with the first segment that has any lane.
-    func lanesAcrossPeriods(of filter: MessageFilter, after: UInt64, through: UInt64, limit: Int) throws
-        -> (found: [(lane: LaneKey, first: UInt64)], through: UInt64)
-    {
-        for segment in filter.segments(after: after, through: through) {
-            let part = try lanes(matching: segment.filter, after: segment.after, through: segment.through, limit: limit)
-            if !part.found.isEmpty || part.through < segment.through { return part }
-        }
-        return ([], through)
     }
 }
 

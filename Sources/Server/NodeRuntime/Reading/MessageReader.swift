@@ -124,7 +124,7 @@ package final class MessageReader: Sendable {
         _ query: MessageQuery,
         completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
-        let body: @Sendable () throws -> QueryResult = { [self] in try page(query) }
+        let body: @Sendable () throws -> QueryResult = { [self] in try readPage(query) }
         if query.isScan { return read(in: scanPool, completion, body) }
         // A search for a text does not wait, because its next step continues the scan.
         let mayWait = query.order == .descending && query.contains == nil
@@ -173,21 +173,22 @@ package final class MessageReader: Sendable {
         }
     }
 
-    func page(_ query: MessageQuery) throws -> QueryResult {
-        guard let last = query.latestThrough else { return try page(query, in: nil) }
+    /// Reads one page on the current thread.
+    func readPage(_ query: MessageQuery) throws -> QueryResult {
+        guard let last = query.latestThrough else { return try visiblePage(query, in: nil) }
         return try readLatestState { attempt in
             var query = query
             query.through = max(query.through, min(attempt.state.index, last))
-            return try page(query, in: attempt)
+            return try visiblePage(query, in: attempt)
         }
     }
 
-    /// Without an attempt, the current deletions and limits apply.
-    func page(_ query: MessageQuery, in attempt: Attempt?) throws -> QueryResult {
+    /// Applies the filter's periods and the retention limits. Without an attempt, the current state applies.
+    func visiblePage(_ query: MessageQuery, in attempt: Attempt?) throws -> QueryResult {
         guard query.filter.periods.isEmpty else { return try pageAcrossPeriods(query, in: attempt) }
         guard query.excess != .only else { return try pageOfExcess(query) }
-        if let limits = limits(for: query, in: attempt) { return try page(query, within: limits, in: attempt) }
-        return try page(query, snapshots: { try snapshot(for: attempt) })
+        if let limits = limits(for: query, in: attempt) { return try pageWithinLimits(query, limits, in: attempt) }
+        return try buildPage(query, snapshots: { try snapshot(for: attempt) })
     }
 
     /// After a trim, the page continues from its position with a new snapshot. A scan that started again could never
@@ -195,17 +196,23 @@ package final class MessageReader: Sendable {
     ///
     /// A page with `endsBeforeGap` ends there instead, if it has messages. The new snapshot may count them as removed,
     /// which would conceal the gap before them.
-    func page(_ query: MessageQuery, snapshots: () throws -> Snapshot, prepare: (inout PageBuilder) -> Void = { _ in })
-        throws -> QueryResult
-    {
+    func buildPage(
+        _ query: MessageQuery,
+        snapshots: () throws -> Snapshot,
+        prepare: (inout PageBuilder) -> Void = { _ in }
+    ) throws -> QueryResult {
         var page = PageBuilder(query: query, now: query.time ?? time.now)
         prepare(&page)
         let whole = page.remaining
         do {
             let logStart = { self.log.summary.base.index }
             try Self.untilIntact(logStart: logStart) {
-                let endsAtTrim = query.endsBeforeGap && !page.ids.isEmpty
-                if !endsAtTrim { try fill(&page, from: snapshots()) }
+                if query.endsBeforeGap, !page.ids.isEmpty { return }
+                let snapshot = try snapshots()
+                try noteRemovals(in: snapshot, on: &page)
+                var filler = PageFiller(reader: self, snapshot: snapshot, page: page)
+                defer { page = filler.page }
+                try filler.fill()
             }
         } catch ReadFailure.overloaded where page.remaining != whole {
             // The time is up, or the page's state is gone, so leave the rest to the next page.
@@ -213,7 +220,8 @@ package final class MessageReader: Sendable {
         return page.page
     }
 
-    private func fill(_ page: inout PageBuilder, from snapshot: Snapshot) throws {
+    /// Tells the page which messages are deleted, and what it needs to report a gap.
+    private func noteRemovals(in snapshot: Snapshot, on page: inout PageBuilder) throws {
         let query = page.query
         if !query.withExpired { page.isDeleted = snapshot.isDeleted }
         // A stored message does not rule out a later gap, because a queue may have protected it from the limits.
@@ -224,10 +232,6 @@ package final class MessageReader: Sendable {
         page.lastRemoved = isGap && !isPrior ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
         if page.gapExceedsRange { page.lastVacant = try lastVacantID(for: page, in: snapshot) }
-        guard !page.isSearch else { return try search(&page, in: snapshot) }
-        for effort in SearchEffort.attempts(for: query) where !page.isDone && page.remaining != nil {
-            try fill(&page, from: snapshot, with: effort)
-        }
     }
 
     /// Checks only the last few ids of the page's range. Without a result, each page reports a gap of its own.
@@ -267,7 +271,7 @@ package final class MessageReader: Sendable {
     }
 
     static func message(_ entry: Entry) throws -> Message? {
-        guard entry.kind == .command, !entry.payloadElsewhere else { return nil }
+        guard entry.holdsCommand else { return nil }
         return try Message(entry.payload, id: entry.index.rawValue)
     }
 }

@@ -6,6 +6,8 @@ import TandemStorage
 struct ScanBudget: Sendable {
     static let entriesMax = 100_000
     static let bytesMax = 32 << 20
+    /// The most that a scan reads at a time.
+    static let stepBytes = 4 << 20
     /// About 10 ms of a search for a text.
     static let searchStep = ScanBudget(entries: 16_000)
 

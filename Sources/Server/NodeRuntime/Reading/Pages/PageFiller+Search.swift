@@ -1,10 +1,11 @@
 import TandemBroker
+import TandemMessageIndex
 import TandemMessageQueries
 import TandemRaft
 import TandemStorage
 
 // The parts of a page that only a search for a text has. Unlike a list, it reads many messages and keeps few.
-extension MessageReader {
+extension PageFiller {
     /// Reading one entry alone costs about as much as passing this many entries or bytes in a scan.
     private static let gapMax = 8
     private static let gapBytesMax = 4096
@@ -15,24 +16,35 @@ extension MessageReader {
     ///
     /// A prefix with many names is scanned first. If that meets few of its messages, one lookup in the index reaches as
     /// far as many scans, which may repay the cost of opening each name.
-    func search(_ page: inout PageBuilder, in snapshot: Snapshot) throws {
+    mutating func searchForText() throws {
         guard page.mayRead, let before = page.remaining else { return }
-        try fill(&page, from: snapshot, with: .forText)
+        try readSources(with: .forText)
         guard page.query.filter.recipientPrefix != nil, page.mayRead, let rest = page.remaining else { return }
         let next = page.query.order == .ascending ? rest.lowerBound : rest.upperBound
-        let lookupMax = next <= snapshot.floor ? Self.slicesMax : Self.unwantedMax
+        let lookupMax = next <= snapshot.floor ? MessageReader.slicesMax : Self.discardedMax
         let scansLeft = rest.count / max(1, before.count - rest.count)
         let scansReplaced = min(scansLeft, lookupMax / max(1, page.scannedCount))
-        if scansReplaced > 1 { try fill(&page, from: snapshot, with: .forText(replacingScans: scansReplaced)) }
+        if scansReplaced > 1 { try readSources(with: .forText(replacingScans: scansReplaced)) }
+    }
+
+    /// Searches the matches of one lookup in the index.
+    mutating func searchIndexed(_ plan: IndexPlan) throws -> SourceOutcome {
+        let limit = Self.discardedMax
+        guard let range = unreadRange(of: plan),
+            let matches = lookUp(plan, in: range, limit: limit, onlyLane: plan.hasLane)
+        else { return .exhausted }
+        try searchEntries(matches.ids)
+        guard page.mayRead, matches.ids.count < limit else { return .pageEnds }
+        return advance(past: matches, in: range, limit: limit)
     }
 
     /// Searches the entries with these ids, which are in the page's order. Only their bytes count as scanned.
-    func searchEntries(_ ids: [UInt64], into page: inout PageBuilder) throws {
+    private mutating func searchEntries(_ ids: [UInt64]) throws {
         var rest = ids[...]
         var prefetchedEnd = 0
         while page.mayRead, let id = rest.first {
             let group = nearbyIDs(startOf: rest, bytesMax: page.searchBytesLeft)
-            if group.count > 1, try searchTogether(group, into: &page) {
+            if group.count > 1, try searchTogether(group) {
                 rest.removeFirst(group.count)
                 continue
             }
@@ -44,7 +56,7 @@ extension MessageReader {
                 prefetchedEnd = rest.startIndex + Self.groupMax
             }
             let isCandidate = try entry.holdsCommand && page.screen(entry.payload)
-            try take(isCandidate ? [entry] : [], through: id, into: &page)
+            try take(isCandidate ? [entry] : [], through: id)
         }
     }
 
@@ -60,7 +72,7 @@ extension MessageReader {
     }
 
     /// Returns false, and leaves the page as it is, if an entry between them is unreadable.
-    private func searchTogether(_ ids: ArraySlice<UInt64>, into page: inout PageBuilder) throws -> Bool {
+    private mutating func searchTogether(_ ids: ArraySlice<UInt64>) throws -> Bool {
         guard let range = Self.range(of: ids), let end = ids.last else { return false }
         let isAscending = page.query.order == .ascending
         var unread = isAscending ? ids.reversed() : Array(ids)
@@ -73,7 +85,7 @@ extension MessageReader {
         }
         guard unread.isEmpty else { return false }
         page = screened
-        try take(isAscending ? candidates : candidates.reversed(), through: end, into: &page)
+        try take(isAscending ? candidates : candidates.reversed(), through: end)
         return true
     }
 
