@@ -35,8 +35,7 @@ package final class ReplicaCore: ReplicaComponent {
     private var lastLeader: NodeID?
     private var leaderChanges: UInt64 = 0
     private var primaryChangeLog = PrimaryChangeLog()
-    /// The last history mismatch that was logged.
-    private var lastDifference: HistoryDifference?
+    private var history = HistoryMonitor()
     /// When each kind of disk work last logged an error. The work is retried often, so it logs once a minute.
     private var interruptions: [String: Instant] = [:]
 
@@ -173,16 +172,39 @@ package final class ReplicaCore: ReplicaComponent {
         checkLeader()
     }
 
+    /// Each part gives the next one work that would otherwise wait for another turn, so their order matters.
+    ///
     /// - Parameter begin: called before each part of the work, so that the shell can time it.
     package func endTurn(begin: (TurnActivity) -> Void = { _ in }) {
         begin(.applying)
         if now >= nodeDeadline { context.step(.deadline) }
+        // Before `advance` sends the turn's writes, so that their leases share the append and the sync.
         if exchange(&hasNewWrites, with: false) { consumers.leaseProposed() }
         advance()
+        // After `advance`, because the checks judge the applied state and the node's current role.
         begin(.maintenance)
+        maintain()
+        // After the keys' check, which releases writes, and before the consumers, which can lease their messages.
+        begin(.writes)
+        if requests.retryHeld() { advance() }
+        begin(.consumers)
+        if consumers.endTurn() { advance() }
+        // Last, because any earlier part can apply the entry, or find the primary, that a request waits for.
+        begin(.responses)
+        requests.endTurn()
+        receiver.endTurn()
+        history.check(context)
+        if let fault = node.fault { context.fail(fault.description) }
+    }
+
+    /// A check that steps the Raft node is followed by `drainReady`, so that the next one sees the result. Only the
+    /// orders that have a comment matter.
+    private func maintain() {
+        // Before the checks that ask whether there is space.
         if applier.hasRecords { disk.update(for: applier.state) }
         if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
+        // Before retention, which removes nothing by age unless the clock is trusted.
         if clock.check() { drainReady() }
         if slowDisk.check(disk: disk, clock: clock) { drainReady() }
         if snapshotOffers.check(peers) { drainReady() }
@@ -196,15 +218,6 @@ package final class ReplicaCore: ReplicaComponent {
             requests.transfer(to: successor) { _ in }
             drainReady()
         }
-        begin(.writes)
-        if requests.retryHeld() { advance() }
-        begin(.consumers)
-        if consumers.endTurn() { advance() }
-        begin(.responses)
-        requests.endTurn()
-        receiver.endTurn()
-        checkHistory()
-        if let fault = node.fault { context.fail(fault.description) }
     }
 
     /// When the next turn is due if no input arrives first.
@@ -370,29 +383,5 @@ package final class ReplicaCore: ReplicaComponent {
         leaderChanges += 1
         guard primaryChangeLog.record(leader, in: node.term, now: now) else { return }
         shell.log(.notice, "the primary changed", ["primary": leader?.rawValue ?? "none", "term": "\(node.term)"])
-    }
-
-    /// Logs when a history mismatch appears or clears, and persists it for the next boot.
-    private func checkHistory() {
-        let difference = node.historyDifference
-        guard difference != lastDifference else { return }
-        lastDifference = difference
-        // Persist only a mismatch with the majority. Without a majority, an operator resolves it by restarting a node.
-        if difference == nil || difference?.verdict == .majority { persist(difference) }
-        guard let difference else { return shell.log(.notice, "this node's log matches the majority's", [:]) }
-        shell.log(
-            .error,
-            "this node's log has diverged from a peer's: see its /status",
-            ["peer": "\(difference.peer)", "entry": "\(difference.entry)"]
-        )
-    }
-
-    /// Blocks on the disk, which is acceptable because a node with a mismatch serves no requests.
-    private func persist(_ difference: HistoryDifference?) {
-        do throws(StorageError) {
-            try context.directory.persistHistoryDifference(difference)
-        } catch {
-            shell.log(.error, "can't persist the log divergence record", ["error": "\(error)"])
-        }
     }
 }
