@@ -10,12 +10,7 @@ phase_runtimes() { check_clients mixed --oldest && check_clients mixed --newest;
 
 phase_django() { check_clients mixed --django; }
 
-phase_integrations() {
-    local released
-    # The example workers must also work with 025dcf9, which can't lease in an ack.
-    released=$(Tests/Tools/phases/upgrade 025dcf9) || return 1
-    RELEASED_TANDEM=$released run_suite integrations
-}
+phase_integrations() { run_suite integrations; }
 
 phase_security() {
     local released

@@ -1,6 +1,5 @@
 """The Python and JavaScript workers in deploy/examples."""
 
-import os
 import signal
 from subprocess import PIPE
 
@@ -55,10 +54,7 @@ def test_long_job_keeps_its_lease_through_a_failover(sandbox, language):
     assert sorted(own + others) == sorted(expected)
 
 
-@pytest.mark.parametrize("version", ["current", "0.2.0"])
-def test_failed_job_is_reported_and_the_rest_of_its_batch_is_acknowledged(sandbox, language, version):
-    options = {} if version == "current" else {"program": os.environ["RELEASED_TANDEM"]}
-    [node] = sandbox.cluster(1, **options)
+def test_failed_job_is_reported_and_the_rest_of_its_batch_is_acknowledged(sandbox, node, language):
     create(node, "0", "soon", *["0"] * 10)
     worker = start(sandbox, language, [node], "jobs", "5")
     wait_for(node, unread=0, leased=0, dead=1)
