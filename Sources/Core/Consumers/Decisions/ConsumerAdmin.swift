@@ -150,6 +150,7 @@ final class ConsumerAdmin: DispatcherPart {
         }
         // When the state is full, allow only updates that don't grow it, so that an operator can drain consumers.
         let grows = previous.map { settings.variableBytes > $0.variableBytes } ?? true
+        let changesFilter = previous.map { $0.filter != settings.filter } ?? false
         if grows || changesFilter { try context.requireStateSpace() }
     }
 
