@@ -24,6 +24,18 @@ def delete(servers, message):
     servers.request(f"$JS.API.STREAM.MSG.DELETE.{STREAM}", {"seq": message // 256})
 
 
+def assert_refused_until_readable(servers, gateway, path, loaded, contents):
+    """The leader can read only its last file, and the one with the message `loaded`."""
+    for name in servers.addresses:
+        servers.restart(name)
+    wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
+    wait_until("a read", lambda: status(gateway, f"/messages/{loaded}") == 200)
+    with out_of_files(servers, leader_of(gateway)):
+        response = gateway.request("GET", path)
+    assert response.status_code == 503 and "limit of open files" in response.text, response.text
+    assert [each["content"] for each in gateway.get(path).json()["messages"]] == contents
+
+
 @pytest.mark.parametrize("is_restarted", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
     servers = Nats(sandbox)
@@ -61,15 +73,52 @@ def test_a_leader_that_cannot_open_a_later_file_gives_503(sandbox, has_polled):
     # The reader's position, Bob's message and the end are in three files.
     for recipient in ["carol"] * 9 + ["bob"] + ["carol"] * 9:
         send(gateway, recipient, "x" * 900_000 if recipient == "carol" else "second")
-    for name in servers.addresses:
-        servers.restart(name)
-    wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
-    # This loads the file at the reader's position.
-    wait_until("a read", lambda: status(gateway, f"/messages/{other}") == 200)
-    with out_of_files(servers, leader_of(gateway)):
-        response = gateway.request("GET", path)
-    assert response.status_code == 503 and "limit of open files" in response.text, response.text
-    assert [each["content"] for each in gateway.get(path).json()["messages"]] == ["second"]
+    assert_refused_until_readable(servers, gateway, path, other, ["second"])
+
+
+@pytest.mark.ci
+def test_an_unreadable_file_among_many_small_messages_gives_503(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
+    small = Queue([gateway], "carol")
+    small.send_many(["small"] * 1000)
+    path = f"/messages?recipient=bob&after={send(gateway, 'bob', 'first')}"
+    other = send(gateway, "carol", "other")
+    small.send_many(["small"] * 1000)
+    # Bob's file holds only a few messages, so a sample of the sequence numbers misses it.
+    for recipient in ["carol"] * 9 + ["bob"] + ["carol"] * 9:
+        send(gateway, recipient, "x" * 900_000 if recipient == "carol" else "second")
+    small.send_many(["small"] * 1000)
+    assert_refused_until_readable(servers, gateway, path, other, ["second"])
+
+
+@pytest.mark.ci
+def test_an_unreadable_message_that_a_deletion_offsets_gives_503(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
+    deleted = send(gateway, "bob", "deleted")
+    position = send(gateway, "bob", "x" * 10_000)
+    path = f"/messages?recipient=bob&after={position}"
+    for _ in range(25):
+        send(gateway, "carol", "x" * 900_000)
+    assert [gateway.get(path).json()["messages"] for _ in range(2)] == [[], []]
+    delete(servers, deleted)
+    send(gateway, "bob", "second")
+    begin_next_file(gateway)
+    assert_refused_until_readable(servers, gateway, path, position, ["second"])
+
+
+@pytest.mark.ci
+def test_no_message_overtakes_one_in_an_unreadable_file(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
+    path = f"/messages?recipient=bob&after={send(gateway, 'bob', 'first')}"
+    other = send(gateway, "carol", "other")
+    for content in ("second", "third"):
+        for _ in range(10):
+            send(gateway, "carol", "x" * 900_000)
+        send(gateway, "bob", content)
+    assert_refused_until_readable(servers, gateway, path, other, ["second", "third"])
 
 
 @pytest.mark.ci

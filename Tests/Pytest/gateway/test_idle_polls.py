@@ -2,14 +2,13 @@
 
 import json
 import re
-import time
 
 import pytest
 from jetstream import Nats
 from nats_faults import STREAM, Relay
 from test_absence import delete, send
 
-REQUEST = re.compile(rf"PUB \$JS\.API\.STREAM\.(?:MSG\.GET|INFO)\.{STREAM} [^\r]*\r\n(\{{[^\r]*)\r\n")
+REQUEST = re.compile(rf"PUB \$JS\.API\.STREAM\.MSG\.GET\.{STREAM} [^\r]*\r\n(\{{[^\r]*)\r\n")
 
 
 class RecordingRelay(Relay):
@@ -23,7 +22,7 @@ class RecordingRelay(Relay):
         super().forward(data, target)
 
     def take_requests(self):
-        """The bodies of the gets and counts since the previous call. A plain STREAM.INFO has none."""
+        """The bodies of the gets that the leader was sent since the previous call."""
         sent, self.sent = self.sent, bytearray()
         return [json.loads(body) for body in REQUEST.findall(sent.decode(errors="replace"))]
 
@@ -39,43 +38,30 @@ def contents(gateway, recipient, position):
     return [each["content"] for each in page["messages"]]
 
 
-def is_background(request, end):
-    """Whether it belongs to a comparison of the replicas, or to a search for the removal mark."""
-    is_mark = any("@removals" in str(value) for value in request.values())
-    return is_mark or (request.get("next_by_subj") == ">" and request["seq"] == end // 256)
-
-
 @pytest.mark.ci
-def test_idle_polls_near_the_end_take_few_requests_and_read_no_history(sandbox):
+@pytest.mark.parametrize("is_far", [False, True], ids=["near", "far"])
+def test_idle_polls_read_no_history_again_while_messages_come_and_go(sandbox, is_far):
     servers, relay, gateway = start(sandbox)
     writer = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
-    cases = {name: [f"{name}{number}" for number in range(3)] for name in ("many", "large", "few", "last", "deleted")}
-    for names in cases.values():
-        for name in names:
-            send(writer, name, "old")
-    # The reader's position is followed by these messages of another recipient.
-    ends = {"many": ["a"] * 20, "large": ["x" * 100_000, "a"], "few": ["a"] * 10, "last": ["a"], "deleted": ["a"] * 2}
-    for case, names in cases.items():
-        position, *later = [send(writer, "carol", content) for content in ["position", *ends[case]]]
-        for message in later if case == "deleted" else []:
-            delete(servers, message)
-        for number, name in enumerate(names * 3):
-            relay.take_requests()
-            assert contents(gateway, name, position) == []
-            # A comparison of the replicas can still be at the previous end.
-            requests = [
-                each
-                for each in relay.take_requests()
-                if not any(is_background(each, end) for end in (position - 256, position, later[-1]))
-            ]
-            # A mailbox's first poll also probes the files after its position.
-            assert 1 <= len(requests) <= (9 if number < len(names) else 1), (case, requests)
-            for request in requests:
-                is_after_position = request.get("seq", 0) > position // 256
-                is_last_of_stream = request == {"last_by_subj": "tandem.0.*"} and case == "deleted"
-                assert is_after_position or is_last_of_stream or "subjects_filter" in request, (case, requests)
-        send(writer, names[0], "new")
-        assert contents(gateway, names[0], position) == ["new"]
+    names = [f"idle{number}" for number in range(3)]
+    position = max(send(writer, name, "old") for name in names)
+    for _ in range(20):
+        send(writer, "carol", "x" * 900_000 if is_far else "other")
+    end = send(writer, "carol", "other")
+
+    def mailbox_requests():
+        relay.take_requests()
+        assert [contents(gateway, name, position) for name in names] == [[]] * len(names)
+        return [each for each in relay.take_requests() if "tandem.0.aWRsZ" in str(each)]
+
+    assert sum("last_by_subj" in each for each in mailbox_requests()) == (len(names) if is_far else 0)
+    assert mailbox_requests() == []
+    for _ in range(3):
+        delete(servers, send(writer, "carol", "deleted"))
+        previous_end, end = end, send(writer, "carol", "other")
+        assert [each.get("seq") for each in mailbox_requests()] == [previous_end // 256 + 1] * len(names)
+    send(writer, names[0], "new")
+    assert contents(gateway, names[0], position) == ["new"]
 
 
 @pytest.mark.ci
@@ -98,13 +84,11 @@ def test_idle_readers_share_the_download_of_a_large_message_for_another_recipien
     position = max(send(gateway, name, "old") for name in names)
     send(gateway, "carol", "x" * 100_000)
     send(gateway, "carol", "other")
-    relay.take_requests()
-    began = time.monotonic()
+    before = relay.reply_bytes
     for name in names:
         assert contents(gateway, name, position) == []
-    probes = relay.take_requests().count({"seq": position // 256 + 1, "next_by_subj": ">"})
-    # One each second. A comparison of the replicas may send the same request.
-    assert 1 <= probes <= time.monotonic() - began + 2
+    # Each poll also gets small replies. A download for each one would take 3 MB.
+    assert relay.reply_bytes - before < 1_000_000
     assert contents(gateway, "carol", position) == ["x" * 100_000, "other"]
 
 
