@@ -89,7 +89,7 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
         result = task_result(task, None, TaskResultStatus.READY, record)
         store = functools.partial(self._store, result, record, trace_attributes())
         if self.options["ENQUEUE_ON_COMMIT"]:
-            after_commit(store)
+            after_commit(task.module_path, store)
         else:
             store()
         return result

@@ -17,7 +17,7 @@ _numbers = itertools.count()
 _waiting: weakref.WeakKeyDictionary[Any, weakref.WeakValueDictionary[int, _Callback]] = weakref.WeakKeyDictionary()
 
 
-def after_commit(action: Callable[[], None]) -> None:
+def after_commit(task: str, action: Callable[[], None]) -> None:
     """Runs the action once every open transaction has committed, and never if one rolls back."""
     pending = [each for each in connections.all(initialized_only=True) if each.in_atomic_block]
     commits = itertools.count(1)
@@ -29,17 +29,23 @@ def after_commit(action: Callable[[], None]) -> None:
     if not pending:
         action()
     for connection in pending:
-        connection.on_commit(_Callback(committed, _waiting.setdefault(connection, weakref.WeakValueDictionary())))
+        waiting = _waiting.setdefault(connection, weakref.WeakValueDictionary())
+        connection.on_commit(_Callback(task, committed, waiting))
 
 
 class _Callback:
     """Django skips the remaining callbacks after an error, so only the last job of a commit raises one."""
 
-    def __init__(self, action: Callable[[], None], waiting: weakref.WeakValueDictionary[int, _Callback]) -> None:
+    def __init__(
+        self, task: str, action: Callable[[], None], waiting: weakref.WeakValueDictionary[int, _Callback]
+    ) -> None:
+        self._task = task
         self._action = action
         self._waiting = waiting
         self._number = next(_numbers)
-        self._earlier_error: Exception | None = None
+        # In the commit's last callback: the errors so far, and a line for each job that they concern.
+        self._errors: list[Exception] = []
+        self._notes: list[str] = []
         waiting[self._number] = self
 
     def __call__(self) -> None:
@@ -47,14 +53,27 @@ class _Callback:
         try:
             self._action()
         except Exception as error:
-            last = max(self._waiting, default=-1)
-            if last < self._number or _is_outage(error):
+            later = [each for number, each in self._waiting.items() if number > self._number]
+            last = later[-1] if later else self
+            last._errors.append(error)
+            last._report(f"Can't enqueue {self._task} after the commit: {error}")
+            if _is_outage(error):
+                for skipped in later:
+                    last._report(f"Did not enqueue {skipped._task} after the commit, because of that outage.")
+                last._add_notes(error)
                 raise
-            # Only one error can be raised, and another callback may fail first.
-            log.error("Can't enqueue a task after the commit: %s", error)
-            self._waiting[last]._earlier_error = self._waiting[last]._earlier_error or error
-        if self._earlier_error:
-            raise self._earlier_error
+        if self._errors:
+            self._add_notes(self._errors[0])
+            raise self._errors[0]
+
+    def _report(self, note: str) -> None:
+        # Another callback may fail before the error is raised.
+        log.error("%s", note)
+        self._notes.append(note)
+
+    def _add_notes(self, error: Exception) -> None:
+        for note in self._notes:
+            error.add_note(note)
 
 
 def _is_outage(error: Exception) -> bool:
