@@ -364,7 +364,7 @@ paths:
       summary: Send a batch.
       description: |
         The same as `POST /messages`, which also accepts batches. This path exists because a generated client supports
-        only one type of body for each operation. It requires version 0.8.0 on all nodes.
+        only one type of body for each operation.
 
         ```
         curl -i http://127.0.0.1:12345/messages/batch -H 'Content-Type: application/json' \
@@ -782,7 +782,7 @@ paths:
       description: |
         Each planned time stores exactly one message, which has the field `recurring`. Times that are missed during an
         outage become one message. Repeating the request with the same timetable keeps the planned times. The response
-        of `GET` is a valid body. Requires data format 4.
+        of `GET` is a valid body.
 
         Scope: `send:SENDER` for the new message, and for the one that it replaces. The recurring message stops if the
         token is revoked, but not when it expires.
@@ -1048,8 +1048,7 @@ paths:
       summary: Create or replace a hook.
       description: |
         A hook verifies the webhooks of a provider, and stores them as messages. The response of `GET` is a valid body.
-        Requires data format 4, or 5 for `gitlab` and `slack`. Scope: `admin`, or `send` and `receive` within a confined
-        prefix.
+        Scope: `admin`, or `send` and `receive` within a confined prefix.
 
         ```
         curl -i -X PUT http://127.0.0.1:12345/hooks/github \
@@ -1408,8 +1407,8 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Remove a consumer.
       description: |
-        Its unhandled messages are not deleted. From data format 8 on, a cluster remembers a consumer with
-        `removeHandled`, so that a later one continues it, and still removes its handled messages.
+        Its unhandled messages are not deleted. A cluster remembers a consumer with `removeHandled`, so that a later one
+        continues it, and still removes its handled messages.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/consumers/jobs
@@ -1731,7 +1730,7 @@ paths:
       summary: Cancel running jobs.
       description: |
         Jobs that are leased or wait for a retry become dead letters, and their leases are lost. Other IDs are skipped.
-        Requires data format 6. A gateway starts at the oldest open job, and stops at the first one that `ids` lacks.
+        A gateway starts at the oldest open job, and stops at the first one that `ids` lacks.
 
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/cancel -d '{"ids":[3]}'
@@ -2429,8 +2428,7 @@ paths:
         They disappear from reads within about two seconds, and disk space is freed one log segment at a time. An
         omitted or null limit means no limit. The request also works on full disks, so you can use it to free space.
 
-        `eraseWithin`, `whenFull` and `keep` require format 4. They stay unchanged if they are omitted, and null
-        restores their defaults.
+        `eraseWithin`, `whenFull` and `keep` stay unchanged if they are omitted, and null restores their defaults.
 
         ```
         curl -i -X PUT http://127.0.0.1:12345/retention -H 'Content-Type: application/json' \
@@ -2512,7 +2510,7 @@ paths:
         rule without limits keeps messages indefinitely.
 
         Omitted settings get their defaults. The response of `GET` is a valid body: its name is ignored. A cluster can
-        have 10,000 rules, and no two with the same `recipient` or `recipientPrefix`. Rules require format 4.
+        have 10,000 rules, and no two with the same `recipient` or `recipientPrefix`.
 
         ```
         curl -i -X PUT http://127.0.0.1:12345/retention/rules/jobs \
@@ -2711,7 +2709,7 @@ paths:
       summary: Make several changes atomically.
       description: |
         Makes all changes or none. Each needs the scopes of its own request. If one is refused, the response is its
-        problem, with its `position` in the list. A retry after 504 is safe. Requires data format 7.
+        problem, with its `position` in the list. A retry after 504 is safe.
 
         If a consumer gains messages that another one loses, the old one keeps those that are already stored, and the
         new one gets the later ones. If the list deletes the old one, it drains instead. In a later list, `DELETE`
@@ -2771,7 +2769,7 @@ paths:
         Scope: `admin`.
 
         The primary reports the messages that retention still keeps, within seconds of a change. `measuredAt` stays the
-        same while nothing changes. A new primary responds with 503 until its first report. Requires format 4.
+        same while nothing changes. A new primary responds with 503 until its first report.
 
         ```
         curl -s 'http://127.0.0.1:12345/retention/usage?limit=10'
@@ -2931,7 +2929,7 @@ paths:
 
         Invalidates the subject's tokens with `iat` up to `through`, and ends their streams within a second. The
         response waits for the end of that second, so that new tokens are valid. Without `subject`, the issuer is revoked
-        permanently. An issuer can have 100,000 revoked subjects. Requires data format 3.
+        permanently. An issuer can have 100,000 revoked subjects.
 
         ```
         curl -i --cacert tandem.secret.ca.pem --oauth2-bearer "$TANDEM_TOKEN" \
@@ -4087,12 +4085,12 @@ components:
           anyOf: [{ $ref: '#/components/schemas/Party' }, { type: 'null' }]
           description: |
             A key such as a customer or an order. An ordered consumer keeps the order within each group, and other
-            consumers let groups take turns. Requires data format 4.
+            consumers let groups take turns.
         priority:
           type: integer
           minimum: 0
           maximum: 9
-          description: Consumers deliver higher priorities first. The default is 4. Requires data format 4.
+          description: Consumers deliver higher priorities first. The default is 4.
         deliver:
           type: [string, 'null']
           description: |
@@ -4158,7 +4156,7 @@ components:
       description: The size of the whole content. Only in a response, and only if `preview` has shortened the content.
     DeadLetter:
       type: object
-      description: The origin of a message that a consumer moved to its `deadTo` recipient. Requires data format 4.
+      description: The origin of a message that a consumer moved to its `deadTo` recipient.
       required: [consumer, id, recipient, attempts]
       properties:
         consumer: { $ref: '#/components/schemas/Party' }
@@ -4333,7 +4331,7 @@ components:
           description: Lease a message only this long after it was stored, up to 12 hours.
         timeout:
           $ref: '#/components/schemas/Duration'
-          description: An attempt fails after this time, from `1s` to `365d`. Requires data format 6.
+          description: An attempt fails after this time, from `1s` to `365d`.
         collapse:
           type: boolean
           description: >-
@@ -4544,7 +4542,7 @@ components:
           description: Present if `POST /changes` has replaced the consumer, so that it gets no new messages.
         pushCredentials:
           type: object
-          description: What a push has besides its URL. Only `GET /consumers` returns it, to `admin`, from format 6 on.
+          description: What a push has besides its URL. Only `GET /consumers` returns it, to `admin`.
           properties:
             headers: { type: array, items: { type: string }, description: The names in lower case. }
             secrets: { type: integer, description: The number of signing secrets. }
@@ -4971,8 +4969,8 @@ components:
           description: |
             Minute, hour, day of the month, month and day of the week, with lists, ranges, steps and English names. Or
             `@hourly`, `@daily`, `@midnight`, `@weekly`, `@monthly`, `@yearly` or `@annually`. A day field may be `?`.
-            With data format 5, the day of the month may be `L` (last) or `LW` (last from Monday to Friday), and the
-            day of the week `5L` (last Friday) or `FRI#2` (second Friday).
+            The day of the month may be `L` (last) or `LW` (last from Monday to Friday), and the day of the week `5L`
+            (last Friday) or `FRI#2` (second Friday).
           examples: [30 2 * * MON-FRI]
         timeZone: { type: [string, 'null'], description: The IANA time zone of `cron`. The default is `UTC`. }
         every:
@@ -4992,8 +4990,8 @@ components:
           description: |
             Minute, hour, day of the month, month and day of the week, with lists, ranges, steps and English names. Or
             `@hourly`, `@daily`, `@midnight`, `@weekly`, `@monthly`, `@yearly` or `@annually`. A day field may be `?`.
-            With data format 5, the day of the month may be `L` (last) or `LW` (last from Monday to Friday), and the
-            day of the week `5L` (last Friday) or `FRI#2` (second Friday).
+            The day of the month may be `L` (last) or `LW` (last from Monday to Friday), and the day of the week `5L`
+            (last Friday) or `FRI#2` (second Friday).
           examples: [30 2 * * MON-FRI]
         timeZone: { type: [string, 'null'], description: The IANA time zone of `cron`. The default is `UTC`. }
         every:

@@ -6,7 +6,7 @@ package enum Directive: Hashable, Sendable {
     case retain(RetentionPolicy)
     /// Removes messages with ids up to this one.
     case forget(through: UInt64)
-    /// Invalidates tokens. Requires format 3.
+    /// Invalidates tokens. Since format 3.
     case revoke(Revocation)
 
     // The fourth format adds these.

@@ -9,7 +9,7 @@ package struct ReplicatedState: Equatable, Sendable {
     package var broker: Broker
     /// Empty on a witness.
     package private(set) var consumers = ConsumerState()
-    /// Whether a record was ever applied. Until then, snapshots stay readable by earlier releases.
+    /// Whether a record was ever applied. Until then, snapshots omit the consumer state.
     package private(set) var hasRecords = false
 
     package init(_ broker: Broker = Broker()) { self.broker = broker }

@@ -55,7 +55,7 @@ package struct Carry: Equatable, Sendable {
     package var gaps: [ExactText: UInt64] = [:]
     /// How many unhandled messages each consumer loses to a limit, as of the sweep. These consumers get a gap.
     package var losses: [ExactText: UInt64] = [:]
-    /// Set just before the carry is proposed. It requires format 5.
+    /// Set just before the carry is proposed. Since format 5.
     package var totals: Totals?
 
     package init(ids: ClosedRange<UInt64>) { self.ids = ids }

@@ -10,7 +10,7 @@ package struct KeyStub: Hashable, Sendable {
     package let stamp: HybridTimestamp
     package let key: Fingerprint
     private let request: Fingerprint
-    /// Whether the key is that of a webhook, whose provider may retry for days. It requires format 5.
+    /// Whether the key is that of a webhook, whose provider may retry for days. Since format 5.
     package var isLasting = false
 
     /// Set in the stored count for `isLasting`.

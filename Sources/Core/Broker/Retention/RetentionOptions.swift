@@ -9,7 +9,7 @@ package struct RetentionOptions: Hashable, Sendable {
     /// Whether to refuse writes to a recipient whose unhandled messages exceed its share of `maxBytes`, which is the
     /// default. Otherwise those messages are removed.
     package var refusesWhenFull: Bool?
-    /// Whether a `keep` consumer protects only its own messages. Otherwise it holds the whole log, as in version 0.2.0.
+    /// Whether a `keep` consumer protects only its own messages. Otherwise it holds the whole log.
     package var keepsPerMessage: Bool?
 
     package init(eraseWithin: UInt64? = nil, refusesWhenFull: Bool? = nil, keepsPerMessage: Bool? = nil) {

@@ -3,7 +3,7 @@ extension MessageFilter {
     package struct Period: Hashable, Sendable {
         /// Nil if no message matches.
         package let filter: MessageFilter?
-        /// The messages that the period omits although they match its filter. Requires format 8.
+        /// The messages that the period omits although they match its filter. Since format 8.
         package private(set) var exceptions: [MessageSet] = []
         package let through: UInt64
 

@@ -12,7 +12,7 @@ package enum HistoryChange: Hashable, Sendable {
     case detail(ExactText, [UInt64], String)
     case watchCopy(MovedCopy)
     case forgetCopy(UInt64)
-    /// Sets the consumer's `HiddenReplays`. Requires format 7.
+    /// Sets the consumer's `HiddenReplays`. Since format 7.
     case hide(ExactText, [UInt64])
 
     /// The numbers are stored on disk: never change or reuse one.

@@ -8,7 +8,7 @@ struct JobHistory: Sendable {
     var links = JobLinks()
     var details = DetailTable()
     var copies = MovedCopies()
-    /// Requires format 7, so the state encodes it separately.
+    /// Added in format 7, so the state encodes it separately.
     var hidden = HiddenReplays()
 
     private var entryBytes: Int { exits.encodedSize + links.encodedSize + details.encodedSize + copies.encodedSize }

@@ -9,7 +9,7 @@ package enum JobOutcome: UInt8, Sendable {
     case skipped = 6
     case collapsed = 7
     case moved = 8
-    /// Dropped by a lease, while the message is still stored. The API reports `dropped`. Requires format 7.
+    /// Dropped by a lease, while the message is still stored. The API reports `dropped`. Since format 7.
     case beyondLimit = 9
 
     /// Whether the message itself is gone, so that no seek delivers it again.

@@ -1,6 +1,6 @@
 package import TandemBroker
 
-/// An endpoint that stores a provider's signed webhooks as messages. It requires format 4.
+/// An endpoint that stores a provider's signed webhooks as messages. Since format 4.
 package struct Hook: RevocableResource, Hashable {
     /// How requests are signed.
     package enum Provider: Hashable, Sendable {
@@ -8,7 +8,7 @@ package struct Hook: RevocableResource, Hashable {
         case stripe
         case standard
         case hmac(HMAC)
-        // These require format 5.
+        // Format 5 added these.
         case slack
         /// It sends the secret itself instead of a signature.
         case gitlab

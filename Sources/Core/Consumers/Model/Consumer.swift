@@ -16,7 +16,7 @@ package struct Consumer: Hashable, Sendable {
     var start: UInt64?
     /// Whether a worker has asked for a lease. It is stored from format 5 on, unless the consumer has `keep` or `push`.
     package var hasWorkers = false
-    /// What the consumer received before each of its cutovers. Requires format 7.
+    /// What the consumer received before each of its cutovers. Since format 7.
     package var periods = Periods()
 
     /// Selects the consumer's messages. Unlike `settings.filter`, it is also right for those before a cutover.

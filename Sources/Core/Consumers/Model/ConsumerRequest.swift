@@ -61,7 +61,7 @@ package enum ConsumerOperation: Sendable {
         unread: Departures = Departures(),
         @Sendable (ConsumerSettings?) -> Result<ConsumerSettings, ConsumerError>
     )
-    /// From format 8 on, a queue with `removeHandled` becomes a `RemovedQueue`.
+    /// A queue with `removeHandled` becomes a `RemovedQueue`.
     case remove
     /// Removes the consumer for good. Its `removeHandled` then removes all messages that were stored until now.
     case retire

@@ -93,7 +93,7 @@ package struct ConsumerSettings: Hashable, Sendable {
     package var isMonitored: Bool { keep || push != nil }
 
     /// The label in which the SQS API keeps a queue's retention period, in seconds. It is the only label that the core
-    /// reads. It can't become a setting: 0.2.0 stores it, shows it to clients, and reads it when it is the primary.
+    /// reads. Stored queues have it as a label, and clients see it as one.
     package static let retentionPeriodLabel = "sqs:MessageRetentionPeriod"
     /// The lifetime that an SQS message is stored with, so that a longer period still applies to it.
     package static let retentionPeriodMax: Duration = .seconds(14 * 86400)

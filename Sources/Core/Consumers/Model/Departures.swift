@@ -15,7 +15,7 @@ package struct Departures: Hashable, Sendable {
     package var skipped: UInt64
     /// Replaced by a later message of the same group.
     package var collapsed: UInt64
-    /// Sent to `deadTo`, or away by a move task. It requires format 6.
+    /// Sent to `deadTo`, or away by a move task. Since format 6.
     package var moved: UInt64
     /// The part of `moved` whose copy in `deadTo` expired or was removed before any consumer handled it.
     package var movedLost: UInt64
@@ -57,7 +57,7 @@ package struct Departures: Hashable, Sendable {
     fileprivate static let countBits = [0, 1, 2, 3, 4, 5, 6, 9, 10]
     fileprivate static let timeBits = [7, 8]
 
-    /// Without the counts of format 6, it must equal the size in version 0.4.0, because the state's limits use it.
+    /// These sizes must not change, because the state's limits use them, and all replicas must agree.
     var encodedSizeMax: Int { moved == 0 && movedLost == 0 ? 70 : 86 }
 
     mutating func add(_ other: Departures) {

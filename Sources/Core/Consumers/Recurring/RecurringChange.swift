@@ -2,7 +2,7 @@ package import TandemBroker
 import TandemCoding
 import TandemCron
 
-/// A decision about a recurring message. It requires format 4.
+/// A decision about a recurring message. Since format 4.
 package enum RecurringChange: Hashable, Sendable {
     case define(Recurring)
     /// Also precedes a `define` that replaces the message or its creator, to tell compaction that there is something

@@ -29,6 +29,7 @@ extension ConsumerState {
 extension Consumer {
     /// Whether it was created after an id other than 0, and has neither had a worker nor moved.
     ///
-    /// `hasWorkers` alone would not do: acks with `through` and earlier releases don't set it for a queue with `keep`.
+    /// `hasWorkers` alone would not do: acks with `through` don't set it for a queue with `keep`, and older stored
+    /// queues lack it.
     var isStillAtLateStart: Bool { after > 0 && after == start && !hasWorkers && periods.isEmpty }
 }

@@ -2,7 +2,7 @@ package import TandemBroker
 import TandemCoding
 import TandemCollections
 
-/// What the state remembers of a removed queue, so that no later queue repeats its jobs. Requires format 8.
+/// What the state remembers of a removed queue, so that no later queue repeats its jobs. Since format 8.
 ///
 /// It protects no message from retention, and limits no sender. The queue's former filters continue its cleanup.
 /// Cleanups spare the jobs that it has not handled. Once other queues continue it, its periods say that it drains.

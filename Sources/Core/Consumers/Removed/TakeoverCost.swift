@@ -1,6 +1,6 @@
 /// The work of some takeovers. A transaction runs in one turn, which must end before an election timeout.
 ///
-/// The limits must refuse only what stalls 0.8.0. It needs about 150 ms for 100 takeovers, or for 800 exceptions.
+/// The limits refuse only what could stall a turn: up to 150 ms for 100 takeovers, or for 800 exceptions.
 struct TakeoverCost {
     /// The number of takeovers. A large merge counts as several.
     var takeovers: Int = 0

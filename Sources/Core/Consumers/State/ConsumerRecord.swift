@@ -18,12 +18,12 @@ package enum ConsumerChange: Hashable, Sendable {
     /// or have expired. That changes no state, but tells the usage ledger that the consumer no longer needs them.
     case close(ExactText, [UInt64], isAck: Bool)
     /// Adds a schedule, numbered by the record's log index. A record can therefore have only one.
-    /// `isLogged` requires the fourth format. The draft then stays in the record, and is not copied into the state.
+    /// With `isLogged`, the draft stays in the record, and is not copied into the state. Only format 3 lacks it.
     case schedule(Schedule, isLogged: Bool = false)
     case unschedule([UInt64])
     case deleteMessage(UInt64)
 
-    // The following cases require format 4.
+    // Format 4 added the following cases.
 
     case recurring(RecurringChange)
     case defineHook(Hook)
@@ -43,7 +43,7 @@ package enum ConsumerChange: Hashable, Sendable {
     /// Starts a move task, or stores the progress of the newest one.
     case moveTask(ExactText, MoveTask)
 
-    // The following cases require format 5.
+    // Format 5 added the following cases.
 
     /// Adds to the consumer's totals.
     indirect case count(ExactText, Departures)
@@ -53,15 +53,15 @@ package enum ConsumerChange: Hashable, Sendable {
     indirect case addFormerFilter(FormerFilter)
     case removeFormerFilter(HybridTimestamp)
 
-    /// Requires format 6.
+    /// Since format 6.
     indirect case history(HistoryChange)
 
-    /// Makes the cleaner begin an erasure that covers this record, and changes no state. Requires format 7.
+    /// Makes the cleaner begin an erasure that covers this record, and changes no state. Since format 7.
     case requestErasure
-    /// Replaces `Consumer.periods`. The outcomes up to `unknownThrough` become unknown. Requires format 7.
+    /// Replaces `Consumer.periods`. The outcomes up to `unknownThrough` become unknown. Since format 7.
     case setPeriods(ExactText, [MessageFilter.Period], unknownThrough: UInt64 = 0)
 
-    /// Requires format 8.
+    /// Since format 8.
     indirect case removed(ExactText, ended: HybridTimestamp, RemovedQueueChange)
 }
 

@@ -3,7 +3,7 @@ import TandemCoding
 import TandemCollections
 
 extension ConsumerState {
-    /// The oldest encoding version that can hold this state, so that a cluster in format 3 never writes version 2.
+    /// The oldest encoding version that can hold this state, so that a snapshot before the raise fits its format.
     private var version: UInt8 {
         guard removed.isEmpty else { return 6 }
         guard table.periods.isEmpty, history.hidden.byConsumer.isEmpty else { return 5 }

@@ -12,7 +12,7 @@ import TandemCoding
 private enum PeriodKind: UInt8 {
     case empty = 0
     case filter = 1
-    /// Requires format 8.
+    /// Since format 8.
     case filterWithExceptions = 2
 }
 

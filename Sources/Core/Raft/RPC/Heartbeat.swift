@@ -4,7 +4,7 @@ package struct Heartbeat: Hashable, Sendable {
     package var term: Term
     /// `min(match of this follower, commit)`: never beyond what the follower is known to hold.
     package var commit: LogIndex
-    /// The leader's commit index, used only to measure the follower's lag. Nil from older releases.
+    /// The leader's commit index, used only to measure the follower's lag.
     package var leaderCommit: LogIndex?
     /// The round's number within the term, echoed in the reply. A read waits for a round that started after it
     /// (dissertation §6.4). Numbers are never reused, so a stale reply cannot confirm a read.

@@ -8,9 +8,9 @@ package struct Entry: Hashable, Sendable {
         case membership = 1
         /// The payload belongs to the state machine, and is opaque to Raft.
         case command = 2
-        /// Like `command`, but every node needs the payload, so a witness stores it too. Requires the second format.
+        /// Like `command`, but every node needs the payload, so a witness stores it too. Since the second format.
         case directive = 3
-        /// A change to consumers, scheduled messages or deletions. It is not a message. Requires the third format.
+        /// A change to consumers, scheduled messages or deletions. It is not a message. Since the third format.
         case record = 4
 
         /// Whether the payload holds a timestamp and clients' data, which a witness does not store.

@@ -25,8 +25,7 @@ package struct Epoch: Hashable, Sendable {
         number > 0 && number - 1 == other.number && parent == other.id
     }
 
-    /// The upper half of the ID of an epoch that may lack entries. Releases up to 0.7.0 take it for random bits, so it
-    /// needs no new format.
+    /// The upper half of the ID of an epoch that may lack entries. In any other epoch, those bits are random.
     private static let lossMark: UInt64 = 0x4C45_4152
 
     /// Whether the parent epoch may have committed entries without the promoted node. Other nodes can't tell that from

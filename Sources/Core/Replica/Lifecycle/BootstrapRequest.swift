@@ -55,7 +55,7 @@ package struct BootstrapReply: Codable, Sendable {
     package var senderUnreachable: String?
     /// The random ID of this node's current boot, as 16 hexadecimal digits.
     package var start: String?
-    /// The latest `Format` that this node reads; absent from releases that read only the first.
+    /// The latest `Format` that this node reads; without it, only the first.
     package var reads: UInt8?
 
     var sender: MemberIdentity? {

@@ -74,7 +74,7 @@ package final class Reachability {
         return now.since(silence.since) >= Self.silenceMax && now.since(silence.last) < Self.silenceMax
     }
 
-    /// Whether the peer last reported that its disk is slow. Releases up to 0.6.0 never do.
+    /// Whether the peer last reported that its disk is slow.
     package func hasSlowDisk(_ peer: NodeID) -> Bool { isDiskSlow[peer] == true }
 
     /// Whether the peer last reported too little disk space for this many bytes.

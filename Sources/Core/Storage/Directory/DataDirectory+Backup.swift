@@ -1,7 +1,7 @@
 import TandemCoding
 import TandemRaft
 
-/// The file `last-backup`, which only monitoring needs. It may be deleted, and releases before 0.7.0 ignore it.
+/// The file `last-backup`, which only monitoring needs. It may be deleted.
 ///
 ///      0  magic "TandemT1"                                     8
 ///      8  version                                              4

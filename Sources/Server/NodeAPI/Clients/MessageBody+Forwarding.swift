@@ -5,7 +5,8 @@ import TandemHTTPServer
 import TandemSharedAPI
 
 extension MessageBody {
-    /// Rewrites a request as uncompressed JSON. During a rolling upgrade, the primary may understand nothing else.
+    /// Rewrites a request as uncompressed JSON. The primary does not get all of the client's headers, so it could not
+    /// build the same messages from the original.
     ///
     /// - Returns: the original request if escaping would make a batch exceed `limit` bytes.
     func jsonRequest(replacing request: Request, limit: Int) -> Request {

@@ -90,7 +90,7 @@ package struct Forwarder: Sendable {
         }
     }
 
-    /// Removes query parameters that this node handles itself, and that a primary on an older release would refuse.
+    /// Removes query parameters that this node handles itself.
     private static func removing(_ names: [Substring], from target: String) -> String {
         guard let mark = target.firstIndex(of: "?") else { return target }
         let kept = target[mark...].dropFirst().split(separator: "&").filter { !names.contains($0.prefix { $0 != "=" }) }

@@ -21,7 +21,7 @@ struct DeliveryReport: Codable {
     var from: String
     /// The stamps of the leases that were sent.
     var stamps: [UInt64] = []
-    /// The leases that the member granted as the primary, and never sent. Releases up to 0.6.0 ignore them.
+    /// The leases that the member granted as the primary, and never sent.
     var withdrawn: [Withdrawn]?
 }
 

@@ -53,8 +53,8 @@ extension ReplicaStatus {
         let isUndecided = compaction.options.keepsPerMessage == nil
         if role == .leader, keepHoldsLog, isUndecided {
             let detail =
-                "As in version 0.2.0, one unhandled message of a consumer with keep suspends retention for all later "
-                + "messages. To protect only each consumer's own messages, run tandem retention set --keep messages. "
+                "One unhandled message of a consumer with keep suspends retention for all later messages. "
+                + "To protect only each consumer's own messages, run tandem retention set --keep messages. "
                 + "To continue as before, use --keep log."
             found.append(Problem(name: .keepHoldsLog, detail: detail))
         }

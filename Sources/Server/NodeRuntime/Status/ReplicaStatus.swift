@@ -112,7 +112,7 @@ package struct ReplicaStatus: Sendable {
     package var retention = RetentionPolicy()
     /// The retention rules and options.
     package var compaction = CompactionState()
-    /// Whether `keep` consumers suspend the retention policy for the whole log, as in version 0.2.0.
+    /// Whether `keep` consumers suspend the retention policy for the whole log.
     package var keepHoldsLog: Bool = false
     package var cleaning = CleaningStatus()
     /// The first entry in this node's log.

@@ -2,7 +2,7 @@ package import HTTPTypes
 package import TandemAPI
 
 // Only the primary knows the state of every member. While its verdict is not `ok`, it adds that verdict to its
-// replication requests, so that `/status` agrees on all nodes. Earlier versions ignore the header.
+// replication requests, so that `/status` agrees on all nodes.
 extension HealthVerdict {
     package static let fieldName: HTTPField.Name = {
         guard let name = HTTPField.Name("Cluster-Health") else { preconditionFailure("invalid field name") }

@@ -1,6 +1,6 @@
 import TandemStorage
 
-/// The boot ids of both nodes in an RPC or reply. Releases that only count boots omit it.
+/// The boot ids of both nodes in an RPC or reply.
 package struct BootMetadata: WireObject, Hashable {
     /// The sender's stored boot ids, newest first. Only the newest is sent if the receiver has already recorded it.
     package var own: [WireID]

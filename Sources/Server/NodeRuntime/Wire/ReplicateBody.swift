@@ -18,7 +18,7 @@ package struct ReplicateBody: WireObject {
     package struct Heartbeat: WireObject {
         package var term: Term
         package var commit: LogIndex
-        /// The sender's commit index. Earlier releases omit it.
+        /// The sender's commit index.
         package var leaderCommit: LogIndex?
         package var round: UInt64
         /// The extra delay before the next heartbeat, in microseconds; absent if zero.

@@ -69,7 +69,7 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     package var hlc: HybridTimestamp
     /// Whether the sender's disk has no space for client writes.
     package var diskFull: Bool
-    /// How many bytes of entries may be in flight to the sender. Earlier releases omit it.
+    /// How many bytes of entries may be in flight to the sender.
     package var roomBytes: Int?
     /// True if writes outpace the sender's message index; otherwise absent.
     package var indexLags: Bool?
@@ -82,7 +82,7 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     /// Addresses that members advertised, if they differ from the membership. A new primary needs them to reach members
     /// that don't know it yet.
     package var addresses: [String: String]?
-    /// The latest `Format` that the sender can read. Releases that read only format 1 omit it.
+    /// The latest `Format` that the sender can read. Without it, the sender reads only format 1.
     package var reads: UInt8?
     /// Whether the request is ignored because its sender was removed.
     package var removed: Bool?

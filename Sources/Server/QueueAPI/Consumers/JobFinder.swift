@@ -157,7 +157,8 @@ struct JobFinder: Sendable {
             after = max(after, min(position, nextOpen - 1))
             guard after < last else { return nil }
             guard .now < deadline else {
-                // Before format 6, every removed job needs this search, and must not fail beside a long queue.
+                // In a state from before format 6, every removed job needs this search, and must not fail beside a long
+                // queue.
                 if snapshot.linksIncompleteThrough == .max { return nil }
                 throw Problem(.overloaded, "The queue is too long to find this old job. Retry once it is shorter.")
             }

@@ -139,7 +139,7 @@ extension [UInt8] {
             add("outcome", "\(JobOutcome.moved)")
         case .done(let outcome):
             add("state", "done")
-            // Clients up to version 0.4.0 show only the reason.
+            // A client may show only the reason.
             add("reason", outcome == .acked || outcome == .unknown ? nil : "message \(outcome)")
             add("outcome", "\(outcome)")
         }

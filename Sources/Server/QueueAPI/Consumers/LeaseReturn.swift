@@ -21,7 +21,7 @@ final class LeaseReturn: Sendable {
 
     /// Replaces the consumer in the header if the leases must not be released. No name has this path segment.
     private static let noRelease = "."
-    /// Begins the header's last word, which is the end of the leases. Releases up to 0.6.0 omit and ignore it.
+    /// Begins the header's last word, which is the end of the leases.
     private static let endPrefix = "until="
     /// A quicker response is relayed even if its leases seem to have ended. Otherwise a wrong clock starves workers.
     private static let promptMax = Duration.seconds(1)

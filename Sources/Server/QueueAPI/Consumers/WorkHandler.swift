@@ -148,7 +148,7 @@ struct WorkHandler: QueueRouteHandler {
 }
 
 extension RoutedRequest {
-    /// The name is in a header, because older nodes and gateways would reject an unknown field.
+    /// The name that a worker gives itself in a header.
     fileprivate func workerName() throws(Problem) -> String? {
         guard let name = exchange.request.header(.worker), !name.isEmpty else { return nil }
         let limit = ConsumerLimits.workerBytesMax

@@ -13,7 +13,7 @@ extension MessageRetention {
         self.init(status.retention, options, keepHoldsLog: status.keepHoldsLog)
     }
 
-    /// Omits the options that were never set, so that the response matches that of version 0.2.0.
+    /// Omits the options that were never set.
     init(_ policy: RetentionPolicy, _ options: RetentionOptions, keepHoldsLog: Bool) {
         self.init(
             maxAge: policy.maxAge.map { .milliseconds($0) },

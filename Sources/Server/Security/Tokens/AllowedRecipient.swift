@@ -3,8 +3,7 @@ import TandemCoding
 
 /// An element of the claim `to`: a name, or `{"prefix":"TEXT"}`.
 ///
-/// A prefix is an object because any text can be a name, and because an earlier version then rejects the token instead
-/// of ignoring the limit.
+/// A prefix is an object because any text can be a name.
 package enum AllowedRecipient: Equatable, Sendable {
     case name(ExactText)
     case prefix(ExactText)

@@ -76,13 +76,13 @@ extension Authorizer {
         return explicit != nil || isScarce(quota)
     }
 
-    /// Whether version 0.2.0 accepted such a token. It had no allowances and charged no responses, and its programs
-    /// must keep working. These defaults therefore apply only while others would suffer.
+    /// Whether the token is of the kind that is older than the allowances and the charge for responses. Its programs
+    /// must keep working, so these defaults apply only while others would suffer.
     func predatesAllowances(_ token: VerifiedToken) -> Bool {
         token.claims.prefix == nil && !providerNames.contains(token.claims.issuer)
     }
 
-    /// In version 0.2.0, the rate was the only limit on volume, so whoever sets or removes it expects no other.
+    /// For such a token, the rate is the only limit on volume, so whoever sets or removes it expects no other.
     func liftsDefaults(_ token: VerifiedToken) -> Bool {
         (token.claims.rate != nil || limits.rate == 0) && predatesAllowances(token)
     }

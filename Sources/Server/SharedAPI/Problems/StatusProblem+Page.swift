@@ -33,8 +33,8 @@ extension StatusProblemName {
         case .mixedVersions:
             ProblemPage(
                 title: "Some nodes run an older version",
-                meaning: "The cluster stays available during a rolling upgrade, but enables new features only when "
-                    + "every member supports them.",
+                meaning: "The cluster stays available during a rolling upgrade from the last release. Data in a format "
+                    + "before 8 takes no writes until a majority of the voters supports format 8.",
                 remedy: "Restart the nodes listed in `detail` with the new version and without `--max-format`, one at "
                     + "a time."
             )
@@ -207,7 +207,7 @@ extension StatusProblemName {
             ProblemPage(
                 title: "A hook has an asymmetric key as its secret",
                 meaning: "Hooks verify only signatures that are made with a shared secret. This node ignores a public "
-                    + "key, such as `whpk_…`. Before version 0.6.0, anyone who knew that key could sign events.",
+                    + "key, such as `whpk_…`. Anyone who knows that key may have signed stored events.",
                 remedy: "Give the hook the provider's shared secret, and check its messages for forged events."
             )
         case .recurringBlocked:
@@ -263,9 +263,9 @@ extension StatusProblemName {
         case .keepHoldsLog:
             ProblemPage(
                 title: "Consumers with keep hold the whole log",
-                meaning: "This cluster had a retention policy and a consumer with `keep` before it was upgraded. As in "
-                    + "version 0.2.0, one unhandled message keeps all later messages of every recipient from the "
-                    + "policy's `maxAge` and `maxMessages`.",
+                meaning: "This cluster had a retention policy and a consumer with `keep` before it was upgraded. "
+                    + "One unhandled message keeps all later messages of every recipient from the policy's "
+                    + "`maxAge` and `maxMessages`.",
                 remedy: "Run `tandem retention set --keep messages`, so that each consumer protects only its own "
                     + "messages. The policy then removes the others. To continue as before without this notice, run "
                     + "`tandem retention set --keep log`."

@@ -14,10 +14,8 @@ package struct GatewayStatus: Codable, Sendable {
         package var full: Bool?
         /// Whether it has consumers, and limits that delete their unhandled jobs.
         package var deletesJobs: Bool?
-        /// Versions before 0.7.0 have none.
         package var limits: StreamLimits?
-        /// It has assigned only greater ids, and reports a gap to a reader with a lower one. Versions before 0.8.0
-        /// have none.
+        /// It has assigned only greater ids, and reports a gap to a reader with a lower one.
         package var idsAbove: UInt64?
         package var keyWindowSeconds: Int64?
         /// Whether it accepts batches.
@@ -61,7 +59,7 @@ package struct GatewayStatus: Codable, Sendable {
         }
     }
 
-    /// The fields of the `HealthVerdict`, which a gateway encodes separately. Versions before 0.6.0 have none.
+    /// The fields of the `HealthVerdict`, which a gateway encodes separately.
     package var health: String?
     package var summary: String?
     let engine: String
@@ -72,6 +70,6 @@ package struct GatewayStatus: Codable, Sendable {
     /// Nil unless the account has a limit.
     package let account: Account?
     package let problems: [String]
-    /// Risks that don't affect requests now. Version 0.2.0 has none.
+    /// Risks that don't affect requests now.
     package let warnings: [String]?
 }

@@ -6,7 +6,7 @@ import TandemHTTPServer
 /// How to interpret the body of `POST /messages`. With both names in the URL, it never depends on the body.
 package enum BodyFormat {
     case json
-    /// JSON with the default type of `curl -d` or `fetch`. Any web page can send it, and older nodes reject it.
+    /// JSON with the default type of `curl -d` or `fetch`. Any web page can send it.
     case undeclaredJSON
     case jsonLines
     case form
