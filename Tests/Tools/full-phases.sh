@@ -10,15 +10,6 @@ phase_runtimes() { check_clients mixed --oldest && check_clients mixed --newest;
 
 phase_django() { check_clients mixed --django; }
 
-phase_integrations() { run_suite integrations; }
-
-phase_security() {
-    local released
-    # 6fa9999 is the last release without TLS.
-    released=$(Tests/Tools/phases/upgrade 6fa9999) || return 1
-    RELEASED_TANDEM=$released run_suite security
-}
-
 overload_optimized() { need_program release && binary=$program run_suite overload; }
 
 phase_nats() { need_program mixed && check Tests/Tools/phases/nats "$program" "${selection[@]}"; }

@@ -14,10 +14,16 @@ from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, wait_unt
 from test_changes import JSON, apply, names, queue, send, work
 
 
+def forgetful_cluster(sandbox: Sandbox, size: int) -> list[Node]:
+    """A cluster that may forget a removed queue, because it erases."""
+    nodes = sandbox.cluster(size)
+    nodes[0].call("PUT", "/retention", {"eraseWithin": "1d"})
+    return nodes
+
+
 @pytest.fixture
 def forgetful(sandbox: Sandbox) -> Node:
-    """A node whose data format can't remember a removed queue."""
-    return sandbox.cluster(1, "--max-format=7")[0]
+    return forgetful_cluster(sandbox, 1)[0]
 
 
 def apply_file(node: Node, file: JSON, *options: str, status: int = 0) -> str:
@@ -80,7 +86,7 @@ def test_a_removal_by_hand_warns_about_workers_and_a_killed_worker_does_not_coun
 
 
 def test_a_new_primary_waits_for_the_workers_to_return(sandbox: Sandbox) -> None:
-    nodes = sandbox.cluster(3, "--max-format=7")
+    nodes = forgetful_cluster(sandbox, 3)
     apply(nodes[0], {"old": {}})
     apply(nodes[0], {"new": {"recipient": "old"}}, "--prune")
     former = find_primary(nodes)

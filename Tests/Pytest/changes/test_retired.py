@@ -3,7 +3,7 @@
 import sys
 
 import pytest
-from harness import TANDEM, Node, Sandbox
+from harness import TANDEM, Node
 from tandem_client import Tandem
 from test_changes import JSON, apply, names, queue, send, work
 
@@ -13,16 +13,6 @@ from tandem_client import Tandem
 @Tandem().queue("mail").task
 def welcome(): pass
 """
-
-
-@pytest.fixture(params=[7, 8])
-def data_format(request: pytest.FixtureRequest) -> int:
-    return int(request.param)
-
-
-@pytest.fixture
-def node(sandbox: Sandbox, data_format: int) -> Node:
-    return sandbox.cluster(1, f"--max-format={data_format}")[0]
 
 
 def rename(node: Node) -> list[int]:
@@ -77,12 +67,12 @@ def test_only_one_of_two_old_queues_takes_over(node: Node) -> None:
 
 
 @pytest.mark.parametrize("way", ["file", "position", "mailbox", "other name"])
-def test_a_deliberate_second_reader_gets_the_jobs(node: Node, data_format: int, way: str) -> None:
+def test_a_deliberate_second_reader_gets_the_jobs(node: Node, way: str) -> None:
     stored = rename(node)
     name = "audit" if way == "other name" else "mail"
     if way == "file":
         apply(node, RENAMED | {"mail": {}})
-        stored = stored if data_format == 7 else []
+        stored = []
     elif way == "position":
         queue(node, "create", name, "--after=latest")
         stored = []

@@ -223,10 +223,14 @@ class Team:
 
 
 @pytest.mark.timeout(60 * 60)
-@pytest.mark.parametrize("data_format", [7, 8])
-def test_each_job_runs_once(sandbox: Sandbox, data_format: int, report: Callable[[str], None]) -> None:
+@pytest.mark.parametrize("erases", [True, False])
+def test_each_job_runs_once(sandbox: Sandbox, erases: bool, report: Callable[[str], None]) -> None:
     random = Random(int(os.environ.get("YEAR_SEED", "1")))
-    team = Team(sandbox, sandbox.cluster(3, f"--max-format={data_format}"), random)
+    nodes = sandbox.cluster(3)
+    if erases:
+        # Such a cluster may forget a removed queue, so the command gives advice.
+        nodes[0].call("PUT", "/retention", {"eraseWithin": "1d"})
+    team = Team(sandbox, nodes, random)
     steps = [team.split, team.rename, team.revert, team.revert_removal]
     kinds = [*steps, team.rename, team.split, team.prune, team.deploy]
     steps += random.choices(kinds, k=int(os.environ.get("YEAR_CHANGES", len(steps))) - len(steps))
@@ -247,5 +251,5 @@ def test_each_job_runs_once(sandbox: Sandbox, data_format: int, report: Callable
         team.await_empty(name)
         team.stop(name)
     assert sorted(team.ran()) == sorted(team.sent)
-    assert bool(team.advice["stop"]) == bool(team.advice["skip"]) == (data_format == 7)
+    assert bool(team.advice["stop"]) == bool(team.advice["skip"]) == erases
     report(f"{len(steps)} changes beside {len(team.sent)} jobs; advice that was followed: {dict(team.advice)}")

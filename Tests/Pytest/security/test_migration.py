@@ -1,11 +1,10 @@
-"""Upgrades and secures a released cluster, then rotates its secret, node by node under load."""
+"""Secures a cluster, then rotates its secret, node by node under load."""
 
-import os
 import shutil
 
 import pytest
 import requests
-from harness import TANDEM, TIMEOUT, find_primary, wait_until
+from harness import TIMEOUT, find_primary, wait_until
 from secured import Load, Secret
 
 
@@ -42,15 +41,10 @@ def install(secret, node):
 
 
 def test_nothing_is_lost_or_duplicated(sandbox, report):
-    nodes = sandbox.cluster(3, tuning=(), program=os.environ["RELEASED_TANDEM"])
+    nodes = sandbox.cluster(3, tuning=())
     secret = Secret(sandbox)
     with Load(nodes) as load:
         load.advance()
-        for node in nodes:
-            node.program = TANDEM
-        restart_each(load)
-        report(f"upgrade: {load.longest_pause()}")
-
         for node in nodes:
             node.flags += ["--secret", secret.copy_to(node), "--insecure"]
         restart_each(load)

@@ -7,8 +7,6 @@ import TandemTesting
 import XCTest
 
 /// Rolling upgrades and a rollback of a secured cluster while workers drain a queue.
-///
-/// The release must support format 3.
 final class QueueUpgradeTests: UpgradeTestCase {
     func testThreeNodesAreUpgradedWhileWorkersRun() async throws { try await upgradeWithWorkers(Self.three) }
 

@@ -37,7 +37,7 @@ class UpgradeTestCase: ChaosTestCase {
         let nodes = try WanderingNodes(ports: ids.count + 1)
         started = nodes
         self.ids = ids
-        // At this distance, a current primary pipelines its appends to the nodes that support it.
+        // At this distance, a primary pipelines its appends.
         if ids == Self.three { nodes.link = "4,4" }
         if secured { flags = try nodes.secure(with: released) }
         for (place, id) in ids.enumerated() {
