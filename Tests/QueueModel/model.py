@@ -249,6 +249,13 @@ class Model:
         kept = [m for m in kept if self.is_protected(m) or not self.is_rejected(m, not certain)]
         return [m for m in kept if not (self.may_have_expired(m) or m.is_hidden if certain else self.has_expired(m))]
 
+    def lasting(self, recipient: str) -> list[Message]:
+        """The messages that keep the older ones hidden.
+
+        Compaction may remove any message that was once beyond the limit, and need not begin with the oldest one.
+        """
+        return [m for m in self.counted(recipient, certain=True) if not self.is_beyond_limit(m, certain=False)]
+
     def overfills_recipient(self, batch: list[Message], certain: bool) -> bool:
         """Whether the batch certainly or possibly exceeds the quota of a rule."""
         for recipient, count in collections.Counter(message.recipient for message in batch).items():
@@ -279,7 +286,7 @@ class Model:
                 for id in sorted(message.id for message in stored if message.recipient == recipient)[:-limit]:
                     self.messages[id].was_excess = True
         # Counting again for each message would take most of the model's time.
-        counted = {name: self.counted(name, certain=True) for name in {m.recipient for m in stored if m.was_excess}}
+        counted = {name: self.lasting(name) for name in {m.recipient for m in stored if m.was_excess}}
         for message in stored:
             is_droppable = self.is_beyond_limit(message, certain=False)
             is_finished = self.is_finished(message, certain=False)
