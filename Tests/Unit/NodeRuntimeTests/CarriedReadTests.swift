@@ -357,7 +357,7 @@ final class CarriedReadTests: XCTestCase {
             for limit in [50, 999] {
                 var snapshots = [outdated]
                 let query = MessageQuery(filter, after: 0, through: last, order: order, limit: limit)
-                let page = try replica.reader.readPage(
+                let page = try replica.reader.buildPage(
                     query,
                     snapshots: { try snapshots.popLast() ?? replica.reader.snapshot() }
                 )

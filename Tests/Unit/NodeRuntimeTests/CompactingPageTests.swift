@@ -79,9 +79,10 @@ final class CompactingPageTests: XCTestCase {
                 limit: 10
             )
             return try MessageReader.untilIntact(logStart: { reader.log.summary.base.index }) {
-                var builder = PageBuilder(query: query, now: reader.now)
-                try reader.fill(&builder, from: reader.snapshot(), with: Self.effort)
-                return builder.page
+                let builder = PageBuilder(query: query, now: reader.now)
+                var filler = PageFiller(reader: reader, snapshot: try reader.snapshot(), page: builder)
+                try filler.readSources(with: Self.effort)
+                return filler.page.page
             }
         }
         func firstPages() throws -> [[UInt64]] {
