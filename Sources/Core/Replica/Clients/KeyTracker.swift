@@ -79,6 +79,8 @@ package final class KeyTracker: ReplicaComponent {
     func loadIfNeeded() {
         guard let last = unloadedThrough, now >= nextLoad else { return }
         unloadedThrough = nil
+        // A node that is joining has no log to read.
+        guard !node.membership.members.isEmpty else { return writes.add(earlier: KeyTable()) }
         shell.begin(.readKeys(through: last, contents))
     }
 
