@@ -71,8 +71,7 @@ extension Cleaner {
         let isBusy = measurements.growth.appended > term.reviewedGrowth
         if measurements.samples.isDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
         if broker.hasPolicyLimits, term.policyCursor.isDue { due.insert(.enforcePolicy) }
-        let awaitsScan = measurements.scans.isAwaitedByErasure && mayDelayPass
-        if pass != nil, !awaitsScan { due.insert(.compact) }
+        if pass != nil { due.insert(.compact) }
         // An erasure for which a member had no space must be repeated.
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
@@ -111,7 +110,8 @@ extension Cleaner {
                 isDiskFull: disk.isRefusingWrites
             ),
             ledger: steps.contains(.survey) ? measurements.surveys.begin() : nil,
-            scan: steps.contains(.scan) ? measurements.scans.beginOrContinue() : nil
+            scan: steps.contains(.scan) ? measurements.scans.beginOrContinue() : nil,
+            awaitsCutoffs: measurements.scans.isAwaitedByErasure && mayDelayPass
         )
     }
 

@@ -68,6 +68,8 @@ package struct CleaningRun: Sendable {
     /// What the steps `survey` and `scan` work on.
     var ledger: UsageLedger?
     var scan: LimitScan?
+    /// Whether the run only measures, because an erasure must wait for a scan.
+    var awaitsCutoffs = false
 
     var state: ReplicatedState { judge.state }
     var policyCursor: UInt64 { position.policyCursor }
@@ -84,6 +86,7 @@ package struct CleaningRun: Sendable {
 
         // 1. Measure, and choose a target if there is enough garbage.
         try surveyAndScan(with: judge, in: log, &result)
+        guard !awaitsCutoffs else { return result }
         if let maxBytes = broker.retention?.maxBytes { judge.isOverBudget = log.uncutBytes(of: broker) > maxBytes }
         if try needsSample(of: log) { try sample(with: judge, in: log, &result) }
 
