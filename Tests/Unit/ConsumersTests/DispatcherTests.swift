@@ -168,7 +168,9 @@ final class DispatcherTests: XCTestCase {
             for member in route {
                 let result = try run(.consumer("q", operation), on: dispatcher).get()
                 if let member { dispatcher.record(result, of: .consumer("q", operation), through: member) }
-                if case .leased(let leased) = result { operation = .extend(leased.map(\.lease), duration: .seconds(1)) }
+                guard case .leased(let leased) = result else { continue }
+                dispatcher.confirmDelivery(of: leased.map(\.lease.stamp))
+                operation = .extend(leased.map(\.lease), duration: .seconds(1))
             }
             flaky.record(isSilent: true)
             for member in [steady, flaky] { member.record(isSilent: false) }

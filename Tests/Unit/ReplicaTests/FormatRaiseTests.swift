@@ -130,6 +130,6 @@ final class FormatRaiseTests: XCTestCase {
             return replica.turn(.rpcCompletion(RPCCompletion(of: message, .refused(reason: "the node is down"))))
         }
         if losesRaise, message.request.lane == .append, node.membership.format == .oldestWritten { return }
-        replica.turn(TestReplica.answered(message, reply, from: message.receiver, reads: offer))
+        replica.turn(TestReplica.answered(message, reply, from: message.receiver, reads: offer, roomBytes: 1 << 40))
     }
 }
