@@ -35,7 +35,7 @@ def assert_refused(node: Node, after: int) -> None:
         return [report[field] for field in ("unread", "leased", "waiting", "dead", "totals")]
 
     before = state()
-    assert node.request("POST", "/preview", preview_of(after)).status == 422
+    assert node.request("POST", "/preview", json=preview_of(after)).status_code == 422
     assert "ack with through" in refusal_of(node, "queue", "seek", "jobs", str(after))
     assert state() == before
 
