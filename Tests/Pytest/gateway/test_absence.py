@@ -108,7 +108,6 @@ def test_an_unreadable_message_that_a_deletion_offsets_gives_503(sandbox):
     assert_refused_until_readable(servers, gateway, path, position, ["second"])
 
 
-@pytest.mark.ci
 def test_no_message_overtakes_one_in_an_unreadable_file(sandbox):
     servers = Nats(sandbox)
     gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=1s")
