@@ -1,6 +1,5 @@
 import TandemAPI
 package import TandemBroker
-import TandemCoding
 import TandemConsumers
 package import TandemSharedAPI
 

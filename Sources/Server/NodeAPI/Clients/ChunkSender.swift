@@ -1,6 +1,5 @@
 import HTTPTypes
 import TandemHTTPServer
-import TandemHTTPTransport
 import TandemMessageQueries
 import TandemSharedAPI
 

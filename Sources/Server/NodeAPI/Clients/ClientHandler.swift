@@ -1,7 +1,6 @@
 import TandemHTTPServer
 import TandemNodeRuntime
 import TandemRaft
-import TandemReplica
 package import TandemSharedAPI
 
 /// The routes of messages. `MessageHandler` serves them, and this chooses where.

@@ -1,7 +1,6 @@
 import Synchronization
 import TandemHTTPTransport
 import TandemNodeRuntime
-import TandemRaft
 import TandemReplica
 
 /// Finds out whether this node can connect to the primary. Heartbeats don't show that, because the primary opens

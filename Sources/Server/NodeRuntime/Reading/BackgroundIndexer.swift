@@ -1,6 +1,5 @@
 import Logging
 import Synchronization
-import TandemBroker
 import TandemMessageIndex
 import TandemRaft
 import TandemStorage

@@ -2,7 +2,6 @@ import TandemBroker
 import TandemMessageIndex
 import TandemMessageQueries
 import TandemRaft
-import TandemStorage
 
 /// The conditions of a query that the index can check.
 struct IndexPlan {

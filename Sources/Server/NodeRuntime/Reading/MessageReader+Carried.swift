@@ -2,7 +2,6 @@ import TandemBroker
 import TandemMessageIndex
 import TandemMessageQueries
 import TandemRaft
-import TandemStorage
 
 // Reads the messages that compaction has moved into blocks.
 extension MessageReader {

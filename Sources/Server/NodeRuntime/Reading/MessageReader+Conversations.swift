@@ -3,7 +3,6 @@ import TandemMessageIndex
 package import TandemMessageQueries
 import TandemRaft
 import TandemRetention
-import TandemStateMachine
 import TandemStorage
 
 extension MessageReader {

@@ -1,7 +1,6 @@
 import Synchronization
 package import TandemBroker
 import TandemConsumers
-import TandemMessageIndex
 package import TandemMessageQueries
 import TandemRaft
 import TandemRetention

@@ -1,5 +1,4 @@
 import TandemRaft
-import TandemStorage
 
 /// Notices when a series of scattered reads goes to the disk, so that the rest can be prefetched.
 struct PrefetchTrigger {

@@ -2,8 +2,6 @@ package import TandemAPI
 package import TandemBroker
 package import TandemConsumers
 import TandemNodeRuntime
-import TandemRaft
-import TandemReplica
 package import TandemSharedAPI
 package import TandemThreads
 

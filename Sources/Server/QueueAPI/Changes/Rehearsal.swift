@@ -1,8 +1,6 @@
 import TandemAPI
 import TandemBroker
 package import TandemConsumers
-import TandemNodeRuntime
-import TandemReplica
 import TandemRetention
 import TandemSecurity
 import TandemSharedAPI

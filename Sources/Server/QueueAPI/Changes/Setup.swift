@@ -1,7 +1,6 @@
 package import TandemBroker
 package import TandemConsumers
 import TandemNodeRuntime
-import TandemReplica
 import TandemRetention
 
 /// Everything that decides who gets a message, and how long it stays.

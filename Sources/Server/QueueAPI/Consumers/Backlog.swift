@@ -1,7 +1,6 @@
 import TandemBroker
 package import TandemConsumers
 package import TandemMessageQueries
-import TandemSharedAPI
 package import TandemThreads
 
 /// The messages of a consumer that wait for a worker.

@@ -4,7 +4,6 @@ import TandemCoding
 import TandemConsumers
 import TandemHTTPServer
 import TandemNodeRuntime
-import TandemRaft
 import TandemSecurity
 import TandemSharedAPI
 

@@ -1,7 +1,6 @@
 import TandemBroker
 import TandemConsumers
 import TandemMessageQueries
-import TandemNodeRuntime
 import TandemSharedAPI
 import TandemThreads
 

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemCoding
 import TandemConsumers
 import TandemHTTPServer
 import TandemHTTPTransport

@@ -1,6 +1,4 @@
 import TandemAPI
-import TandemBroker
-import TandemCoding
 import TandemConsumers
 import TandemSharedAPI
 

@@ -2,7 +2,6 @@ import Logging
 package import TandemBroker
 package import TandemConsumers
 import TandemMessageQueries
-import TandemNodeRuntime
 import TandemSharedAPI
 
 /// The stored jobs that a new queue does not get, because it continues removed queues with other names. That is right

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPServer
 import TandemMessageQueries
 import TandemNodeRuntime
 import TandemSecurity

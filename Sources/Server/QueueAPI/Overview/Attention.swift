@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemNodeRuntime
 import TandemSharedAPI
 
 /// Why an operator should look at a consumer. The most urgent reason is first.

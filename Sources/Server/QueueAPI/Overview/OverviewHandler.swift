@@ -2,7 +2,6 @@ import TandemBroker
 import TandemCoding
 import TandemConsumers
 import TandemNodeRuntime
-import TandemReplica
 import TandemRetention
 import TandemSharedAPI
 import TandemThreads

@@ -1,4 +1,3 @@
-import TandemBroker
 import TandemConsumers
 import TandemMessageQueries
 import TandemSharedAPI

@@ -1,7 +1,6 @@
 import TandemBroker
 import TandemConsumers
 import TandemMessageQueries
-import TandemSharedAPI
 import TandemThreads
 
 /// Finds the consumers that have unhandled messages of a recipient.

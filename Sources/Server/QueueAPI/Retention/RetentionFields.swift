@@ -1,6 +1,5 @@
 import TandemAPI
 import TandemBroker
-import TandemCoding
 import TandemSharedAPI
 
 // Parses the bodies of `PUT /retention`, and of `PUT` and `PATCH /retention/rules/{name}`.

@@ -5,7 +5,6 @@ import TandemBroker
 import TandemConsumers
 import TandemHTTPServer
 import TandemNodeRuntime
-import TandemRaft
 import TandemReplica
 import TandemRetention
 import TandemSharedAPI

@@ -1,7 +1,6 @@
 import TandemAPI
 import TandemBroker
 import TandemNodeRuntime
-import TandemReplica
 import TandemRetention
 
 // Builds the responses of `/retention` from a node's status.

@@ -1,4 +1,3 @@
-import TandemBroker
 import TandemMessageIndex
 import TandemMessageQueries
 import TandemRaft

@@ -2,7 +2,6 @@ import HTTPTypes
 package import TandemBroker
 package import TandemConsumers
 package import TandemHTTPServer
-import TandemMessageQueries
 import TandemNodeRuntime
 import TandemRaft
 package import TandemReplica

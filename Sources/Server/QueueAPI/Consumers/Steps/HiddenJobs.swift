@@ -2,7 +2,6 @@ import Logging
 import TandemBroker
 import TandemConsumers
 import TandemMessageQueries
-import TandemNodeRuntime
 import TandemSharedAPI
 import TandemThreads
 

@@ -1,6 +1,5 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemHTTPServer
 import TandemMessageQueries
 import TandemNodeRuntime
 import TandemSecurity

@@ -2,7 +2,6 @@ import TandemAPI
 import TandemBroker
 import TandemConsumers
 import TandemMessageQueries
-import TandemNodeRuntime
 import TandemSharedAPI
 import TandemThreads
 

@@ -3,7 +3,6 @@ package import TandemBroker
 package import TandemConsumers
 import TandemMessageQueries
 import TandemNodeRuntime
-import TandemRaft
 import TandemSharedAPI
 import TandemThreads
 

@@ -2,7 +2,6 @@ package import TandemBroker
 package import TandemConsumers
 import TandemMessageQueries
 import TandemNodeRuntime
-import TandemSharedAPI
 import TandemThreads
 
 /// Reads stored messages, schedules and backlogs for a request.

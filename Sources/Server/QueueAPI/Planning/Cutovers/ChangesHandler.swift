@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemHTTPServer
 import TandemSharedAPI
 
 /// `POST /changes`: commits a list of changes as one batch of the log.

@@ -1,5 +1,4 @@
 package import TandemBroker
-import TandemConsumers
 
 /// The queues between which a list of changes moves messages.
 package struct Moves: Sendable {

@@ -1,7 +1,6 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemReplica
 import TandemRetention
 import TandemSecurity
 import TandemSharedAPI

@@ -1,7 +1,5 @@
 import TandemAPI
-import TandemBroker
 import TandemConsumers
-import TandemHTTPServer
 import TandemSharedAPI
 
 /// `POST /preview`: counts what changes would do to messages. It works on a snapshot, outside the replica's turns.

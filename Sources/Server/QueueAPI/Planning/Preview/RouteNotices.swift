@@ -3,7 +3,6 @@ import TandemBroker
 import TandemConsumers
 import TandemHTTPServer
 import TandemMessageQueries
-import TandemNodeRuntime
 import TandemSecurity
 import TandemSharedAPI
 
