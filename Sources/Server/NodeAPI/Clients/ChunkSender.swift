@@ -20,15 +20,7 @@ struct ChunkSender: RouteHandler {
             let gap = start.isAfterLoss ? form.gap(through: start.after) : []
             return exchange.respond(form.piece(gap, through: start.after))
         }
-        let follower = SubscriptionCursor(
-            source: replica,
-            memory: configuration.server.memory,
-            filter: read.selection.filter,
-            caller: read.caller,
-            watch: read.filterWatch,
-            after: start.after.message,
-            pageLimit: configuration.listLimitMax
-        ) { follower, event in
+        let follower = SubscriptionCursor(for: read, in: messages, after: start.after.message) { follower, event in
             switch event {
             case .messages(let batch, _):
                 let text = follower.encode(batch, key: "\(form.rawValue)\(epoch)\(embedsJSON)") {

@@ -68,16 +68,9 @@ extension MessageHandler {
         let key = "\(form.rawValue)\(epoch)\(embedsJSON)"
         let gap = start.isAfterLoss ? form.gap(through: start.after) : []
         let stream = form.respond(to: exchange, at: start.after, followedBy: gap)
-        let follower = SubscriptionCursor(
-            source: source,
-            memory: configuration.server.memory,
-            filter: read.selection.filter,
-            caller: read.caller,
-            watch: read.filterWatch,
-            after: start.after.message,
-            origin: start.ignoresGapsThrough.map { StreamOrigin(through: $0) },
-            pageLimit: configuration.listLimitMax
-        ) { follower, event in
+        let origin = start.ignoresGapsThrough.map { StreamOrigin(through: $0) }
+        let follower = SubscriptionCursor(for: read, in: self, after: start.after.message, origin: origin) {
+            (follower, event) in
             switch event {
             case .messages(let batch, let isLive):
                 let text = follower.encode(batch, key: key) {

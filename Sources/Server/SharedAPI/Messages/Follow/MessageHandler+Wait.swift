@@ -15,15 +15,8 @@ extension MessageHandler {
             let list = MessageList(QueryResult(messages: [], more: false, scannedThrough: position), of: selection)
             return list.response(to: request, consistency)
         }
-        let follower = SubscriptionCursor(
-            source: source,
-            memory: configuration.server.memory,
-            filter: selection.filter,
-            caller: read.caller,
-            watch: read.filterWatch,
-            after: page.scannedThrough,
-            pageLimit: limit
-        ) { follower, event in
+        let follower = SubscriptionCursor(for: read, in: self, after: page.scannedThrough, pageLimit: limit) {
+            (follower, event) in
             switch event {
             case .messages(let batch, _):
                 let list = MessageList(QueryResult(batch, limit: limit), of: selection)

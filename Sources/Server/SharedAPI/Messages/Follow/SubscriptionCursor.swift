@@ -1,6 +1,6 @@
 import Dispatch
 import Synchronization
-package import TandemBroker
+import TandemBroker
 package import TandemHTTPServer
 package import TandemMessageQueries
 
@@ -100,23 +100,20 @@ package final class SubscriptionCursor: Sendable {
     ///   - position: only messages with greater ids are delivered.
     ///   - receive: called on any thread, so it must not block. Only `.ended` can overlap with another event.
     package init(
-        source: any MessageSource,
-        memory: MemoryBudget,
-        filter: MessageFilter,
-        caller: Caller,
-        watch: FilterWatch? = nil,
+        for read: MessageRead,
+        in handler: MessageHandler,
         after position: UInt64,
         origin: StreamOrigin? = nil,
-        pageLimit: Int,
+        pageLimit: Int? = nil,
         receive: @escaping @Sendable (SubscriptionCursor, Event) -> Reply
     ) {
-        self.source = source
-        self.memory = memory
-        self.filter = filter
-        self.caller = caller
-        self.watch = watch
+        source = handler.source
+        memory = handler.configuration.server.memory
+        filter = read.selection.filter
+        caller = read.caller
+        watch = read.filterWatch
         firstPosition = position
-        self.pageLimit = pageLimit
+        self.pageLimit = pageLimit ?? handler.configuration.listLimitMax
         self.receive = receive
         state = Mutex(State(position: position, delivered: position, announced: position, origin: origin))
     }
