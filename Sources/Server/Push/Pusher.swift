@@ -57,7 +57,7 @@ package actor Pusher: PushWorker {
     var unstored: [UInt64: UnstoredResult] = [:]
     var lastResultNumber: UInt64 = 0
     private var polls: [ExactText: Poll] = [:]
-    private var suspensions: [PushSuspension] = []
+    private var suspensionEnds: [ContinuousClock.Instant] = []
 
     /// Nil if the node may push to no origin.
     package init?(
@@ -97,33 +97,33 @@ package actor Pusher: PushWorker {
 
     // MARK: Planned changes of the primary
 
-    package func suspend(for duration: Duration, waitingAtMost limit: Duration) async -> PushSuspension {
+    package func suspend(for duration: Duration, waitingAtMost limit: Duration) async -> @Sendable () async -> Void {
         let deadline = ContinuousClock.now + limit
-        let suspension = PushSuspension(end: .now + duration)
-        suspensions.append(suspension)
+        let end = ContinuousClock.now + duration
+        suspensionEnds.append(end)
         for poll in polls.values { replica.cancelLease(poll.call) }
         while !isIdle, isPrimary, ContinuousClock.now < deadline, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(5))
         }
-        return suspension
+        return { await self.cancelSuspension(endingAt: end) }
     }
 
-    package func resume(_ suspension: PushSuspension) {
-        if let index = suspensions.firstIndex(of: suspension) { suspensions.remove(at: index) }
+    private func cancelSuspension(endingAt end: ContinuousClock.Instant) {
+        if let index = suspensionEnds.firstIndex(of: end) { suspensionEnds.remove(at: index) }
     }
 
     private var isIdle: Bool { polls.isEmpty && budget.isUnused && unstored.isEmpty }
 
     var isPrimary: Bool { !lifecycle.isStopping && replica.status.role == .leader }
 
-    var maySend: Bool { suspensions.isEmpty && isPrimary }
+    var maySend: Bool { suspensionEnds.isEmpty && isPrimary }
 
     // MARK: Leasing
 
     /// Follows changes of the consumers and of the primary, and handles deadlines.
     private func check() {
         let now = ContinuousClock.now
-        suspensions.removeAll { $0.end <= now }
+        suspensionEnds.removeAll { $0 <= now }
         let pushing = isPrimary ? replica.recentConsumers.pushing : []
         activity.pushes.forget(allExcept: Set(pushing.map(\.name)).contains)
         let consumers = pushing.filter { origin(of: $0) != nil }

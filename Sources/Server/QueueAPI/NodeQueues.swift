@@ -1,18 +1,16 @@
 package import TandemBroker
-package import TandemNodeRuntime
 package import TandemSharedAPI
 
 /// Connects the queues, schedules, hooks and retention to a node's API.
-package final class NodeQueues: QueueFeature {
+package final class NodeQueues: QueueFeature, QueueRouteHandler {
     package let routes: [Route]
     package let scheduler: any MessageScheduler
-    private let queues: QueueContext
+    let queues: QueueContext
+    let backlogs: BacklogSurvey
+    let pusher: (any PushWorker)?
     private let hookEvents: HookEventHandler
     private let mailboxes: MailboxReader
-    private let report: ConsumerReport
-    private let backlogs: BacklogSurvey
     private let adapter: (any ConsumerAdapter)?
-    private let pusher: (any PushWorker)?
 
     /// - Parameter makePusher: without a worker, the node stores push consumers but sends nothing.
     package init(
@@ -25,7 +23,6 @@ package final class NodeQueues: QueueFeature {
         scheduler = ScheduleHandler(queues: queues)
         hookEvents = HookEventHandler(queues: queues)
         mailboxes = MailboxReader(queues: queues)
-        report = ConsumerReport(queues: queues)
         backlogs = BacklogSurvey(replica: replica, activity: queues.activity, logger: node.logger)
         self.adapter = adapter
         pusher = makePusher(queues.activity, node.lifecycle)
@@ -34,8 +31,7 @@ package final class NodeQueues: QueueFeature {
 
     package func configure(_ router: inout Router) {
         router.signedRequestRefused = { [hookEvents] in hookEvents.countRefusal(at: $0, $1) }
-        let replica = queues.replica
-        if let adapter { router.adapted = (adapter, adapter.route(using: queues), { replica.time }) }
+        if let adapter { router.adapted = (adapter, adapter.route(using: queues), { [replica] in replica.time }) }
     }
 
     package func consumer(of read: inout MessageRead, for call: RoutedRequest) throws(Problem) -> String? {
@@ -46,22 +42,13 @@ package final class NodeQueues: QueueFeature {
         try mailboxes.receive(read, of: consumer, for: call)
     }
 
-    package var summary: ConsumerSummary { report.summary }
     package var monitoredRecipients: Set<ExactText> { backlogs.recipients }
 
-    package func addProblems(to status: inout ReplicaStatus) { report.addProblems(to: &status) }
-    package func addNotices(to status: inout ReplicaStatus) { report.addNotices(to: &status) }
     package func refreshMetrics(completion: @escaping @Sendable () -> Void) { backlogs.refresh(completion: completion) }
-
-    package func add(to metrics: inout MetricsText) {
-        report.add(to: &metrics)
-        pusher?.add(to: &metrics)
-        metrics.append(backlogs.latest)
-    }
 
     package func start() {
         pusher?.start()
-        adapter?.start(on: BackgroundAccess(replica: queues.replica, lifecycle: queues.node.lifecycle))
+        adapter?.start(on: BackgroundAccess(replica: replica, lifecycle: node.lifecycle))
     }
 
     package func stop() { pusher?.stop() }
@@ -70,7 +57,6 @@ package final class NodeQueues: QueueFeature {
         -> @Sendable () async -> Void
     {
         guard let pusher else { return {} }
-        let suspension = await pusher.suspend(for: duration, waitingAtMost: limit)
-        return { await pusher.resume(suspension) }
+        return await pusher.suspend(for: duration, waitingAtMost: limit)
     }
 }

@@ -20,7 +20,7 @@ struct WorkHandler: QueueRouteHandler {
                 let isHeldBack = deliveries.isEmpty && step.replica.recentConsumers.isHeldBack(name)
                 return .object { json in
                     json.add("deliveries", objects: deliveries) { $0.add($1) }
-                    json.add("heldBack", isHeldBack ? ConsumerReport.explanation(ofHeldBack: name) : nil)
+                    json.add("heldBack", isHeldBack ? NodeQueues.explanation(ofHeldBack: name) : nil)
                 }
             }
         }

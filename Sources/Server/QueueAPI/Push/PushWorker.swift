@@ -12,16 +12,8 @@ package protocol PushWorker: Sendable {
     /// Stops leasing, and waits until the requests in flight have finished and their results are stored.
     ///
     /// - Parameters:
-    ///   - duration: how long leasing stays stopped, unless the caller resumes it.
+    ///   - duration: how long leasing stays stopped, unless the caller resumes it earlier.
     ///   - limit: the longest wait. The next primary repeats the requests that take longer.
-    func suspend(for duration: Duration, waitingAtMost limit: Duration) async -> PushSuspension
-
-    func resume(_ suspension: PushSuspension) async
-}
-
-/// A pause in leasing, which ends by itself if `resume` is never called.
-package struct PushSuspension: Hashable, Sendable {
-    package let end: ContinuousClock.Instant
-
-    package init(end: ContinuousClock.Instant) { self.end = end }
+    /// - Returns: a function that resumes leasing.
+    func suspend(for duration: Duration, waitingAtMost limit: Duration) async -> @Sendable () async -> Void
 }

@@ -1,20 +1,18 @@
 import TandemAPI
 import TandemBroker
 import TandemConsumers
-import TandemNodeRuntime
+package import TandemNodeRuntime
 import TandemRaft
 import TandemReplica
 import TandemRetention
-import TandemSharedAPI
+package import TandemSharedAPI
 
 /// Reports on consumers in `/status` and `/metrics`.
-struct ConsumerReport: QueueRouteHandler {
-    let queues: QueueContext
-
+extension NodeQueues {
     /// The maximum number of consumers that `/status` names for one kind of problem.
     private static let namedMax = 10
 
-    var summary: ConsumerSummary {
+    package var summary: ConsumerSummary {
         let snapshot = replica.recentConsumers
         var summary = ConsumerSummary()
         summary.count = snapshot.state.consumerCount
@@ -25,7 +23,7 @@ struct ConsumerReport: QueueRouteHandler {
     }
 
     /// Also names the consumers that fill a disk. It visits every recurring message.
-    func addNotices(to status: inout ReplicaStatus) {
+    package func addNotices(to status: inout ReplicaStatus) {
         let diskProblem = status.problems.firstIndex { $0.name == .diskFilling || $0.name == .diskFull }
         if let diskProblem, let usage = status.cleaningAsPrimary?.usage {
             let holders = SpaceHolders(usage: usage, snapshot: replica.recentConsumers)
@@ -34,7 +32,7 @@ struct ConsumerReport: QueueRouteHandler {
         status.consumerNotices += RecurringReport(replica.recentConsumers.state.recurring).notices
     }
 
-    func addProblems(to status: inout ReplicaStatus) {
+    package func addProblems(to status: inout ReplicaStatus) {
         let snapshot = replica.recentConsumers
         var stuck = snapshot.heldBack.prefix(Self.namedMax).map(Self.explanation(ofHeldBack:))
         for consumer in snapshot.pushing where !consumer.settings.paused && status.kind == .voter {
@@ -70,7 +68,7 @@ struct ConsumerReport: QueueRouteHandler {
             + "dead letters, and acknowledge or fix the messages that are leased or wait for a retry."
     }
 
-    func add(to metrics: inout MetricsText) {
+    package func add(to metrics: inout MetricsText) {
         let summary = summary
         metrics.add("consumers", .gauge, "Consumers in the cluster.", Double(summary.count))
         metrics.add("scheduled_messages", .gauge, "Messages that are not due yet.", Double(summary.scheduled))
@@ -90,6 +88,8 @@ struct ConsumerReport: QueueRouteHandler {
         queues.activity.histories.add(to: &metrics, in: replica.recentConsumers)
         queues.activity.pushes.add(to: &metrics)
         queues.activity.hooks.add(to: &metrics, of: replica.recentConsumers.state.hooks)
+        pusher?.add(to: &metrics)
+        metrics.append(backlogs.latest)
     }
 }
 
