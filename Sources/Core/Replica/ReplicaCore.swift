@@ -197,8 +197,8 @@ package final class ReplicaCore: ReplicaComponent {
         if let fault = node.fault { context.fail(fault.description) }
     }
 
-    /// A check that steps the Raft node is followed by `drainReady`, so that the next one sees the result. Only the
-    /// orders that have a comment matter.
+    /// A check returns true if it has given the Raft node something to send or store, which `drainReady` carries out.
+    /// Of the three that can transfer leadership, the first one wins. The other orders that matter have a comment.
     private func maintain() {
         // Before the checks that ask whether there is space.
         if applier.hasRecords { disk.update(for: applier.state) }

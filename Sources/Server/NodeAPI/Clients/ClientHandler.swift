@@ -3,7 +3,7 @@ import TandemNodeRuntime
 import TandemRaft
 package import TandemSharedAPI
 
-/// The routes of messages. `MessageHandler` serves them, and this chooses where.
+/// The routes of messages. `MessageHandler` serves them from the node's `ReplicaLog`, unless a stream must be relayed.
 struct ClientHandler: RouteHandler {
     let node: NodeContext
     let queues: (any QueueFeature)?
@@ -25,6 +25,7 @@ struct ClientHandler: RouteHandler {
         }
     }
 
+    /// Whether this node is a witness, or has stalled while its primary still commits.
     private func lacksNewMessages(for request: Request) -> Bool {
         let status = replica.status
         return status.kind == .witness || (status.stall?.isBlocked == false && !request.isForwarded)
@@ -39,6 +40,7 @@ extension NodeContext {
     /// Serves an authorized read from this node's `ReplicaLog`, which forwards a page that the node can't serve.
     package func serveLocally(_ read: MessageRead) {
         if let format = read.format, read.exchange.request.isForwarded {
+            // Another node relays this stream, and asks for one chunk at a time.
             let chunks = ChunkSender(node: self)
             messages.findStart(of: read, as: format) { chunks.sendChunk(of: read, as: format, from: $0) }
         } else {

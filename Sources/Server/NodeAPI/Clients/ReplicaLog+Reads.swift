@@ -54,7 +54,7 @@ extension ReplicaLog {
                 }
             case .notAccepted where read.stream?.reconnectsOnlyAfterEnd == true:
                 read.exchange.respond(StreamFormat.retryLater)
-            case .notAccepted(let reason): relay.settle(pending(read, minimumID: 0, completion), after: reason)
+            case .notAccepted(let reason): relay.settle(readBarrier(read, minimumID: 0, completion), after: reason)
             }
         }
     }
@@ -66,7 +66,7 @@ extension ReplicaLog {
         wait: Duration? = nil,
         _ completion: @escaping ViewCompletion
     ) {
-        let pending = pending(read, minimumID: minimumID, wait: wait ?? .zero, completion)
+        let pending = readBarrier(read, minimumID: minimumID, wait: wait ?? .zero, completion)
         guard isStale else { return pending.attempt(pending) }
         whenApplied(minimumID, pending) { [self] in
             let status = replica.status
@@ -76,8 +76,8 @@ extension ReplicaLog {
         }
     }
 
-    /// A linearizable read.
-    private func pending(
+    /// The default, linearizable read. Its `attempt` waits until this node has applied every acknowledged write.
+    private func readBarrier(
         _ read: LogRead,
         minimumID: UInt64,
         wait: Duration = .zero,
