@@ -67,7 +67,8 @@ final class DirectoryTests: XCTestCase {
         self.archive = archive
         let listing = ["find", ".", "-printf", "%p %s %T@\n"]
         let files = try archive.run(listing)
-        let serve = [try TandemBinary.locate(), "serve", "--data", "a", "--listen", "127.0.0.1:0", "--max-format", "7"]
+        let address = "127.0.0.1:\(archive.nodes[0].port)"
+        let serve = [try TandemBinary.locate(), "serve", "--data", "a", "--listen", address, "--max-format", "7"]
         XCTAssertThrowsError(try archive.run(["timeout", "30"] + serve)) { error in
             XCTAssertTrue("\(error)".contains("Remove the limit"), "\(error)")
         }
