@@ -123,7 +123,7 @@ class Queue(TaskQueue["JobHandle"]):
         return [JobHandle(job) for job in run_inline(self._queue.enqueue_many(contents, **options))]
 
     def job(self, id: int, due: str | None = None) -> JobHandle:
-        """The handle of a job that was enqueued elsewhere. Only a cluster of 0.4.0 needs a delayed job's `due`."""
+        """The handle of a job that was enqueued elsewhere. `due` marks a delayed job, for a gateway."""
         return JobHandle(self._queue.job(id, due))
 
     def work(
