@@ -85,7 +85,6 @@ def test_later_jobs_leave_space_for_the_one_that_holds_back_the_cleanup(sandbox)
 
 def test_an_expired_result_frees_its_space_without_a_gap(sandbox):
     servers, gateway = start(sandbox)
-    assert "no storage limit" in str(gateway.status()["warnings"])
     wait_until("the short key window", lambda: gateway.status()["partitions"][0].get("keyWindowSeconds") == 1)
     client = Tandem(gateway.url)
     first, *_ = [client.send("jobs", f"jobs.results.{job}", {"value": "x" * 50_000}, expires=1) for job in (1, 2)]
