@@ -101,7 +101,8 @@ def test_a_new_primary_waits_for_the_workers_to_return(sandbox: Sandbox) -> None
 
 
 def remove_after_work(node: Node) -> list[int]:
-    apply(node, {"mail": {}})
+    """The cluster forgets this queue at once, because it lacks `removeHandled`."""
+    apply(node, {"mail": {"removeHandled": None}})
     handled = send(node, "mail", 20)
     assert work(node, "mail") == handled
     queue(node, "remove", "mail")
