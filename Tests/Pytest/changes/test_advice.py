@@ -109,37 +109,35 @@ def remove_after_work(node: Node) -> list[int]:
     return handled
 
 
-def test_a_reverted_removal_can_skip_the_stored_messages(forgetful: Node) -> None:
-    remove_after_work(forgetful)
-    apply(forgetful, {"fast": {}})
-    moving = send(forgetful, "fast")
+def test_a_reverted_removal_can_skip_the_stored_messages(node: Node) -> None:
+    remove_after_work(node)
+    apply(node, {"fast": {}})
+    moving = send(node, "fast")
     file = {"mail": {}, "renamed": {"recipient": "fast"}}
-    errors = apply(forgetful, file, "--prune", "--dry-run")
+    errors = apply(node, file, "--prune", "--dry-run")
     assert "The new queue mail gets 20 stored messages" in errors and "add --skip-stored" in errors
-    assert "stored messages" not in apply(forgetful, file, "--prune", "--skip-stored")
-    assert (send(forgetful, "mail"), moving) == (work(forgetful, "mail"), work(forgetful, "fast"))
+    assert "stored messages" not in apply(node, file, "--prune", "--skip-stored")
+    assert (send(node, "mail"), moving) == (work(node, "mail"), work(node, "fast"))
 
 
-def test_a_script_gets_the_stored_messages_and_a_remedy(forgetful: Node) -> None:
-    handled = remove_after_work(forgetful)
-    errors = apply(forgetful, {"mail": {}})
-    assert forgetful.get("/consumers/mail").json()["unread"] == len(handled) and "tandem queue seek NAME ID" in errors
-    later = send(forgetful, "mail")
-    queue(forgetful, "seek", "mail", re.findall(r"after the ID (\d+)", errors)[0])
-    assert work(forgetful, "mail") == later
+def test_a_script_gets_the_stored_messages_and_a_remedy(node: Node) -> None:
+    handled = remove_after_work(node)
+    errors = apply(node, {"mail": {}})
+    assert node.get("/consumers/mail").json()["unread"] == len(handled) and "tandem queue seek NAME ID" in errors
+    later = send(node, "mail")
+    queue(node, "seek", "mail", re.findall(r"after the ID (\d+)", errors)[0])
+    assert work(node, "mail") == later
 
 
 @pytest.mark.parametrize(("reply", "options", "unread"), [("y", "", 0), ("n", "", 20), ("y", "--yes", 20)])
-def test_a_terminal_asks_about_the_stored_messages(forgetful: Node, reply: str, options: str, unread: int) -> None:
-    remove_after_work(forgetful)
-    file = forgetful.sandbox.write("tandem.yaml", "version: 2\nqueues: {mail: {}}")
-    command = f"{TANDEM} apply -f {file} --url={forgetful.url} {options}"
-    process = forgetful.sandbox.start(
-        "script", "-qec", command, "/dev/null", stdin=subprocess.PIPE, stdout=subprocess.PIPE
-    )
+def test_a_terminal_asks_about_the_stored_messages(node: Node, reply: str, options: str, unread: int) -> None:
+    remove_after_work(node)
+    file = node.sandbox.write("tandem.yaml", "version: 2\nqueues: {mail: {}}")
+    command = f"{TANDEM} apply -f {file} --url={node.url} {options}"
+    process = node.sandbox.start("script", "-qec", command, "/dev/null", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     output = process.communicate(f"{reply}\n", timeout=TIMEOUT)[0]
     assert process.returncode == 0 and ("Skip them?" in output) == (not options), output
-    assert forgetful.get("/consumers/mail").json()["unread"] == unread
+    assert node.get("/consumers/mail").json()["unread"] == unread
 
 
 @pytest.mark.parametrize("has_origins", [True, False])

@@ -138,10 +138,7 @@ class Team:
         if "To roll back, add --prune" in review:
             self.advice["rollback"] += 1
             return self.apply(layout, removed, "--prune", *options)
-        if "add --skip-stored" in review:
-            self.advice["skip"] += 1
-            return self.apply(layout, removed, "--skip-stored", *options)
-        assert status == 0, review
+        assert status == 0 and "add --skip-stored" not in review, review
         status, output = self.run_apply(layout, removed, *options)
         assert status == 0, output
         self.history.append(layout)
@@ -251,5 +248,5 @@ def test_each_job_runs_once(sandbox: Sandbox, erases: bool, report: Callable[[st
         team.await_empty(name)
         team.stop(name)
     assert sorted(team.ran()) == sorted(team.sent)
-    assert bool(team.advice["stop"]) == bool(team.advice["skip"]) == erases
+    assert bool(team.advice["stop"]) == erases
     report(f"{len(steps)} changes beside {len(team.sent)} jobs; advice that was followed: {dict(team.advice)}")
