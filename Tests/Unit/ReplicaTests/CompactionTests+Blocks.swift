@@ -1,6 +1,5 @@
 import Synchronization
 import TandemBroker
-import TandemFormat
 import TandemRaft
 import TandemSimulatedDisk
 import TandemStateMachine
@@ -12,7 +11,7 @@ import XCTest
 
 extension CompactionTests {
     func testPolicyThatPassesRuledMessagesEachSecondLeavesFewBlocks() throws {
-        try start(format: .latest, segmentBytes: 1 << 20) { $0.blockBytes = 8000 }
+        try start(segmentBytes: 1 << 20) { $0.blockBytes = 8000 }
         try setRule("audit")
         try change(.policy(RetentionPolicy(maxAge: 1000)))
         var blocksMax = 0

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import TestSelection
@@ -43,7 +42,7 @@ extension CompactionTests {
             ("other match", { try self.update("billing") { $0.filter.match = ["kind": ["open"]] } }),
         ]
         for (name, change) in changes {
-            try start(format: .latest)
+            try start()
             try createBilling()
             try order(2, kind: "open")
             try order(3, kind: "paid")
@@ -55,7 +54,7 @@ extension CompactionTests {
 
     func testSuccessorOfARemovedQueueCleansUpOnlyItsOwnJobs() throws {
         for name in ["billing", "renamed"] as [ExactText] {
-            try start(format: .latest)
+            try start()
             try createBilling()
             for kind in ["open", "refund", "paid"] { try order(2, kind: kind) }
             try handle(1, of: "billing")
@@ -70,7 +69,7 @@ extension CompactionTests {
 
     func testPolicyCoversTheMessagesThatACleaningQueueRejects() throws {
         for (policy, left) in [(RetentionPolicy(maxAge: 1000), 0), (RetentionPolicy(maxMessages: 3), 3)] {
-            try start(format: .latest)
+            try start()
             try createBilling()
             try change(.policy(policy))
             try order(5, kind: "paid")
@@ -137,7 +136,7 @@ extension CompactionTests {
     }
 
     private func moveDeadLetters(keep: Bool = true) throws {
-        try start(format: .latest)
+        try start()
         try createQueue("jobs", keep: keep)
         try update("jobs") { $0.deadTo = "failed" }
         try send(3, to: "jobs")

@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemSimulatedDisk
 import TandemStorage
@@ -80,7 +79,7 @@ extension CompactionTests {
 
     func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCleaner() throws {
         try skipUnlessExhaustive()
-        try start(format: .latest) { $0.readBytes = 4000 }
+        try start { $0.readBytes = 4000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
         try send(60, to: "audit")
         try perform(.deleteMessage(stored()[30].id))
@@ -110,7 +109,7 @@ extension CompactionTests {
 
     func testErasureRemovesASingleMessageBeyondALargeLimit() throws {
         try skipUnlessExhaustive()
-        try start(format: .latest, segmentBytes: 1 << 20) { $0.blockBytes = 16 << 10 }
+        try start(segmentBytes: 1 << 20) { $0.blockBytes = 16 << 10 }
         try send(1101, to: "chat")
         try send(1101, to: "news")
         let all = try stored().map(\.id)

@@ -76,7 +76,7 @@ extension CompactionTests {
             let segmentBytes = 65536 << Int(random.next(below: 4))
             let largest = [600, segmentBytes / 8, segmentBytes * 2 / 3, segmentBytes * 3 / 2][Int(seed % 4)]
             let batch = 1 + Int(random.next(below: 8))
-            try start(format: .latest, segmentBytes: segmentBytes) { $0 = RetentionTuning() }
+            try start(segmentBytes: segmentBytes) { $0 = RetentionTuning() }
             for number in 0..<min(300, 16 * segmentBytes / largest) {
                 let size = largest - Int(random.next(below: UInt64(largest / 3)))
                 let draft = Draft(sender: "alice", recipient: "audit", content: String(repeating: "x", count: size))
@@ -128,7 +128,7 @@ extension CompactionTests {
 
     func testFullDiskIsFreedAlthoughLessThanAnEighthIsGarbage() throws {
         try skipUnlessExhaustive()
-        try start(format: .latest, segmentBytes: 16 << 10) { $0.sampleCount = 256 }
+        try start(segmentBytes: 16 << 10) { $0.sampleCount = 256 }
         for _ in 1...30 { try send(20, to: "audit") }
         for _ in 1...3 { try send(20, to: "chat") }
         try setRule("chat") { $0.limits.maxAge = 1000 }
@@ -143,7 +143,7 @@ extension CompactionTests {
 
     func testFullDiskIsFreedAlthoughLessThanASegmentIsGarbage() throws {
         try skipUnlessExhaustive()
-        try start(format: .latest, segmentBytes: 32 << 10) { $0.sampleCount = 256 }
+        try start(segmentBytes: 32 << 10) { $0.sampleCount = 256 }
         holdTime = .zero
         for _ in 1...30 { try send(20, to: "audit") }
         try send(40, to: "chat")

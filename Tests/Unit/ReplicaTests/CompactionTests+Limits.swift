@@ -1,7 +1,6 @@
 import TandemBroker
 import TandemCollections
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStorage
 import TestSelection
@@ -84,7 +83,7 @@ extension CompactionTests {
 
     func testQueueLimitCountsOnlyItsOwnUnhandledJobs() throws {
         for searches in [false, true] {
-            try start(format: .latest) { $0.talliesMax = 0 }
+            try start { $0.talliesMax = 0 }
             hasSearch = searches
             try createQueue("slow") { $0.recipientPrefix = "shop." }
             try createQueue("shop") { $0.recipientPrefix = "shop." }
@@ -105,7 +104,7 @@ extension CompactionTests {
 
     func testLedgerWaitsForThePeriodicCheckOnlyIfManyRecipientsRecur() throws {
         try skipUnlessExhaustive()
-        try start(format: .latest, segmentBytes: 64 << 20)
+        try start(segmentBytes: 64 << 20)
         func sendToAll(bytes: Int) throws {
             let content = String(repeating: "x", count: bytes)
             for batch in 0..<6 {
@@ -128,7 +127,7 @@ extension CompactionTests {
     }
 
     func testUsageOmitsAgedMessagesWhileTheClockIsNotTrusted() throws {
-        replica = try TestReplica(["a"], format: .latest, isNewCluster: false)
+        replica = try TestReplica(["a"], isNewCluster: false)
         replica.shell.isClockSynchronized = false
         replica.core.context.step(.campaign)
         try run(for: 1)
@@ -163,7 +162,7 @@ extension CompactionTests {
             try assertRefuses("shop.a", .queue(6), line: line)
         }
         for searches in [false, true] {
-            try start(format: .latest)
+            try start()
             hasSearch = searches
             try addBallast()
             try createQueue("slow") { $0.recipientPrefix = "shop." }
@@ -192,7 +191,7 @@ extension CompactionTests {
         try skipUnlessExhaustive()
         for seed in 1...UInt64(6) {
             var random = SplitMix64(seed: seed)
-            try start(format: .latest) { $0.talliesMax = [0, 100][Int(seed % 2)] }
+            try start { $0.talliesMax = [0, 100][Int(seed % 2)] }
             hasSearch = seed > 2
             try addBallast()
             for step in 0..<50 {

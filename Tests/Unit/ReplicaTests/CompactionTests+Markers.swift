@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemStorage
 import XCTest
 
@@ -41,7 +40,7 @@ extension CompactionTests {
     func testReplacedMarkerStaysHiddenAfterItsSuccessorEnds() throws {
         for ending in Ending.allCases {
             for seconds in [0, 6] {
-                try start(format: .latest)
+                try start()
                 // So much live data that compaction does not pay.
                 try send(150, to: "audit")
                 try replaceMarker(endingBy: ending, after: seconds)
@@ -58,7 +57,7 @@ extension CompactionTests {
     func testCompactionAndErasureRemoveAReplacedMarkerNoLaterThanItsSuccessor() throws {
         for erases in [false, true] {
             for ending in Ending.allCases {
-                try start(format: .latest)
+                try start()
                 if erases { try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000))) }
                 try setRule("noise") { $0.limits.maxAge = 1000 }
                 try replaceMarker(endingBy: ending, after: 0)

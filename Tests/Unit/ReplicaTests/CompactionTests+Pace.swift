@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemStateMachine
 import TandemStorage
@@ -16,7 +15,7 @@ extension CompactionTests {
     /// Begins an erasure that needs many runs, and has 300 seconds. Returns the messages that must survive.
     @discardableResult
     private func beginSlowErasure() throws -> [Message] {
-        try start(format: .latest) { $0.writeBytes = 2000...2000 }
+        try start { $0.writeBytes = 2000...2000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 600_000)))
         try send(200, to: "audit")
         guard case .committed(let ids, _, _) = try send(to: "secret") else { return try XCTUnwrap(nil, "refused") }

@@ -2,7 +2,6 @@ import Foundation
 import TandemBroker
 import TandemCollections
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemSimulatedDisk
 import TandemStorage
@@ -32,7 +31,7 @@ extension CompactionTests {
     }
 
     func testResultsDisplaceNoRecipientFromTheReport() throws {
-        try start(format: .latest) { $0.talliesMax = 100 }
+        try start { $0.talliesMax = 100 }
         try fillInboxes(150, prefix: "emails.results.")
         try send(to: "audit")
         try assertLedgerIsExact()
@@ -43,7 +42,7 @@ extension CompactionTests {
 
     func testPolicyRefusesTheSendersOfANewQueueAmongManyRecipients() throws {
         for isPrefix in [false, true] {
-            try start(format: .latest) { $0.talliesMax = 2 }
+            try start { $0.talliesMax = 2 }
             try fillInboxes(5)
             try createQueue("jobs") {
                 $0.sender = "alice"
@@ -60,7 +59,7 @@ extension CompactionTests {
     }
 
     func testInboxesUnderAnAgeLimitShareATallyAndLeaveNothingBehind() throws {
-        try start(format: .latest) { $0.talliesMax = 2 }
+        try start { $0.talliesMax = 2 }
         try setRule("user.") { ($0.isPrefix, $0.limits.maxAge) = (true, 20_000) }
         try fillInboxes(100)
         XCTAssertEqual(try ledger.tallies.count, 3)
@@ -70,7 +69,7 @@ extension CompactionTests {
     }
 
     func testNewQueueAndUnchangedRuleNeedNoRecount() throws {
-        try start(format: .latest) { $0.talliesMax = 2 }
+        try start { $0.talliesMax = 2 }
         try setRule("user.") { $0.isPrefix = true }
         try fillInboxes(10)
         let earlier = try ledger
@@ -87,7 +86,7 @@ extension CompactionTests {
     }
 
     func testRecountOfAPoolLeavesOtherQuotasInForce() throws {
-        try start(format: .latest) { $0.talliesMax = 2 }
+        try start { $0.talliesMax = 2 }
         try setQuota("jobs", 2)
         try send(2, to: "jobs")
         try fillInboxes(10)
@@ -112,7 +111,7 @@ extension CompactionTests {
     func testUsageFollowsALongMaxAgeWithinSeconds() throws {
         let age = 7 * 86_400
         for talliesMax in [0, 100] {
-            try start(format: .latest) { $0.talliesMax = talliesMax }
+            try start { $0.talliesMax = talliesMax }
             try setRule("user.") { ($0.isPrefix, $0.limits.maxAge) = (true, UInt64(age) * 1000) }
             try setRule("chat") { ($0.limits.maxMessages, $0.limits.maxAge) = (100, UInt64(age) * 1000 + 1) }
             // With this much live data, compaction does not pay.
@@ -136,7 +135,7 @@ extension CompactionTests {
     }
 
     func testScheduledMessageLeavesThePoolWithItsRecipient() throws {
-        try start(format: .latest) { $0.talliesMax = 0 }
+        try start { $0.talliesMax = 0 }
         hasSearch = true
         let later = (Draft(sender: "alice", recipient: "jobs", content: ""), Expiry.after(.seconds(3600)))
         try perform(.schedule([later, later]))
@@ -168,7 +167,7 @@ extension CompactionTests {
     }
 
     func testLargeLedgerIsSavedAgainAfterATrim() throws {
-        try start(format: .latest) { $0.readBytes = 4000 }
+        try start { $0.readBytes = 4000 }
         try send(60, to: "chat")
         try fillInboxes(200)
         try setRule("chat") { $0.limits.maxAge = 1000 }
@@ -178,7 +177,7 @@ extension CompactionTests {
     }
 
     func testRestartDoesNotRepeatARecount() throws {
-        try start(format: .latest) { $0.readBytes = 4000 }
+        try start { $0.readBytes = 4000 }
         try fillInboxes(200)
         try setRule("user.") { ($0.isPrefix, $0.limits.maxAge) = (true, 3_600_000) }
         try run(for: 10)
@@ -228,7 +227,7 @@ extension CompactionTests {
 
     func testSampleSkipsTheContentOfLargeMessages() throws {
         for isCarried in [false, true] {
-            try start(format: .latest, segmentBytes: 1 << 20)
+            try start(segmentBytes: 1 << 20)
             var draft = Draft(sender: "alice", recipient: "audit", content: String(repeating: "x", count: 200_000))
             draft.expires = .after(.seconds(3600))
             propose([draft], key: IdempotencyKey("key"))

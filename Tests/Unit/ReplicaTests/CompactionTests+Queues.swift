@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TestSelection
 import XCTest
@@ -174,7 +173,7 @@ extension CompactionTests {
     func testFormerRecipientFollowsTheCurrentSettingAndWaitsForOtherConsumers() throws {
         try skipUnlessExhaustive()
         for (age, left) in [(Duration.seconds(30), 0), (.seconds(9000), 40), (nil, 40)] {
-            try start(format: .latest)
+            try start()
             try createSafeQueue(age: .seconds(20))
             try addReader()
             try send(40, to: "jobs")
@@ -192,7 +191,7 @@ extension CompactionTests {
 
     func testRetiredQueueFreesItsMessagesAndARemovedOneDoesNot() throws {
         for (operation, left) in [(ConsumerOperation.remove, 41), (.retire, 1)] {
-            try start(format: .latest)
+            try start()
             try createSafeQueue()
             try send(40, to: "jobs")
             try perform(.consumer("jobs", operation))
@@ -204,7 +203,7 @@ extension CompactionTests {
     func testKeyOfAHookOutlivesItsMessageForThreeDays() throws {
         try skipUnlessExhaustive()
         for usesPolicy in [false, true] {
-            try start(format: .latest)
+            try start()
             try createSafeQueue()
             let recipient = usesPolicy ? "other" : "jobs"
             try change(.policy(RetentionPolicy(maxAge: 1000)))

@@ -1,5 +1,4 @@
 import TandemBroker
-import TandemFormat
 import XCTest
 
 @testable import TandemConsumers
@@ -50,7 +49,7 @@ extension CompactionTests {
 
     func testAnyNameContinuesARemovedQueue() throws {
         for name: ExactText in ["jobs", "other"] {
-            try start(format: .latest)
+            try start()
             try removeBusyQueue()
             XCTAssertEqual(state.consumerCount, 0)
             XCTAssertEqual(try ConsumerState(decoding: state.encoded[...]), state)

@@ -16,7 +16,7 @@ extension CompactionTests {
         try skipUnlessExhaustive()
         for seed in 1...UInt64(2) {
             var random = SplitMix64(seed: seed)
-            try start(format: .latest)
+            try start()
             try setRule("chat") { $0.limits.maxMessages = 1 }
             for _ in 0..<30 {
                 try changeAtRandom(&random)

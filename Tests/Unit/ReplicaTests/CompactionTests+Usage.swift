@@ -1,6 +1,5 @@
 import TandemBroker
 import TandemConsumers
-import TandemFormat
 import TandemRaft
 import TandemSimulatedDisk
 import TandemStorage
@@ -50,7 +49,7 @@ extension CompactionTests {
     func testQuotaIsExactForEveryFilter() throws {
         holdTime = .zero
         for filter in Self.filters {
-            try start(format: .latest)
+            try start()
             try createQueue("queue", filter)
             try setQuota("jobs", 3)
             for _ in 0..<8 {
@@ -178,7 +177,7 @@ extension CompactionTests {
     func testIdleNodeTakesNoSampleUntilItsClockIsTrusted() throws {
         var tuning = ReplicaSettings.Tuning()
         tuning.retention.sampleCount = 4
-        replica = try TestReplica(["a"], format: .latest, tuning: tuning, isNewCluster: false)
+        replica = try TestReplica(["a"], tuning: tuning, isNewCluster: false)
         replica.shell.isClockSynchronized = false
         replica.core.context.step(.campaign)
         try run(for: 1)
@@ -242,7 +241,7 @@ extension CompactionTests {
 
     func testRestartedNodeContinuesFromTheSavedLedgerEvenAfterTrims() throws {
         try skipUnlessExhaustive()
-        try start(format: .latest) { $0.readBytes = 4000 }
+        try start { $0.readBytes = 4000 }
         try createQueue("jobs")
         try setRule("jobs") { $0.untilHandled = true }
         try send(20, to: "audit")
@@ -264,7 +263,7 @@ extension CompactionTests {
     }
 
     func testErasureRemovesANameFromTheSavedLedger() throws {
-        try start(format: .latest) { $0.readBytes = 2000 }
+        try start { $0.readBytes = 2000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
         try send(to: "secret name")
         try send(20, to: "audit")
@@ -279,7 +278,7 @@ extension CompactionTests {
     }
 
     func testRecipientsBeyondTheLimitShareATallyUnlessTheyHaveARule() throws {
-        try start(format: .latest) { $0.talliesMax = 2 }
+        try start { $0.talliesMax = 2 }
         for recipient in ["a", "b", "c", "d", "d"] { try send(to: recipient) }
         try run(for: 4)
         XCTAssertEqual(try ledger.tallies.map(\.key), [.pool(rule: ""), .recipient("a"), .recipient("b")])
@@ -292,7 +291,7 @@ extension CompactionTests {
         try skipUnlessExhaustive()
         for seed in 1...UInt64(12) {
             var random = SplitMix64(seed: seed)
-            try start(format: .latest) {
+            try start {
                 $0.readBytes = [1500, 20_000][Int(seed % 2)]
                 $0.talliesMax = [0, 1, 100][Int(seed % 3)]
             }

@@ -22,7 +22,7 @@ final class CompactionTests: XCTestCase {
     var hasSearch = false
     private var calls: UInt64 = 0
 
-    override func setUpWithError() throws { try start(format: .latest) }
+    override func setUpWithError() throws { try start() }
 
     /// - Parameter format: the latest format that the node reads, as if it ran an earlier release.
     func start(
@@ -344,7 +344,7 @@ final class CompactionTests: XCTestCase {
             { try self.change(.removeRule("jobs"), settles: false) },
         ]
         for revive in revivals {
-            try start(format: .latest)
+            try start()
             try createQueue("jobs")
             try setRule("jobs") { $0.untilHandled = true }
             try send(30, to: "jobs")
