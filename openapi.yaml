@@ -1687,8 +1687,9 @@ paths:
       summary: Move the position, forwards or backwards.
       description: |
         The jobs after the ID become unread. A seek that repeats a job goes back, and keeps the earlier unhandled jobs.
-        Any other goes forward. If it would drop jobs, but the queue already continues after the ID, or a job to repeat
-        may have been removed, it gets 422. To drop those jobs, ack with `through`.
+        Any other goes forward. If it would drop jobs, it gets 422 if it may repeat an earlier seek back, or if a job to
+        repeat may have been removed. The first applies to the current position, and if a group or priority has unread
+        jobs only after the ID. To drop the jobs, ack with `through`.
 
         A seek forward or to 0 drops all leases, retries and dead letters. In a queue, the messages that it passes count as
         `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can

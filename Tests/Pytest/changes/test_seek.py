@@ -86,6 +86,33 @@ def test_a_seek_back_over_a_slow_group_says_that_it_keeps_its_backlog(node: Node
     assert work(node, "jobs") == backlog + quick
 
 
+@pytest.mark.parametrize("is_ordered", [False, True])
+def test_a_repeated_seek_back_drops_nothing_after_the_queue_has_read_ahead(node: Node, is_ordered: bool) -> None:
+    create(node, "jobs", recipient="jobs", ordered=is_ordered, lease="1h")
+    backlog = send(node, "jobs", 6, group="slow")
+    [quick] = send(node, "jobs", 1, group="quick")
+    handled: list[int] = []
+    while quick not in handled:
+        deliveries = node.call("POST", "/consumers/jobs/lease", {"max": 2}).json()["deliveries"]
+        for delivery in deliveries:
+            finish(node, delivery)
+            handled.append(delivery["message"]["id"])
+    assert seek(node, quick - 1)["undelivered"] == 0
+    running = take(node)
+    assert running["message"]["id"] in backlog
+    assert_refused(node, quick - 1)
+    finish(node, running)
+    assert {*handled, running["message"]["id"], *work(node, "jobs")} == {*backlog, quick}
+
+
+def test_a_seek_skips_into_a_backlog_of_several_groups(node: Node) -> None:
+    create(node, "jobs", recipient="jobs", ordered=True)
+    jobs = [send(node, "jobs", 1, group=group)[0] for group in "abababab"]
+    finish(node, take(node))
+    assert seek(node, jobs[3])["undelivered"] == 3
+    assert sorted(work(node, "jobs")) == jobs[4:]
+
+
 def test_a_seek_back_to_a_job_that_is_gone_drops_nothing(node: Node) -> None:
     create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
     send(node, "jobs", 3, group="slow")

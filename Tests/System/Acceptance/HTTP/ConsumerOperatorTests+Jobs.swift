@@ -158,11 +158,13 @@ extension ConsumerOperatorTests {
 
         try await node.expect(200, "PATCH \(path)", #"{"match":{"tier":"gold"}}"#)
         try await assertTotals("unread 4, expired 1, deleted 1, discarded 1, skipped 1")
-        try await node.expect(204, "POST \(path)/seek", #"{"after":\#(ids[3])}"#)
-        try await assertTotals("unread 3, expired 1, deleted 1, discarded 1, skipped 2")
+        // A seek back to repeat the group's job would have left the same state.
+        try await node.expect(422, "POST \(path)/seek", #"{"after":\#(ids[3])}"#)
+        try await node.expect(204, "POST \(path)/seek", #"{"after":\#(ids[5])}"#)
+        try await assertTotals("unread 1, expired 1, deleted 1, discarded 1, skipped 4")
         try await node.expect(200, "PATCH \(path)", #"{"match":null,"recipients":["\#(party)","\#(party)-more"]}"#)
         try await node.expect(200, "PATCH \(path)", #"{"sender":"shop"}"#)
-        try await assertTotals("unread 3, expired 1, deleted 1, discarded 1, skipped 2")
+        try await assertTotals("unread 1, expired 1, deleted 1, discarded 1, skipped 4")
         try await node.expect(204, "POST \(path)/seek", #"{"after":"latest"}"#)
         try await assertTotals("unread 0, expired 1, deleted 1, discarded 1, skipped 5")
 

@@ -81,16 +81,22 @@ private struct SeekSearch {
         if repeats { return passesUnread ? .backOverBacklog : .byPosition }
 
         guard !mayBeGone else { throw refusal("is followed by no job to repeat, perhaps because it was removed") }
-        guard passesUnread, try await !mayRepeatSeekBack(frontier: frontier) else {
-            throw refusal("is where the queue already continues, so there is no job to repeat")
+        guard passesUnread, try await !mayRepeatSeekBack(over: earlier) else {
+            throw refusal("may be the target of an earlier seek back, and there is no job to repeat")
         }
         return .intoBacklog
     }
 
-    /// A seek back leaves the frontier at its target, with unread jobs after it. Sending it twice must drop nothing.
-    private func mayRepeatSeekBack(frontier: UInt64) async throws -> Bool {
-        guard target == frontier else { return false }
-        return try await contains(query(consumer.filter, after: target, through: .max)) { _ in true }
+    /// Sending a seek back twice must drop nothing, but the job that the first one replays looks like any unread job.
+    /// Since that job has run once, no job of its lane up to the target is unread.
+    private func mayRepeatSeekBack(over earlier: MessageQuery) async throws -> Bool {
+        var unreadLanes: Set<LaneKey> = []
+        _ = try await contains(earlier) { job in
+            if snapshot.isUnread(job, by: consumer) { unreadLanes.insert(job.lane) }
+            return false
+        }
+        let later = query(consumer.filter, after: target, through: .max)
+        return try await contains(later) { !unreadLanes.contains($0.lane) }
     }
 
     private func query(_ filter: MessageFilter, after: UInt64, through: UInt64) -> MessageQuery {
