@@ -57,6 +57,11 @@ final class TextLinesTests: XCTestCase {
         XCTAssertEqual(lines(Array(texts.joined(separator: "\n").utf8)), texts)
     }
 
+    func testControlCharactersAsDelimitersAreText() {
+        let texts = ["\u{2}OK\u{3}", "1\u{1}ab\u{1}2\u{1}x", "\u{8}\u{1}\u{12}\u{3}abc"]
+        XCTAssertEqual(lines(Array(texts.joined(separator: "\n").utf8)), texts)
+    }
+
     func testInvalidLineDoesNotAffectOtherLines() {
         let bytes = Array("one\n".utf8) + [0x63, 0xE9, 0x0A] + Array("three".utf8)
         XCTAssertEqual(lines(bytes), ["one", "not text", "three"])
