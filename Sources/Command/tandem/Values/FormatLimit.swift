@@ -21,8 +21,8 @@ struct FormatLimit: OptionValue {
         let oldest = Format.oldestWritten.rawValue
         guard number >= oldest else {
             throw ValidationError(
-                "This version writes only data format \(oldest) or later. Remove the limit to upgrade the data "
-                    + "permanently, or keep the earlier version."
+                "This version writes only data format \(oldest) or later. Remove the limit on every node to upgrade "
+                    + "the data permanently, or keep the earlier version."
             )
         }
         format = Format(rawValue: number) ?? .latest
