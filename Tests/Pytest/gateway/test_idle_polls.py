@@ -132,3 +132,21 @@ def test_polls_with_a_fixed_position_do_not_download_a_large_message_again(sandb
         assert relay.reply_bytes - before < 3_000_000
         send(gateway, name, "new")
         assert contents(gateway, name, position) == ["new"]
+
+
+@pytest.mark.ci
+def test_a_proof_does_not_outlast_its_stream(sandbox):
+    servers, relay, gateway = start(sandbox)
+    writer = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
+    send(writer, "carol", "other")
+    assert contents(gateway, "bob", 0) == []
+    config = servers.request(f"$JS.API.STREAM.INFO.{STREAM}", None)["config"]
+    # The gateway never sees the new stream while it is shorter than the old one.
+    relay.is_open.clear()
+    servers.request(f"$JS.API.STREAM.DELETE.{STREAM}", None)
+    servers.retry(f"$JS.API.STREAM.CREATE.{STREAM}", config)
+    for content in "ab":
+        send(writer, "bob", content)
+    relay.is_open.set()
+    gateway.wait_for_leaders()
+    assert contents(gateway, "bob", 0) == ["a", "b"]

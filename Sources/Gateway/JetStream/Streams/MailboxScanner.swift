@@ -168,7 +168,11 @@ final class MailboxScanner: Sendable {
     ) {
         scan.stream.info { [self] result in
             guard case .success(let after) = result else { return finish(scan, result) }
-            if let before, before.leader == after.leader, before.state.lastSeq >= last { return confirmed(after) }
+            if let before, before.leader == after.leader, before.created == after.created,
+                before.state.lastSeq >= last
+            {
+                return confirmed(after)
+            }
             let pause = after.state.lastSeq < last ? NATSClient.retryPause : .seconds(0)
             DispatchQueue.global().asyncAfter(deadline: .now() + pause) { [self] in proceed(scan) }
         }

@@ -111,9 +111,12 @@ final class StreamReader: Sendable {
 
     private func requestInfo(for callers: [Completion<StreamInfo>]) {
         markedInfo { [self] result in
-            // A stream that has lost its end assigns those sequence numbers again.
-            let previousEnd: UInt64 = latestInfo?.state.lastSeq ?? 0
-            if case .success(let info) = result, info.state.lastSeq < previousEnd { proofs.withLock { $0 = Proofs() } }
+            // A stream that was created again, or has lost its end, assigns the same sequence numbers again.
+            if case .success(let info) = result, let previous = latestInfo,
+                info.created != previous.created || info.state.lastSeq < previous.state.lastSeq
+            {
+                proofs.withLock { $0 = Proofs() }
+            }
             let (next, fault) = state.withLock { state in
                 let info = try? result.get()
                 let next = state.waiting ?? []

@@ -30,6 +30,7 @@ struct APIReply: Decodable {
     let error: Failure?
     let message: Message?
     let config: StreamConfiguration?
+    let created: String?
     let state: StreamInfo.State?
     let cluster: StreamInfo.Cluster?
     /// The server's time.
@@ -45,6 +46,7 @@ struct APIReply: Decodable {
         guard let config, let state, let leader = cluster?.leader else { return nil }
         return StreamInfo(
             config: config,
+            created: created,
             state: state,
             leader: leader,
             followers: cluster?.replicas ?? [],
@@ -96,6 +98,8 @@ struct StreamInfo: Sendable {
     }
 
     let config: StreamConfiguration
+    /// Tells the stream from an earlier one with the same name.
+    let created: String?
     var state: State
     let leader: String
     let followers: [Cluster.Replica]
