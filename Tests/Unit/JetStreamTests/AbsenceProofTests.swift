@@ -58,6 +58,17 @@ final class AbsenceProofTests: XCTestCase {
         XCTAssertEqual(recent.sequences, 201..<201)
     }
 
+    func testEverEarlierReadersDoubleTheRangeUpToItsLimit() {
+        var recent = RecentMessages()
+        var starts: [UInt64] = []
+        for reader: UInt64 in [99, 98, 97, 96, 95, 94, 93, 92] {
+            guard let start = recent.nextSequence(for: reader, in: state(last: 100)) else { continue }
+            recent.add(entries(start...100, for: "carol"), from: start)
+            starts.append(start)
+        }
+        XCTAssertEqual(starts, [99, 97, 93])
+    }
+
     func testAForgottenSubjectIsNotProvenAbsent() {
         let last = UInt64(RecentMessages.subjectsMax) + 1
         var recent = RecentMessages()

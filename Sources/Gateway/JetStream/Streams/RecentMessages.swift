@@ -31,8 +31,13 @@ struct RecentMessages {
     /// - Returns: the sequence number to read next; nil if the range has reached the end.
     mutating func nextSequence(for start: UInt64, in state: StreamInfo.State) -> UInt64? {
         let current = sequences.flatMap { state.isNearEnd($0.upperBound) ? $0 : nil }
-        let wanted = state.isNearEnd(start) ? start : state.lastSeq + 1
+        var wanted = state.isNearEnd(start) ? start : state.lastSeq + 1
         if wanted < current?.lowerBound ?? .max {
+            if let first = current?.lowerBound, first <= state.lastSeq {
+                // Doubling the range keeps a series of ever earlier readers from each downloading it again.
+                let length: UInt64 = state.lastSeq + 1 - first
+                wanted = min(wanted, max(first - min(first, length), state.firstNearEnd))
+            }
             sequences = wanted..<wanted
             lastSequences = [:]
         }
@@ -58,9 +63,11 @@ extension StreamInfo.State {
     private static let nearBytesMax: UInt64 = 8 << 20
 
     /// Estimates the distance to the end from the mean size of a message. It decides only the cost of a read.
-    func isNearEnd(_ sequence: UInt64) -> Bool {
-        guard messages > 0 else { return false }
-        let following = min(messages, max(lastSeq + 1, sequence) - sequence)
-        return following * (bytes / messages) <= Self.nearBytesMax
+    fileprivate var firstNearEnd: UInt64 {
+        let meanBytes: UInt64 = bytes / max(messages, 1)
+        let count: UInt64 = Self.nearBytesMax / max(meanBytes, 1)
+        return min(messages, lastSeq) <= count ? 1 : lastSeq + 1 - count
     }
+
+    func isNearEnd(_ sequence: UInt64) -> Bool { messages > 0 && sequence >= firstNearEnd }
 }

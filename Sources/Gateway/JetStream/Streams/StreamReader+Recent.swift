@@ -24,9 +24,11 @@ extension StreamReader {
     private struct Batch {
         var entries: [RecentMessages.Entry] = []
         var lastTime: String = ""
+        var bytes: Int = 0
 
         /// Ignores the message if it comes from a mirror, or if an earlier reply was lost.
         mutating func add(_ reply: NATSMessage, subject: String, of stream: String) {
+            bytes += reply.data.count
             guard reply.header("Nats-Stream") == stream,
                 reply.header("Nats-Last-Sequence").flatMap({ UInt64($0) }) == entries.last?.sequence ?? 0,
                 let sequence = reply.header("Nats-Sequence").flatMap({ UInt64($0) }),
@@ -37,7 +39,8 @@ extension StreamReader {
         }
     }
 
-    private static let batchMessagesMax: Int = 8192
+    /// libnats drops any further reply while 65,536 are waiting. The batches of all permits stay below that.
+    private static let batchMessagesMax: Int = 2048
     private static let batchBytesMax: Int = 1 << 20
     private static let batchesPerPollMax: Int = 16
     /// NATS may scan a file for each batch, so the polls of this time share one.
@@ -101,11 +104,11 @@ extension StreamReader {
             acquirePermit { continuation.resume(returning: $0) }
         }
         guard let release = permit else { return Batch() }
-        defer { release(0) }
         let limits = #""batch":\#(Self.batchMessagesMax),"max_bytes":\#(Self.batchBytesMax)"#
         let body = Array(#"{"seq":\#(start),"next_by_subj":"\#(Self.anySubject)",\#(limits)}"#.utf8)
         let stream = partition.stream
         let replies = Replies()
+        defer { release(replies.batch.withLock { $0.bytes }) }
         let takePart: NATSClient.PartHandler = { reply in
             guard let subject = reply.header("Nats-Subject") else { return false }
             replies.batch.withLock { $0.add(reply, subject: subject, of: stream) }
