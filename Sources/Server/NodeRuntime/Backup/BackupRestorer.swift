@@ -3,7 +3,6 @@ import TandemCoding
 import TandemConsumers
 package import TandemFormat
 import TandemRaft
-import TandemReplica
 import TandemStateMachine
 package import TandemStorage
 

@@ -1,5 +1,4 @@
 package import TandemBroker
-import TandemCoding
 import TandemRaft
 package import TandemStorage
 

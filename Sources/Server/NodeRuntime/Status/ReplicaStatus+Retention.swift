@@ -1,7 +1,5 @@
 import TandemAPI
 import TandemBroker
-import TandemRaft
-import TandemReplica
 package import TandemRetention
 
 // What `/status` reports about compaction, erasure and quotas.

@@ -1,4 +1,3 @@
-import TandemAPI
 import TandemRaft
 
 /// Finds out whether this node has stopped applying the primary's entries.

@@ -1,5 +1,4 @@
 package import TandemBroker
-import TandemCoding
 import TandemConsumers
 package import TandemHTTPServer
 import TandemSecurity

@@ -1,5 +1,4 @@
 import HTTPTypes
-import TandemBroker
 import TandemHTTPServer
 
 /// The routes that nodes and gateways share. A contract test compares all routes with openapi.yaml.

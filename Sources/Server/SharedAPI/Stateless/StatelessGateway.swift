@@ -1,6 +1,5 @@
 import HTTPTypes
 package import Logging
-import TandemAPI
 import TandemHTTPServer
 import TandemSecurity
 import TandemThreads

@@ -1,5 +1,4 @@
 package import TandemAPI
-import TandemHTTPServer
 
 extension RoutedRequest {
     /// Responds to `GET /status`. The verdict comes first, where a person who reads the JSON sees it.

@@ -1,4 +1,3 @@
-import TandemHTTPServer
 import TandemMessageQueries
 
 /// Where a stream begins.

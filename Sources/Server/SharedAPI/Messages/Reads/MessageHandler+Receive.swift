@@ -1,4 +1,3 @@
-import TandemBroker
 import TandemHTTPServer
 import TandemMessageQueries
 package import TandemThreads
