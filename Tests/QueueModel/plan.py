@@ -12,7 +12,7 @@ from removals import change_queues_freely
 # What messages, consumers and rules may use, besides the steps.
 OPTIONS = "groups priorities expiry delays withoutKeep ordered deadTo push removeHandled limits quotas".split()
 OPTIONS += ["collapse", "rates", "queueLimits"]
-# Figures that version 0.3.0 lacks. Version 0.4.0 lacks only the last.
+# The reported figures that every seed checks, unless `--without` names them.
 FIGURES = ["totals", "states", "outcomes"]
 
 Step = Callable[[Readers], None]

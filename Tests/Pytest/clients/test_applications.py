@@ -81,7 +81,7 @@ def test_a_send_outlasts_the_pages_of_a_proxy(plain, queue):
         proxy.pages = [404] * 100
         with pytest.raises(Unavailable, match="not Tandem's response") as failure:
             Tandem(proxy.url, timeout=1).queue(queue.name).enqueue(2)
-    # Programs for version 0.4.0 expect this.
+    # A program that catches `Rejected` for a 404 still gets it.
     assert isinstance(failure.value, Rejected) and failure.value.status == 404
     assert queue.status()["unread"] == 1
 
