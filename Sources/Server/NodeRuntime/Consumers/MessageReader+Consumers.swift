@@ -32,8 +32,17 @@ extension MessageReader {
             read(completion) { [self] in try Candidates(schedules: numbers, record: payloadLookup(in: snapshot())) }
         case .ids(let ids):
             read(completion) { [self] in
-                let found = try payloads(of: ids, in: snapshot(), bytesMax: CandidateRead.bytesMax)
-                return Candidates(try found.compactMap { try Message($1, id: $0) }, through: found.last?.id ?? 0)
+                let lookup = try payloadLookup(in: snapshot())
+                var messages: [Message] = []
+                var last: UInt64 = 0
+                var bytes = 0
+                for id in ids where bytes < CandidateRead.bytesMax {
+                    let payload = try lookup(id)
+                    if let message = try Message(payload, id: id) { messages.append(message) }
+                    bytes += payload?.count ?? 0
+                    last = id
+                }
+                return Candidates(messages, through: last)
             }
         }
     }

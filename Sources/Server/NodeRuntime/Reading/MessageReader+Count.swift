@@ -109,8 +109,7 @@ extension MessageReader {
             let entries = try log.entries(from: position.next, through: last, bytesMax: ScanBudget.stepBytes)
             budget.spend(on: entries)
             count += try entries.count { entry in
-                guard let message = try Self.message(entry) else { return false }
-                return page.wants(message)
+                try entry.holdsCommand && Message(entry.payload, id: entry.index.rawValue).map(page.wants) == true
             }
             position = position.advanced(by: entries.count)
         }

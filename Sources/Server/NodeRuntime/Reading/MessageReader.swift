@@ -97,10 +97,7 @@ package final class MessageReader: Sendable {
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
         read(completion) { [self] in
             let snapshot = try snapshot()
-            let message = try payloads(of: [id], in: snapshot).first.flatMap {
-                try Message($0.payload, id: id)
-            }
-            guard let message else { return nil }
+            guard let message = try Message(payloadLookup(in: snapshot)(id), id: id) else { return nil }
             let now = time.now
             let visibility = Visibility(isDeleted: snapshot.isDeleted(id), expires: message.expires, now: now) {
                 limits?.visibility(of: message, at: now)
@@ -116,6 +113,19 @@ package final class MessageReader: Sendable {
     /// Reads the key stub that compaction left for the write that starts at this id; nil if there is none.
     package func stub(at id: UInt64, completion: @escaping @Sendable (Result<KeyStub?, ReadFailure>) -> Void) {
         read(completion) { [self] in try snapshot().contents.stub(at: id, in: log) }
+    }
+
+    /// Finds the last id before the first message at or after `moment`.
+    package func place(
+        before moment: Timestamp,
+        through index: UInt64,
+        completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
+    ) {
+        read(completion) { [self] in
+            let contents = try snapshot().contents
+            let last = min(index, log.summary.last.index.rawValue)
+            return try contents.place(before: moment, through: last, in: log)
+        }
     }
 
     /// Reads one page.
@@ -241,21 +251,6 @@ package final class MessageReader: Sendable {
         }
     }
 
-    /// Reads the payloads of the messages and records with these ascending ids, up to a size limit.
-    func payloads(of ids: some Sequence<UInt64>, in snapshot: Snapshot, bytesMax: Int = .max) throws
-        -> [(id: UInt64, payload: [UInt8]?)]
-    {
-        let lookup = payloadLookup(in: snapshot)
-        var payloads: [(id: UInt64, payload: [UInt8]?)] = []
-        var bytes = 0
-        for id in ids where bytes < bytesMax {
-            let payload = try lookup(id)
-            payloads.append((id, payload))
-            bytes += payload?.count ?? 0
-        }
-        return payloads
-    }
-
     /// A function that reads the payload under an id; nil if there is none.
     func payloadLookup(in snapshot: Snapshot) -> (UInt64) throws -> [UInt8]? {
         let last = log.summary.last.index.rawValue
@@ -267,10 +262,5 @@ package final class MessageReader: Sendable {
             if carried == nil { carried = CarriedReader(snapshot.contents, in: log, indexer: indexer) }
             return try carried?.payload(of: id)
         }
-    }
-
-    static func message(_ entry: Entry) throws -> Message? {
-        guard entry.holdsCommand else { return nil }
-        return try Message(entry.payload, id: entry.index.rawValue)
     }
 }
