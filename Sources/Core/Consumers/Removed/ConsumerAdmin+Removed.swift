@@ -10,6 +10,7 @@ extension ConsumerAdmin {
         guard context.state.isRemembered(consumer) else { return remove(name) }
         releaseLeases(of: name)
         let passed = context.state.lastPassed(by: consumer)
+        endPeriodsWithOpenJobs(of: consumer)
         if consumer.isStillAtLateStart, context.frontier(of: consumer) == consumer.after {
             // The removed queue's position includes its hold, which has passed no job. That must not look like work.
             if passed > consumer.after { startCleanup(of: name, after: passed) }
@@ -17,6 +18,19 @@ extension ConsumerAdmin {
             endFilter(of: consumer, through: passed, cleanup: consumer.cleanup)
         }
         remove(name, by: .removed(name, ended: context.environment.stamp(), .hide))
+    }
+
+    /// A job that was leased after a cutover may have only its period to protect it. A successor gets other periods, so
+    /// the job needs a former filter.
+    private func endPeriodsWithOpenJobs(of consumer: Consumer) {
+        guard let open = context.state.open[consumer.name] else { return }
+        for (filter, after, through) in consumer.filter.segments(after: 0, through: consumer.lastCutover) {
+            guard let last = open.ids(in: after + 1...through).last else { continue }
+            let isProtected = context.state.formerFilters(of: consumer.name).contains {
+                $0.through >= last && filter.recipientsOnly.subtracting($0.recipients) == nil
+            }
+            if !isProtected { addFormer(filter.withoutExceptions, of: consumer.name, through: last, cleanup: nil) }
+        }
     }
 
     /// No worker can end a lease of a removed queue, so it must not count as an attempt.
