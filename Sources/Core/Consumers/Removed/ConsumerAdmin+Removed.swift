@@ -25,7 +25,7 @@ extension ConsumerAdmin {
     private func endPeriodsWithOpenJobs(of consumer: Consumer) {
         guard let open = context.state.open[consumer.name] else { return }
         for (filter, after, through) in consumer.filter.segments(after: 0, through: consumer.lastCutover) {
-            guard let last = open.ids(in: after + 1...through).last else { continue }
+            guard let last = open.ids(in: after + 1...through).max() else { continue }
             let isProtected = context.state.formerFilters(of: consumer.name).contains {
                 $0.through >= last && filter.recipientsOnly.subtracting($0.recipients) == nil
             }
