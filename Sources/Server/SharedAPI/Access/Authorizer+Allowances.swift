@@ -82,7 +82,7 @@ extension Authorizer {
         token.claims.prefix == nil && !providerNames.contains(token.claims.issuer)
     }
 
-    /// For such a token, the rate is the only limit on volume, so whoever sets or removes it expects no other.
+    /// For such a token, the rate is the only limit on volume, so an operator who changes it expects no other.
     func liftsDefaults(_ token: VerifiedToken) -> Bool {
         (token.claims.rate != nil || limits.rate == 0) && predatesAllowances(token)
     }
