@@ -1,7 +1,7 @@
 /** A number of seconds, or a text such as `"10m"`. */
 export type Duration = number | string;
 
-/** A text or any other JSON value except `null`. An integer that a number would round is a `bigint`. */
+/** A text or any other JSON value except `null`. An integer of 2^53 or more arrives as a `bigint`. */
 export type Content = string | number | bigint | boolean | object;
 
 export interface TandemOptions {
@@ -204,7 +204,7 @@ export interface QueueSettings {
   /** Refuse senders at this number or size, such as `"1GiB"`, of unhandled jobs. */
   maxMessages?: number;
   maxBytes?: number | string;
-  /** Default: `"1d"`, which implies `keep`. With `null`, also pass `keep: true` to protect unhandled jobs. */
+  /** Default: `"1d"`, which implies `keep`. With `null`, handled jobs stay. */
   removeHandled?: Duration | null;
   /** The cluster fails an attempt that runs for longer. */
   timeout?: Duration | null;
@@ -212,6 +212,7 @@ export interface QueueSettings {
   maxLeased?: number | null;
   maxLeasedPerGroup?: number | null;
   maxBatchPerGroup?: number | null;
+  /** Default: `true`, if the token and the gateway allow it. */
   keep?: boolean | null;
   paused?: boolean | null;
   /** The recipient of dead letters. */
@@ -264,7 +265,7 @@ export interface Queue<C = any, R = any> {
   enqueue(content: C, options?: EnqueueOptions): Promise<JobHandle<R>>;
   /** Stores all jobs or none. */
   enqueueMany(contents: C[], options?: EnqueueOptions): Promise<JobHandle<R>[]>;
-  /** The handle of a job that was enqueued elsewhere. Clusters up to 0.4.0 also need the `due` of a delayed job. */
+  /** The handle of a job that was enqueued elsewhere. `due` marks a delayed job, for a gateway. */
   job(id: number, due?: string | null): JobHandle<R>;
   status(options?: CallOptions): Promise<QueueStatus>;
   /**
@@ -285,8 +286,8 @@ export interface JobHandle<R = any> {
    */
   result(options?: CallOptions & { timeout?: Duration }): Promise<R>;
   /**
-   * Deletes a job that has not started, for every queue of its recipient. A job that runs or waits for a retry becomes
-   * a dead letter. Resolves to false if the job had already ended.
+   * Deletes the job for every queue of its recipient, even if it runs or is a dead letter. Resolves to false if the
+   * job had already left the queue.
    *
    * Every handle of this package has it. It is optional so that a mock needs none: call `job.cancel!()`.
    */
