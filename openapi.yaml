@@ -3331,7 +3331,7 @@ paths:
       x-internal: true
       summary: Append log entries, or send a heartbeat.
       requestBody:
-        description: A heartbeat or an append. It is JSON, with its CRC-32C in `Content-Digest`, until the receiver has advertised the compact encoding in `Accept-Post`.
+        description: A heartbeat or an append. A primary sends the compact encoding. JSON has its CRC-32C in `Content-Digest`.
         required: true
         content:
           application/json:
@@ -3343,9 +3343,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3369,9 +3366,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3395,9 +3389,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3421,9 +3412,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3447,9 +3435,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3473,9 +3458,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3499,9 +3481,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -3526,9 +3505,6 @@ paths:
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
-            Accept-Post:
-              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
-              schema: { type: string }
           content:
             application/json:
               schema: { type: object }

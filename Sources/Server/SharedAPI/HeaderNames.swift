@@ -22,8 +22,6 @@ extension HTTPField.Name {
     /// In a forwarded request, asks the primary to list the leases of its response. See `LeaseReturn`.
     package static let leases = name("Tandem-Leases")
     package static let link = name("Link")
-    /// Marks a request from a witness that accepts a stream in chunks. A primary of the last release needs it.
-    package static let acceptsChunks = name("Tandem-Pieces")
     package static let prefer = name("Prefer")
     static let preferenceApplied = name("Preference-Applied")
     package static let primary = name("Primary")

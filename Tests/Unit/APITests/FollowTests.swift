@@ -170,7 +170,7 @@ final class FollowTests: APITestCase {
     /// A witness has no messages, so the primary sends it the stream in chunks.
     func testStreamChunkSentToAWitnessIncludesItsLastEventID() throws {
         replica.store("one")
-        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .acceptsChunks: "1"]
+        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w"]
         let beginning = try XCTUnwrap(try exchange(.get, "/messages", forwarded).response)
         XCTAssertEqual(beginning.body, [], "the client must know the place before it gets the first message")
         XCTAssertEqual(beginning.headers[.lastEventID], "0")
@@ -186,7 +186,7 @@ final class FollowTests: APITestCase {
     /// Otherwise a later chunk would start before other recipients' deleted messages, and report a false gap.
     func testForwardedStreamWithoutMatchesStillAdvancesLastEventID() throws {
         for number in 1...7 { replica.store("\(number)") }
-        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .acceptsChunks: "1", .lastEventID: "2"]
+        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .lastEventID: "2"]
         let exchange = try exchange(.get, "/messages?recipient=nobody", forwarded)
         XCTAssertNil(exchange.response)
         exchange.expire()

@@ -37,12 +37,12 @@ class PeerTests: APITestCase {
         }
     }
 
-    func testOnlyTheReplicateRouteAdvertisesAndAcceptsTheBinaryFormat() async throws {
+    func testOnlyTheReplicateRouteAcceptsTheBinaryFormat() async throws {
         replica.update { $0.peerResponse = .answer(Array("{}".utf8), sender: "b") }
         let type = "application/vnd.tandem.rpc"
         for path in PeerPath.all {
             let plain = try await ask(.post, path, Self.json, "{}")
-            XCTAssertEqual(plain.header("Accept-Post"), path == "/replicate" ? "application/json, \(type)" : nil)
+            XCTAssertEqual(plain.status, 200)
             let binary = try await ask(.post, path, [.contentType: type], "{}")
             XCTAssertEqual(binary.status, path == "/replicate" ? 200 : 415)
         }

@@ -23,7 +23,7 @@ final class SubscriberTests: APITestCase {
         let piece = try exchange(
             .get,
             "/messages?recipient=quiet",
-            events + [.forwardedBy: "w", .acceptsChunks: "1", .lastEventID: "0"]
+            events + [.forwardedBy: "w", .lastEventID: "0"]
         )
         storeForOthers()
         poll.expire()

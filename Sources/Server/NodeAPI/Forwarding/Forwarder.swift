@@ -52,7 +52,6 @@ package struct Forwarder: Sendable {
     ) -> @Sendable () -> Void {
         var headers = headers(of: request)
         if let place { headers[.lastEventID] = place.description }
-        if isPiece { headers[.acceptsChunks] = "1" }
         if request.path == "/messages" { headers[.clientWait] = request.query.first { $0.name == "wait" }?.value }
         var target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
         if isPiece { target = Self.removing(["lastEventId", "positions"], from: target) }

@@ -33,11 +33,10 @@ struct PeerHandler: Sendable {
                 guard !CompactFrame.matches(body) else {
                     return exchange.respond(Response(status: .ok, headers: CompactMediaType.headers, body: body))
                 }
-                var headers: HTTPFields = [
+                let headers: HTTPFields = [
                     .contentType: MediaType.json, .cacheControl: "no-store",
                     ContentDigest.fieldName: ContentDigest.fieldValue(of: body),
                 ]
-                if isReplicate { headers.append(CompactMediaType.advertisement) }
                 exchange.respond(Response(status: .ok, headers: headers, body: body))
             case .malformed(let reason):
                 exchange.refuse(Problem(.badRequest, isReplicate ? "\(Self.hint) Cause: \(reason)" : reason))

@@ -52,8 +52,7 @@ package struct ReplicateReplyBody: WireObject {
 }
 
 extension ReplicateBody {
-    /// - Parameter entryBytes: the size of the entries if they follow as raw bytes. Without it, they are in base64,
-    ///   as the last release sends them after an election.
+    /// - Parameter entryBytes: the size of the entries if they follow as raw bytes. Without it, they are in base64.
     init(_ append: AppendEntries, entryBytes: Int? = nil) {
         self.append = Append(
             term: append.term,
