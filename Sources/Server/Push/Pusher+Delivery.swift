@@ -39,10 +39,11 @@ extension Pusher {
             subscription(of: consumer).capacity(for: consumer) > 0
         else { return false }
         let now = replica.time
-        // A request that outlasted the queue's timeout would run beside its retry.
-        let timeout = min(consumer.settings.lease * 0.9, consumer.settings.timeout ?? consumer.settings.lease)
-        let leaseLeft = max(delivery.until, now).millisecondsSinceEpoch - now.millisecondsSinceEpoch
-        guard Duration.milliseconds(leaseLeft) >= timeout else { return false }
+        // A request that outlasted its lease would run beside its retry.
+        let allowed = consumer.settings.lease * 0.9
+        let timeout = min(allowed, delivery.until.duration(since: now))
+        // The queue's `timeout` leaves the lease no margin, so its commit has used a part of the receiver's time.
+        guard timeout >= min(allowed, consumer.settings.timeout.map { $0 / 2 } ?? allowed) else { return false }
 
         var body: [UInt8] = []
         if target.sendsContent {

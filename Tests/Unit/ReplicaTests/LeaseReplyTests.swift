@@ -126,10 +126,15 @@ final class LeaseReplyTests: XCTestCase {
         XCTAssertGreaterThan(secondsLeft(until: try job(in: queue).until, in: queue), 3500)
     }
 
-    func testLateExtensionDoesNotOutlastTheTimeout() throws {
+    func testLateExtensionHoldsItsJobButDoesNotLiftTheTimeout() throws {
         let queue = try makeQueue { $0.timeout = .seconds(6) }
-        _ = queue.start(.extend(try queue.lease()))
+        let leases = try queue.lease()
+        let extend = queue.start(.extend(leases))
         try pauseDisk(of: queue, seconds: 7)
+        guard case .success(.extended(let until)) = extend.results.first else { return XCTFail("\(extend.all)") }
+        XCTAssertGreaterThanOrEqual(try job(in: queue).until, until)
+        XCTAssertEqual(try queue.run(.extend(leases)), .failure(.leaseLost(leases)))
+        try queue.settle(after: .seconds(6))
         XCTAssertEqual(try job(in: queue).state, .dead)
     }
 

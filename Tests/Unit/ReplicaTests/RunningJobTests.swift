@@ -37,11 +37,45 @@ final class RunningJobTests: XCTestCase {
         try queue.settle(after: .seconds(4))
         XCTAssertNoThrow(try queue.run(.extend([leases[0]])).get())
         try queue.settle(after: .seconds(1))
-        XCTAssertEqual(ids.map { queue.job($0)?.reason }, ["timed out after 5s", "timed out after 5s"])
+        XCTAssertEqual(ids.map { queue.job($0)?.reason }, [nil, "timed out after 5s"])
+        try queue.assertEnded(leases)
+        try queue.settle(after: .seconds(4))
+        XCTAssertEqual(queue.job(ids[0])?.reason, "timed out after 5s")
         XCTAssertEqual(queue.job(ids[0])?.attempt, 1)
         try queue.assertEnded(leases)
         try queue.settle(after: .seconds(2))
         XCTAssertNoThrow(try queue.run(.extend(queue.lease())).get(), "a retry has its own time")
+    }
+
+    func testRetryAfterATimeoutWaitsForTheStatedEndOfTheLease() throws {
+        let queue = try ConsumerFixture { ($0.timeout, $0.ordered, $0.backoff) = (.seconds(5), true, []) }
+        let ids = try queue.send(2)
+        let told = queue.start(.lease(max: 1, duration: .seconds(3600)))
+        try queue.settle()
+        let delivery = try XCTUnwrap(told.leased?.first)
+        XCTAssertEqual(delivery.until, queue.job(ids[0])?.since.adding(.seconds(5)))
+        XCTAssertEqual(delivery.until, queue.job(ids[0])?.until)
+
+        try queue.settle(after: .seconds(4))
+        let extended = try queue.run(.extend([delivery.lease], duration: .seconds(3600)))
+        let job = try XCTUnwrap(queue.job(ids[0]))
+        XCTAssertEqual(extended, .success(.extended(until: job.since.adding(.seconds(5)))))
+        XCTAssertEqual(extended, .success(.extended(until: job.until)))
+
+        try queue.settle(after: .seconds(4))
+        try queue.assertEnded([delivery.lease])
+        XCTAssertEqual(try queue.lease(), [])
+        try queue.settle(after: .seconds(1))
+        XCTAssertEqual(try queue.lease().map(\.id), [ids[0]])
+    }
+
+    func testAckThatAnOutageHasHeldUpBeyondTheTimeoutIsAccepted() throws {
+        let queue = try ConsumerFixture { $0.timeout = .seconds(5) }
+        let ids = try queue.send(1)
+        let leases = try queue.lease()
+        try queue.stall(for: .seconds(20))
+        XCTAssertNoThrow(try queue.run(.ack(leases)).get())
+        XCTAssertEqual(try queue.outcomes(ids), [.acked])
     }
 
     func testNewTimeoutAppliesToAJobThatAlreadyHangs() throws {

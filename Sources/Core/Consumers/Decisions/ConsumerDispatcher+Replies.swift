@@ -1,21 +1,12 @@
 package import TandemBroker
 
-/// What a reply that waits for its commit will tell a worker about a lease.
-package enum UnsentReply: Sendable {
-    case grant
-    case extend
-}
-
 // The time of a lease runs from its reply, which a slow commit delays.
 extension ConsumerDispatcher {
-    /// - Parameter find: returns the leases whose reply is not sent yet. Only a handler's timeout ends them.
-    package func watchUnsentReplies(_ find: @escaping () -> [Lease: UnsentReply]) { timers.findUnsentReplies = find }
+    /// - Parameter find: returns the leases whose reply is not sent yet. They do not run out.
+    package func watchUnsentReplies(_ find: @escaping () -> Set<Lease>) { timers.findUnsentReplies = find }
 
-    /// How long a lease of this consumer lasts at least, if it was just granted or extended until this time.
-    package func leaseTime(until: Timestamp, of name: ExactText) -> Duration {
-        let time = max(until, context.now).duration(since: context.now)
-        return min(time, context[name]?.settings.timeout ?? time)
-    }
+    /// How long a lease lasts that was just granted or extended until this time.
+    package func leaseTime(until: Timestamp) -> Duration { until.duration(since: context.now) }
 
     /// Starts the time of the leases in a late reply again, and returns the result to send instead.
     ///

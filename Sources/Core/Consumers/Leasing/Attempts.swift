@@ -90,6 +90,15 @@ final class Attempts: DispatcherPart {
     /// Whether the message waits only because its lease timed out, so that its worker may still resume it.
     func isResumable(_ message: OpenMessage) -> Bool { message.state == .waiting && message.leaseExpiry != nil }
 
+    /// Whether the attempt has exceeded the consumer's `timeout`, so that its lease only holds back the retry.
+    ///
+    /// Outages don't count, because the handler may have finished in time, and only its report was held up.
+    func isOverdue(_ message: OpenMessage, of consumer: Consumer) -> Bool {
+        let limit = message.timeLimit(under: consumer.settings.timeout)
+        guard message.state == .leased, now >= limit, let started = message.started else { return false }
+        return now >= limit.adding(outages.timeLost(since: started) ?? .zero)
+    }
+
     /// Restores the attempt count of an interrupted lease, once its worker turns out to be running.
     func counted(_ message: OpenMessage) -> OpenMessage {
         guard isInterrupted(message) else { return message }
@@ -99,7 +108,7 @@ final class Attempts: DispatcherPart {
         return message
     }
 
-    /// The consumer's `timeout`, if the lease ends because its handler has run for that long.
+    /// The consumer's `timeout`, if the handler has run for that long when its lease ends.
     private func reachedTimeout(of message: OpenMessage, _ consumer: Consumer) -> Duration? {
         guard let timeout = consumer.settings.timeout else { return nil }
         return message.until >= message.timeLimit(under: timeout) ? timeout : nil

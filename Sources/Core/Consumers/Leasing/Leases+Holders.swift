@@ -2,7 +2,7 @@ import TandemBroker
 import TandemCollections
 
 // Checks the leases in a worker's ack, nack, release or extension. A lease is valid while its message is open and has
-// the lease's stamp. One invalid lease fails the whole request with `leaseLost`.
+// the lease's stamp, until the consumer's `timeout`. One invalid lease fails the whole request with `leaseLost`.
 //
 // The exception is a lease whose message is already closed, where the worker has done nothing wrong: it repeats an ack,
 // or retention has removed the message while the handler ran. Such a lease is skipped, and the request succeeds.
@@ -30,7 +30,8 @@ extension Leases {
                 if !maySkip(closed: lease.id, of: consumer, through: closedThrough) { invalid.append(lease) }
                 continue
             }
-            let isValid = message.stamp == lease.stamp && isUsable(message)
+            let isValid =
+                message.stamp == lease.stamp && !attempts.isOverdue(message, of: consumer) && isUsable(message)
             if isValid {
                 messages.append(message)
             } else {

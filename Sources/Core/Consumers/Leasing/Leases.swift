@@ -7,6 +7,9 @@ import TandemCollections
 /// A lease is a message's id and a *stamp*, which is new for each grant. A worker whose message was leased again
 /// therefore has an outdated stamp, and its requests fail.
 ///
+/// A lease lasts until the end in its response, even beyond the consumer's `timeout`. A worker learns of the timeout
+/// when its next extension fails, and has the rest of the lease to stop its handler before the retry starts.
+///
 /// `QueueServer` calls `lease` with the messages of a plan, and the dispatcher calls the other methods for requests.
 /// Most of them work out the messages' next state, and have `tracker` write it. `holders`, in `Leases+Holders.swift`,
 /// turns a request's leases into open messages, and throws if one is invalid.
@@ -26,12 +29,9 @@ struct Leases {
     {
         let name = consumer.name
         let stamp = context.environment.stamp()
-        let until = now.adding(duration ?? consumer.settings.lease)
+        let until = end(ofLeaseFrom: now, for: duration, consumer)
         // `timeout` limits the whole attempt, however often the worker extends its lease.
-        let timeLimit = consumer.settings.timeout.map(now.adding)
-        let storesStart = worker != nil || timeLimit != nil
-        // The consumer's `timeout` can end the lease before the time in the response. `extend` says why.
-        let storedUntil = min(until, timeLimit ?? until)
+        let storesStart = worker != nil || consumer.settings.timeout != nil
         var deliveries: [LeasedMessage] = []
         let opened = messages.map { message in
             // A retry continues the attempts of its open message. An unread message has none.
@@ -50,7 +50,7 @@ struct Leases {
                 attempt: attempt,
                 stamp: stamp,
                 since: now,
-                until: storedUntil,
+                until: until,
                 expires: message.expires,
                 reason: previous?.reason,
                 lane: message.lane,
@@ -60,6 +60,12 @@ struct Leases {
         }
         tracker.update(opened, of: name)
         return deliveries
+    }
+
+    /// No lease or extension lasts longer than the consumer's `timeout`, which bounds how long a retry waits for it.
+    private func end(ofLeaseFrom start: Timestamp, for duration: Duration?, _ consumer: Consumer) -> Timestamp {
+        let wanted = duration ?? consumer.settings.lease
+        return start.adding(min(wanted, consumer.settings.timeout ?? wanted))
     }
 
     // MARK: Workers' requests
@@ -107,11 +113,9 @@ struct Leases {
         tracker.update(leased.map { attempts.released($0, of: name, reason: reason, delay: delay) }, of: name)
     }
 
-    /// Extends running leases, and resumes those that have timed out but were not leased again.
-    ///
-    /// - Returns: the end for the response. The stored end is earlier if the consumer's `timeout` comes first.
+    /// Extends running leases, and resumes those that have timed out but were not leased again. Returns their end.
     func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError) -> Timestamp {
-        let until = now.adding(duration ?? consumer.settings.lease)
+        let until = end(ofLeaseFrom: now, for: duration, consumer)
         let timeout = consumer.settings.timeout
         var resumption = Resumption(freeSlots: consumer.settings.maxLeased - consumer.counts.leased)
         let messages = try holders(of: leases, consumer) { message in
@@ -121,15 +125,9 @@ struct Leases {
             guard wantsToResume else { return message.state == .leased }
             return resumption.admit(message, of: consumer, within: limits)
         }
-        let extended = messages.map { message in
-            // If an outage had ended the lease without counting an attempt, the attempt counts again.
-            var leased = attempts.counted(message).entering(.leased, at: now, until: until)
-            // If the clock was set back, `entering` has moved the start of the timeout.
-            leased.until = min(leased.timeLimit(under: timeout), until)
-            return leased
-        }
+        // If an outage had ended a lease without counting an attempt, the attempt counts again.
+        let extended = messages.map { attempts.counted($0).entering(.leased, at: now, until: until) }
         tracker.update(extended, of: consumer.name)
-        // The response ignores the timeout. Otherwise a worker would extend ever more often as the end approaches.
         return until
     }
 
@@ -149,7 +147,7 @@ struct Leases {
     func restart(_ deliveries: [LeasedMessage], of consumer: Consumer, from start: Timestamp, for duration: Duration?)
         -> [LeasedMessage]
     {
-        let until = start.adding(duration ?? consumer.settings.lease)
+        let until = end(ofLeaseFrom: start, for: duration, consumer)
         var messages: [OpenMessage] = []
         var restarted: [LeasedMessage] = []
         for var delivery in deliveries {
@@ -157,7 +155,6 @@ struct Leases {
             var message = granted.entering(.leased, at: now, until: until)
             // The consumer's `timeout` runs from `storedStart`, so it starts again too.
             if message.storedStart != nil { message.storedStart = start }
-            message.until = min(until, message.timeLimit(under: consumer.settings.timeout))
             messages.append(message)
             delivery.until = until
             restarted.append(delivery)
@@ -168,18 +165,13 @@ struct Leases {
 
     /// Starts an extension again whose worker has not received the reply yet.
     ///
-    /// - Returns: the end for the response. The stored end is earlier if the consumer's `timeout` comes first, and
-    ///   later if another request has extended the lease further.
+    /// - Returns: the end for the response. The stored end is later if another request has extended a lease further.
     func restartExtension(of leases: [Lease], _ consumer: Consumer, from start: Timestamp, by duration: Duration?)
         -> Timestamp
     {
-        let until = start.adding(duration ?? consumer.settings.lease)
+        let until = end(ofLeaseFrom: start, for: duration, consumer)
         let messages = Set(leases).compactMap { running($0, of: consumer.name) }.sorted { $0.id < $1.id }
-        let extended = messages.compactMap { message -> OpenMessage? in
-            let end = min(until, message.timeLimit(under: consumer.settings.timeout))
-            // A later request may have extended the lease further.
-            return end > message.until ? message.entering(.leased, at: now, until: end) : nil
-        }
+        let extended = messages.filter { $0.until < until }.map { $0.entering(.leased, at: now, until: until) }
         tracker.update(extended, of: consumer.name)
         return until
     }

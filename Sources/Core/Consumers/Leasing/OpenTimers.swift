@@ -17,8 +17,8 @@ struct OpenTimers {
     let attempts: Attempts
     /// Sends scheduled messages. It is not the scheduler of lanes.
     let scheduler: Scheduler
-    /// Returns the leases whose worker still waits for a reply. They run out only at the handler's timeout.
-    var findUnsentReplies: () -> [Lease: UnsentReply] = { [:] }
+    /// Returns the leases whose worker still waits for a reply. They do not run out.
+    var findUnsentReplies: () -> Set<Lease> = { [] }
 
     /// Keeps a short lease from writing many records while its reply waits.
     private static let prolongationMin = Duration.seconds(1)
@@ -48,17 +48,16 @@ struct OpenTimers {
                 tracker.addToIndex([message], of: name)
                 continue
             }
-            let unsent = unsentReplies[Lease(id: message.id, stamp: message.stamp)]
-            handleEndOfLease(message, of: consumer, awaiting: unsent)
+            if unsentReplies.contains(Lease(id: message.id, stamp: message.stamp)) {
+                prolong(message, of: consumer)
+            } else {
+                handleEndOfLease(message, of: consumer)
+            }
         }
     }
 
-    /// Prolongs the lease if its reply is unsent and its handler has time left. Otherwise the message becomes a retry
-    /// or a dead letter, or is closed if it has expired meanwhile.
-    private func handleEndOfLease(_ message: OpenMessage, of consumer: Consumer, awaiting unsent: UnsentReply?) {
-        if let unsent, let prolonged = prolong(message, of: consumer, awaiting: unsent) {
-            return tracker.update([prolonged], of: consumer.name)
-        }
+    /// Makes the message a retry or a dead letter, or closes it if it has expired meanwhile.
+    private func handleEndOfLease(_ message: OpenMessage, of consumer: Consumer) {
         // The timeout costs no attempt if the member that forwards the worker's requests has failed.
         let wasCutOff = tracker.forwarded.wasCutOff(message)
         guard let next = attempts.timedOut(message, of: consumer, wasCutOff: wasCutOff) else {
@@ -67,13 +66,10 @@ struct OpenTimers {
         tracker.update([next], of: consumer.name)
     }
 
-    /// Keeps a lease running while its worker waits for the reply. Returns nil if the handler has reached its timeout.
-    private func prolong(_ message: OpenMessage, of consumer: Consumer, awaiting reply: UnsentReply) -> OpenMessage? {
-        // A handler whose lease is still being granted has not started, so its timeout does not apply yet.
-        let limit = reply == .grant ? .latest : message.timeLimit(under: consumer.settings.timeout)
-        guard now < limit else { return nil }
+    /// Keeps a lease running while its worker waits for the reply.
+    private func prolong(_ message: OpenMessage, of consumer: Consumer) {
         // Run the lease for its previous length again.
         let time = max(message.until.duration(since: message.since), Self.prolongationMin)
-        return message.entering(.leased, at: now, until: min(now.adding(time), limit))
+        tracker.update([message.entering(.leased, at: now, until: now.adding(time))], of: consumer.name)
     }
 }

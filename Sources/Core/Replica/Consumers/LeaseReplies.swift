@@ -60,7 +60,7 @@ final class LeaseReplies: ReplicaComponent {
     /// Ignores a result without leases.
     func add(_ result: ConsumerResult, for call: ConsumerCall) {
         guard let until = result.endOfLeases, case .consumer(let name, _, _) = call.request else { return }
-        let delayMax = dispatcher.leaseTime(until: until, of: name) / Self.delayDivisor
+        let delayMax = dispatcher.leaseTime(until: until) / Self.delayDivisor
         unsent[call.id] = Reply(call: call, result: result, consumer: name, proposedAt: now, delayMax: delayMax)
     }
 
@@ -130,15 +130,14 @@ final class LeaseReplies: ReplicaComponent {
         for id in overdue.keys.sorted() { withdraw(id)?.completion(.notAccepted(.overloaded)) }
     }
 
-    private var unsentLeases: [Lease: UnsentReply] {
-        var found: [Lease: UnsentReply] = [:]
+    private var unsentLeases: Set<Lease> {
         // A withdrawn lease waits for the next report. If it ran out meanwhile, it would cost an attempt.
-        for lease in outbox.leases { found[lease] = .grant }
+        var found = Set(outbox.leases)
         for reply in unsent.values where reply.holdsJobs {
             if case .leased(let deliveries) = reply.result {
-                for delivery in deliveries { found[delivery.lease] = .grant }
+                found.formUnion(deliveries.map(\.lease))
             } else if case .consumer(_, .extend(let leases, _), _) = reply.call.request {
-                for lease in leases where found[lease] == nil { found[lease] = .extend }
+                found.formUnion(leases)
             }
         }
         return found

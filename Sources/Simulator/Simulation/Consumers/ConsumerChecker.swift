@@ -30,7 +30,7 @@ struct ConsumerChecker {
     private var sentKeys: [ExactText: [SentKey]] = [:]
     /// The number of messages that the running move task of each consumer has moved.
     private var moveCounts: [ExactText: Int] = [:]
-    private var granted: Set<Lease> = []
+    private var leases = LeaseLedger()
     private var schedules: [UInt64: ScheduledDraft] = [:]
     /// The schedule numbers, by message content.
     private var scheduledContents: [String: [UInt64]] = [:]
@@ -231,9 +231,10 @@ struct ConsumerChecker {
                 .recordEnd(of: previous, as: message, at: recordTime, settings, history)
             require(mistake == nil, .attemptMiscounted, "\(name) changes \(previous) to \(message): \(mistake ?? "")")
         }
-        guard message.state == .leased, previous?.stamp != message.stamp else { return }
+        guard message.state == .leased else { return }
+        let isNew = leases.record(message)
+        guard previous?.stamp != message.stamp else { return }
         consumers[name]?.attempts[id, default: AttemptLedger()].recordGrant(at: latestTime)
-        let isNew = granted.insert(Lease(id: id, stamp: message.stamp)).inserted
         require(isNew && previous?.state != .leased, .leasedTwice, "\(id) has two valid leases")
         require(previous != nil || consumer.mayStart(id), .leasedAfterAck, "\(id) was already handled")
         consumers[name]?.recordLease(of: id)
@@ -244,7 +245,7 @@ struct ConsumerChecker {
         let inGroup: [OpenMessage] = others.filter { messages[$0.id]?.lane.group == group }
         let isAllowed =
             (previous != nil || messages[id].map(consumer.matches) == true) && !deleted.contains(id)
-            && previous?.state != .dead
+            && previous?.state != .dead && message.isWithinTimeout(of: settings)
             && message.attempt == (previous?.attempt ?? 0) + 1
             && (settings.attempts == 0 || message.attempt <= max(settings.attempts, consumer.inherited[id] ?? 0))
             && message.lane == messages[id]?.lane && others.count { $0.state == .leased } < settings.maxLeased
@@ -368,7 +369,12 @@ struct ConsumerChecker {
         var isTrue = true
         switch (reply.request, reply.outcome) {
         case (_, .success(.leased(let leased), _)):
-            isTrue = leased.allSatisfy { granted.contains($0.lease) && messages[$0.lease.id] == $0.message }
+            isTrue = leased.allSatisfy {
+                leases.covers($0.lease, until: $0.until) && messages[$0.lease.id] == $0.message
+            }
+        case (.consumer(let name, .extend(let held, _), _), .success(.extended(let until), _)):
+            let running = held.filter { consumers[name]?.isRunning($0) == true && !isRemoved($0.id) }
+            isTrue = running.allSatisfy { leases.covers($0, until: until) }
         case (_, .success(.sent(let ids, let stamps), _)): isTrue = ids.map { messages[$0]?.hlc } == stamps
         case (.consumer(_, .sendOnce(let sent), _), .success(.stored(let ids), _)):
             isTrue = ids.map { messages[$0]?.content } == sent.map { ConsumerHistory.content(sentOnce: $0.key) }

@@ -71,7 +71,7 @@ final class ConsumerWorkload {
             }
         }
         for index in definitions.indices where random.hits(permille: world.knobs.timeoutPermille) {
-            // The leases outlast the run, so the queue drains only if the timeout ends every abandoned attempt.
+            // The leases outlast the run, so the queue drains only if the timeout limits every abandoned one.
             definitions[index].settings.lease = Self.longDelay
             definitions[index].settings.timeout = .seconds(1)
         }
