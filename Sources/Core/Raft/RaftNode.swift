@@ -207,7 +207,7 @@ package final class RaftNode {
         case .appendEntries(let request): receive(request, from: sender.id, token: token)
         case .heartbeat(let request): receive(request, from: sender.id, token: token)
         case .timeoutNow(let request): receive(request, from: sender.id, token: token)
-        case .readIndex(let request): receive(request, from: sender.id, token: token)
+        case .readIndex(let request): receive(request, from: sender, token: token)
         case .installSnapshot(let request): receive(request, from: sender.id, token: token)
         }
     }

@@ -163,11 +163,11 @@ final class FollowerReadTests: XCTestCase {
 
     // MARK: Leader
 
-    private func leader(learners: [NodeID] = [], witnesses: [NodeID] = []) -> RaftNode {
+    private func leader(learners: [NodeID] = [], witnesses: [NodeID] = [], silent: NodeID? = nil) -> RaftNode {
         let voters: [NodeID] = witnesses.isEmpty ? ["a", "b", "c"] : ["a", "b"]
         let node = Fixture.node(of: voters, learners: learners, witnesses: witnesses)
         Fixture.elect(node)
-        for peer in voters.dropFirst() {
+        for peer in voters.dropFirst() where peer != silent {
             node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: peer)
         }
         node.persistAll(now: .zero)
@@ -182,8 +182,7 @@ final class FollowerReadTests: XCTestCase {
 
     /// D3: the heartbeat round must start after the request arrives.
     func testLeaderAnswersReadIndexRequestOnlyAfterANewHeartbeatRound() {
-        for asker in ["c", "l"] as [NodeID] {
-            let node = leader(learners: ["l"])
+        for (asker, node) in [("l", leader(learners: ["l"])), ("c", leader(silent: "c"))] as [(NodeID, RaftNode)] {
             let confirmed = RPCReply.heartbeat(.init(term: 2, round: 1))
             node.receive(.readIndex(.init(term: 2, round: 40)), from: asker)
             let readies = node.persistAll(now: .zero)
@@ -195,6 +194,24 @@ final class FollowerReadTests: XCTestCase {
             node.receive(.heartbeat(.init(term: 2, round: round)), from: "b")
             XCTAssertEqual(replies(node.persistAll(now: .zero)), [.init(term: 2, round: 40, index: 2)])
         }
+    }
+
+    func testLeaderThatFormsAQuorumWithTheFollowerNeedsNoRound() {
+        let node = leader()
+        node.receive(.readIndex(.init(term: 2, round: 40)), from: "c")
+        let readies = node.persistAll(now: .zero)
+        XCTAssertEqual(replies(readies), [.init(term: 2, round: 40, index: 2)])
+        XCTAssertEqual(readies.heartbeats(to: "b"), [])
+    }
+
+    /// The other three of five voters can elect a leader that neither node knows.
+    func testD3LeaderAndFollowerInAMinorityServeNoRead() {
+        var network = Network(voters: ["a", "b", "c", "d", "e"])
+        network.elect("a")
+        for id in ["c", "d", "e"] as [NodeID] { network.isolate(id) }
+        let read = network.read(at: "b")
+        network.settle()
+        XCTAssertNil(network.outcome(read))
     }
 
     func testD1NewLeaderRepliesOnlyAfterCommittingInItsTerm() {
@@ -229,8 +246,8 @@ final class FollowerReadTests: XCTestCase {
 
     /// D5: the waiting follower gets a reply without an index.
     func testLeaderThatStepsDownRejectsPendingRequests() {
-        let node = leader()
-        node.receive(.readIndex(.init(term: 2, round: 40)), from: "c")
+        let node = leader(learners: ["l"])
+        node.receive(.readIndex(.init(term: 2, round: 40)), from: "l")
         node.persistAll(now: .zero)
         node.receive(.heartbeat(.init(term: 3, commit: .zero, round: 1)), from: "b")
         guard let ready = node.takeReady() else { return XCTFail("nothing to do") }
@@ -240,7 +257,7 @@ final class FollowerReadTests: XCTestCase {
 
     // MARK: Cluster
 
-    /// One heartbeat round is enough for the backup to apply the write and serve the read.
+    /// The backup needs no timer to apply the write and serve the read.
     func testReadOnBackupSeesAcknowledgedWrites() {
         var network = Network(voters: ["a", "b", "c"], learners: ["l"])
         network.elect("a")
@@ -252,7 +269,7 @@ final class FollowerReadTests: XCTestCase {
                 network.settle()
                 guard case .readable(_, let index) = network.outcome(read) else { return XCTFail("\(id)") }
                 XCTAssertEqual(index, network.checker.acknowledged)
-                XCTAssertEqual(network[id].applied, index, "the round carried the commit index")
+                XCTAssertEqual(network[id].applied, index, "a heartbeat carried the commit index")
             }
         }
         XCTAssertEqual(network.checker.violations, [])

@@ -67,7 +67,8 @@ final class ReadPitfallTests: XCTestCase {
         Fixture.elect(node)
         node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: "b")
         node.step(.read(1), now: .zero)
-        let round = node.persistAll(now: .zero).heartbeats(to: "l").map(\.round).last ?? 0
+        let round = node.persistAll(now: .zero).heartbeats(to: "b").map(\.round).last ?? 0
+        XCTAssertGreaterThan(round, 1)
         confirm(round, node, from: "l")
         XCTAssertEqual(node.persistAll(now: .zero).settled, [])
     }
@@ -92,7 +93,7 @@ final class ReadPitfallTests: XCTestCase {
         XCTAssertEqual(first.count, 1)
         for ticket in 4...6 as ClosedRange<UInt64> { node.step(.read(Ticket(ticket)), now: .zero) }
         XCTAssertEqual(node.persistAll(now: .zero).heartbeats(to: "b"), [])
-        confirm(first[0].round, node, from: "c")
+        confirm(first[0].round, node, from: "b")
         let readies = node.persistAll(now: .zero)
         XCTAssertEqual(readies.settled, (1...3).map { .readable(Ticket($0), 2) })
         XCTAssertEqual(readies.heartbeats(to: "b").map(\.round), [first[0].round + 1])

@@ -13,6 +13,8 @@ final class Leadership {
     var round: UInt64 = 0
     /// When the next round is due, excluding `pause`.
     var nextHeartbeat: Instant
+    /// When all members get a round, unless the few voters that were asked have confirmed the reads by then.
+    var askAllAt: Instant?
     /// The extra delay before the next round, as announced by the last one.
     var pause: Duration = .zero
     /// When the leader last had work to do.
@@ -49,6 +51,7 @@ final class Leadership {
 
     /// When the next heartbeat round is due. The idle pause applies only once all peers have acknowledged it.
     var heartbeatDue: Instant {
+        if let askAllAt { return min(askAllAt, nextHeartbeat) }
         guard pause > .zero, peers.allSatisfy({ $0.confirmedRound == round }) else { return nextHeartbeat }
         return nextHeartbeat + pause
     }

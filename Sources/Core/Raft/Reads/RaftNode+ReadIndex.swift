@@ -54,14 +54,25 @@ extension RaftNode {
 
     // MARK: Leader
 
-    /// Handles the request like a local read: replies after a quorum confirms a later heartbeat round.
-    func receive(_ request: ReadIndex, from asker: NodeID, token: ReplyToken) {
+    /// Replies once a quorum has confirmed this leader since the follower's reads arrived.
+    func receive(_ request: ReadIndex, from asker: MemberIdentity, token: ReplyToken) {
         adopt(request.term)
-        let question = ReadQueue.Requester.peer(asker, token, round: request.round)
-        guard request.term == term, let leadership, mayRead(asker), isQuorumAvailable, !reads.isFull else {
+        let question = ReadQueue.Requester.peer(asker.id, token, round: request.round)
+        guard request.term == term, let leadership, mayRead(asker.id), isQuorumAvailable, !reads.isFull else {
             return sendReply(question, nil)
         }
+        if formsQuorum(with: asker, leadership) { return sendReply(question, commit) }
         reads.append(ReadQueue.Read(asker: question, index: max(commit, leadership.termStart)))
+    }
+
+    /// Whether the request needs no heartbeat round. The follower sent it after its reads arrived, and was still in
+    /// this term then. The request is thus its confirmation, which is enough if two voters are a quorum.
+    private func formsQuorum(with asker: MemberIdentity, _ leading: Leadership) -> Bool {
+        guard isVoter, quorum <= 2, isLeaderReady, undecidedDifference == nil,
+            relaxationForWithheldChange(leading) == nil, let peer = leading.peers.first(where: { $0.identity == asker })
+        else { return false }
+        // An entry of this term shows that the follower has compared its history with the leader's.
+        return peer.isVoter && peer.match >= leading.termStart && peer.history.different == nil
     }
 
     private func mayRead(_ asker: NodeID) -> Bool {
@@ -75,6 +86,10 @@ extension RaftNode {
         case .client(let ticket):
             settled.append(index.map { .readable(ticket, $0) } ?? .rejected(ticket, .notLeader(leader: leader)))
         case .peer(let peer, let token, let round):
+            // The follower must apply `index` before it responds, and may not have been part of the round.
+            if let leadership, let place = leadership.place(of: peer), needsCommitNotice(leadership.peers[place]) {
+                announcements.append(heartbeat(to: place, of: leadership))
+            }
             let reply = ReadIndex.Reply(term: term, round: round, index: index)
             replyOnceTermIsDurable(.reply(.readIndex(reply), to: peer, token: token))
         }

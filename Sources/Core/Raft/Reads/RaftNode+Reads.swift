@@ -14,12 +14,37 @@ extension RaftNode {
     ///
     /// One round is in flight at a time. Reads that arrive meanwhile share the next one.
     func beginReadRound() {
-        guard isLeaderReady, reads.wantsRound else { return }
-        broadcastHeartbeat()
-        guard let leadership else { return }
+        guard isLeaderReady, reads.wantsRound, let leadership else { return }
+        if let voters = votersForRead(leadership) { ask(voters, leadership) } else { broadcastHeartbeat() }
         reads.begin(leadership.round)
         confirmReads()
     }
+
+    /// The places of just enough voters for a quorum: those that confirmed the latest round first. Nil if the round
+    /// must go to all members. The choice affects only speed, because `confirmReads` counts the replies.
+    private func votersForRead(_ leading: Leadership) -> ArraySlice<Int>? {
+        // Every member must learn that an idle pause has ended.
+        guard leading.pause == .zero, relaxationForWithheldChange(leading) == nil else { return nil }
+        let peers = leading.peers
+        let needed = quorum - (isVoter ? 1 : 0)
+        let voters = peers.indices.filter { peers[$0].isVoter }
+        guard needed < voters.count else { return nil }
+        return voters.sorted { peers[$0].hasConfirmed(aheadOf: peers[$1]) }.prefix(needed)
+    }
+
+    /// Starts a round for some voters. The regular heartbeats stay due, and show whether another voter is faster.
+    private func ask(_ voters: ArraySlice<Int>, _ leading: Leadership) {
+        leading.round += 1
+        var roundTrip = Duration.zero
+        for place in voters {
+            announcements.append(heartbeat(to: place, of: leading))
+            roundTrip = max(roundTrip, leading.peers[place].window.roundTrip)
+        }
+        leading.askAllAt = now + (roundTrip * 3 + Self.replyAllowance)
+    }
+
+    /// How long a busy voter may take for its reply, apart from the network's round trip.
+    private static let replyAllowance = Duration.milliseconds(4)
 
     /// D2: rounds are numbered within a term, so a reply to an earlier round cannot confirm a later one.
     func confirmReads() {
@@ -29,6 +54,7 @@ extension RaftNode {
         // The former voters must confirm too, because a voter that lacks the membership change could have been
         // force-promoted.
         if let end = relaxationForWithheldChange(leadership), !end.isConfirmed(round, by: leadership) { return }
+        leadership.askAllAt = nil
         for read in reads.confirmed(round) { sendReply(read.asker, read.index) }
     }
 

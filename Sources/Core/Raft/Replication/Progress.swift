@@ -54,6 +54,7 @@ final class Progress {
     private(set) var isRefused = false
     /// The highest heartbeat round that the peer acknowledged.
     private(set) var confirmedRound: UInt64 = 0
+    private var confirmedAt: Instant = .zero
     /// The highest commit index sent to the peer.
     var toldCommit: LogIndex = .zero
     var window = AppendWindow()
@@ -96,7 +97,16 @@ final class Progress {
         isPaused = false
     }
 
-    func confirmed(_ round: UInt64) { confirmedRound = max(confirmedRound, round) }
+    func confirmed(_ round: UInt64, now: Instant) {
+        guard round > confirmedRound else { return }
+        confirmedRound = round
+        confirmedAt = now
+    }
+
+    /// Whether this peer has confirmed a later round than `other`, or the same round sooner.
+    func hasConfirmed(aheadOf other: Progress) -> Bool {
+        confirmedRound == other.confirmedRound ? confirmedAt < other.confirmedAt : confirmedRound > other.confirmedRound
+    }
 
     /// Whether the peer has neither replied to this leader nor refused a connection.
     var isUntried: Bool { lastContact == nil && !isRefused }

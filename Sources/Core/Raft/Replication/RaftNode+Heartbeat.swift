@@ -12,7 +12,7 @@ extension RaftNode {
             guard let opening = peer.window.opening(after: peer.flights, settings), opening > now else { continue }
             deadline = min(deadline, opening)
         }
-        // Steady reads keep postponing the heartbeat timer, because they start rounds of their own.
+        // Steady reads can keep postponing the heartbeat timer, if their rounds go to all members.
         deadline = min(deadline, leadership.lastStallCheck + (settings.electionTimeout + settings.idlePause))
         deadline = min(deadline, transferDeadline ?? deadline)
         return min(deadline, backupDeadline(leadership) ?? deadline)
@@ -36,6 +36,7 @@ extension RaftNode {
         guard let leading = leadership else { return }
         leading.pause = pause(after: leading)
         leading.round += 1
+        leading.askAllAt = nil
         leading.nextHeartbeat = now + settings.heartbeatInterval
         for place in leading.peers.indices { announcements.append(heartbeat(to: place, of: leading)) }
     }
@@ -82,7 +83,7 @@ extension RaftNode {
 
     private var commitNoticeInterval: Duration { .nanoseconds(Int64(settings.heartbeatInterval.wholeNanoseconds / 12)) }
 
-    private func needsCommitNotice(_ peer: Progress) -> Bool {
+    func needsCommitNotice(_ peer: Progress) -> Bool {
         peer.kind != .witness && !peer.isRefused && !peer.isPaused && peer.toldCommit < min(peer.match, commit)
     }
 
@@ -134,7 +135,7 @@ extension RaftNode {
             return
         }
         leadership?.peers[place].heard(now: now, pausing: reply.round == leading.round ? leading.pause : .zero)
-        leadership?.peers[place].confirmed(reply.round)
+        leadership?.peers[place].confirmed(reply.round, now: now)
         leadership?.peers[place].probeIfStalled(for: settings.appendTimeout, now: now)
         probeDiskIfStalled(of: peers[place], leading)
         confirmReads()
