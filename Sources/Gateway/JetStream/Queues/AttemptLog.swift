@@ -4,8 +4,10 @@ import TandemThreads
 
 /// Tells attempts from deliveries. NATS counts every delivery, also one that is released or that reaches no worker.
 ///
-/// A stream of its own has up to two records for a job: its latest release, and the delivery with which a worker got
-/// its last attempt. Only the second lets an expired lease make the job dead. Most jobs have neither.
+/// A stream of its own has up to three records for a job. Most jobs have none.
+/// - Its latest release.
+/// - The delivery with which a worker got its last attempt. Only this lets an expired lease make the job dead.
+/// - Its latest delivery after the first, which has ended all earlier leases.
 struct AttemptLog: Sendable {
     struct Record: Codable, Sendable {
         /// The `count` of the delivery.
@@ -27,13 +29,13 @@ struct AttemptLog: Sendable {
         }
     }
 
-    private enum Kind: String { case released, last }
+    private enum Kind: String { case released, last, redelivered }
 
     static let stream: String = "TANDEM_ATTEMPTS"
     static let subjectPrefix: String = "tandem.attempts."
     static let missingStreamWarning: String =
-        "The stream \(stream) is missing, so every delivery counts as an attempt, even if no worker ran the job. "
-        + "Raise the NATS account's stream limit by one, and restart the gateways."
+        "The stream \(stream) is missing, so every delivery counts as an attempt, even if no worker ran the job, "
+        + "and lost leases get no 409. Raise the NATS account's stream limit by one, and restart the gateways."
     private static let missing = Record(count: 0, attempt: 1)
     private static let readTimeout: Duration = .seconds(1)
 
@@ -60,14 +62,26 @@ struct AttemptLog: Sendable {
         }
     }
 
+    /// The deliveries whose job was delivered again. If in doubt, a delivery is the latest.
+    func superseded(among deliveries: [Delivery], in queue: Queue) async -> [Delivery] {
+        let latest = await read(.redelivered, of: deliveries, in: queue)
+        return deliveries.filter { $0.count < latest[$0.sequence]?.count ?? 0 }
+    }
+
+    /// The new leases are running meanwhile, so this does not retry, nor wait again for a stream that did not respond.
+    func recordRedeliveries(among attempts: [Attempt], in queue: Queue) async throws(Problem) {
+        let repeated = attempts.filter { $0.delivery.count > 1 && $0.released != nil }
+        try await write(.redelivered, of: repeated, in: queue, retryingFor: .zero)
+    }
+
     func recordLast(_ attempts: [Attempt], in queue: Queue) async throws(Problem) {
-        try await write(.last, of: attempts, in: queue)
+        try await write(.last, of: attempts, in: queue, retryingFor: log.hold)
     }
 
     func recordRelease(of deliveries: [Delivery], in queue: Queue) async throws(Problem) {
         // A late or repeated release must not replace a newer one.
         let new = await attempts(of: deliveries, in: queue).filter { $0.delivery.count > $0.released ?? 0 }
-        try await write(.released, of: new, in: queue)
+        try await write(.released, of: new, in: queue, retryingFor: log.hold)
     }
 
     /// The consumer's creation time keeps a successor with the same name from using its records.
@@ -105,9 +119,11 @@ struct AttemptLog: Sendable {
         return info.state.subjects?.isEmpty ?? true
     }
 
-    private func write(_ kind: Kind, of attempts: [Attempt], in queue: Queue) async throws(Problem) {
-        guard log.hasAttemptStream else { return }
-        let deadline: MonotonicInstant = .now + log.hold
+    private func write(_ kind: Kind, of attempts: [Attempt], in queue: Queue, retryingFor time: Duration)
+        async throws(Problem)
+    {
+        guard log.hasAttemptStream, !attempts.isEmpty else { return }
+        let deadline: MonotonicInstant = .now + time
         _ = try await attempts.concurrentMap { attempt throws(Problem) in
             let record: [UInt8] = .object { json in
                 json.add("count", attempt.delivery.count)

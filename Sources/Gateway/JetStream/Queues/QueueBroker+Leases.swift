@@ -101,6 +101,7 @@ extension QueueBroker {
         var pulled = await Batch(items, of: queue, leasedFor: duration, attemptLog: attemptLog)
         if isThrottled { hasWithheld = await withholdJobsWithoutSpace(from: &pulled, of: queue) }
         let batch = pulled
+        await endEarlierLeases(of: batch, in: queue)
         guard !batch.jobs.isEmpty else {
             await settleSkipped(batch, of: queue)
             return hasWithheld ? .empty : .skipped
@@ -113,6 +114,14 @@ extension QueueBroker {
         }
         recordLastAttempts(among: batch.granted, of: queue)
         return .jobs(batch.jobs)
+    }
+
+    /// Precedes the response, so that an earlier worker is refused once a new one has the job.
+    private func endEarlierLeases(of batch: Batch, in queue: Queue) async {
+        do { try await attemptLog.recordRedeliveries(among: batch.granted + batch.dead, in: queue) } catch {
+            let details: Logger.Metadata = ["consumer": "\(queue.address)", "reason": "\(error.detail)"]
+            log.logger.warning("failed to record redeliveries, so earlier leases still work", metadata: details)
+        }
     }
 
     /// The delay outlasts other pulls that have timed out, which would otherwise get the job in turn.

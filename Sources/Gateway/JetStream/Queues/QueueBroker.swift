@@ -50,6 +50,20 @@ final class QueueBroker: Sendable {
         return deliveries.filter { seen.insert($0.sequence).inserted }
     }
 
+    /// The leases whose job was leased again, or became a dead letter after they ran out.
+    ///
+    /// NATS finds the job of a signal by its sequence number alone, so it would apply their signals to the new lease.
+    func lostLeases(among leases: [Lease], in queue: Queue) async -> [Lease] {
+        let partition = queue.mailbox.partition
+        let deliveries = leases.compactMap { Delivery($0, in: partition) }
+        return await attemptLog.superseded(among: deliveries, in: queue).map { $0.lease(in: partition) }
+    }
+
+    func requireHeld(_ leases: [Lease], in queue: Queue) async throws(Problem) {
+        let lost = await lostLeases(among: leases, in: queue)
+        guard lost.isEmpty else { throw Problem(ConsumerError.leaseLost(lost)) }
+    }
+
     func send(_ signal: Signal, for deliveries: [Delivery], of queue: Queue) async throws(Problem) {
         try await send(deliveries.map { ($0, signal) }, to: queue)
     }

@@ -81,11 +81,14 @@ extension QueueHandler {
     private func perform(_ operation: ConsumerOperation, on queue: Queue) async throws(Problem) -> Response {
         switch operation {
         case .nack(let leases, let delay, let reason, let areDead, _):
+            try await broker.requireHeld(leases, in: queue)
             let deliveries = try broker.deliveries(of: leases, in: queue)
             try await broker.reject(deliveries, of: queue, delay: delay, reason: reason, areDead: areDead)
         case .release(let leases, let delay, _):
+            try await broker.requireHeld(leases, in: queue)
             try await broker.release(leases, of: queue, delay: delay ?? .zero)
         case .extend(let leases, let duration):
+            try await broker.requireHeld(leases, in: queue)
             let duration = duration ?? queue.settings.lease
             let until = Expiry.after(duration).moment(since: .wallClock)
             try await broker.send(.redeliver(after: duration), for: broker.deliveries(of: leases, in: queue), of: queue)
@@ -103,8 +106,10 @@ extension QueueHandler {
         let leases = jobs.map(\.lease)
         let receipt = DeliveryReceipt { [broker] in
             Task {
+                // A stalled response can outlast its leases.
+                let lost = Set(await broker.lostLeases(among: leases, in: queue))
                 await broker.attempt("release undelivered jobs", on: queue) { () throws(Problem) in
-                    try await broker.release(leases, of: queue, delay: .zero)
+                    try await broker.release(leases.filter { !lost.contains($0) }, of: queue, delay: .zero)
                 }
             }
         }

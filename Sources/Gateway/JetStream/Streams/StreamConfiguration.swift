@@ -39,7 +39,7 @@ struct StreamConfiguration: Codable, Sendable {
     static var attempts: Self {
         var config = Self(Partition(number: 0), of: 1)
         config.name = AttemptLog.stream
-        config.description = "Tandem: the releases and last attempts of jobs"
+        config.description = "Tandem: the redeliveries, releases and last attempts of jobs"
         config.subjects = [AttemptLog.subjectPrefix + ">"]
         config.maxMsgsPerSubject = 1
         config.maxMsgs = 1_000_000
