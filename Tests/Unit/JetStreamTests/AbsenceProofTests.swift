@@ -4,11 +4,10 @@ import XCTest
 
 /// What the gateway remembers about the messages that a mailbox does not have.
 final class AbsenceProofTests: XCTestCase {
-    /// Its last eight messages are near the end.
     private func state(last: UInt64) -> StreamInfo.State {
         StreamInfo.State(
             messages: last,
-            bytes: last << 20,
+            bytes: last * 100,
             firstSeq: 1,
             lastSeq: last,
             numDeleted: nil,
@@ -49,24 +48,35 @@ final class AbsenceProofTests: XCTestCase {
 
     func testReadsStayNearTheEnd() {
         var recent = RecentMessages()
-        XCTAssertNil(recent.nextSequence(for: 1, in: state(last: 100)))
-        XCTAssertEqual(recent.nextSequence(for: 1, in: state(last: 105)), 101)
-        recent.add(entries(101...105, for: "carol"), from: 101)
-        XCTAssertEqual(recent.nextSequence(for: 107, in: state(last: 107)), 106)
-        XCTAssertEqual(recent.nextSequence(for: 100, in: state(last: 107)), 100)
-        XCTAssertNil(recent.nextSequence(for: 100, in: state(last: 200)))
-        XCTAssertEqual(recent.sequences, 201..<201)
+        XCTAssertNil(recent.nextSequence(for: 744, in: state(last: 1000)))
+        XCTAssertNil(recent.sequences)
+        XCTAssertEqual(recent.nextSequence(for: 745, in: state(last: 1000)), 745)
+        recent.add(entries(745...1000, for: "carol"), from: 745)
+        XCTAssertNil(recent.nextSequence(for: 744, in: state(last: 1100)))
+        // The range has all earlier messages of this reader.
+        XCTAssertEqual(recent.nextSequence(for: 745, in: state(last: 1256)), 1001)
+        XCTAssertNil(recent.nextSequence(for: 1001, in: state(last: 1257)))
+        XCTAssertEqual(recent.nextSequence(for: 1200, in: state(last: 1257)), 1200)
+        XCTAssertEqual(recent.sequences, 1200..<1200)
     }
 
     func testEverEarlierReadersDoubleTheRangeUpToItsLimit() {
         var recent = RecentMessages()
         var starts: [UInt64] = []
-        for reader: UInt64 in [99, 98, 97, 96, 95, 94, 93, 92] {
-            guard let start = recent.nextSequence(for: reader, in: state(last: 100)) else { continue }
-            recent.add(entries(start...100, for: "carol"), from: start)
+        for reader in (UInt64(1)...951).reversed() {
+            guard let start = recent.nextSequence(for: reader, in: state(last: 1000)) else { continue }
+            recent.add(entries(start...1000, for: "carol"), from: start)
             starts.append(start)
         }
-        XCTAssertEqual(starts, [99, 97, 93])
+        XCTAssertEqual(starts, [951, 901, 801, 745])
+    }
+
+    func testOnlyServersThatReportAnUnreadableIndexAreAskedForIt() {
+        var config = StreamConfiguration(Partition(number: 0), of: 1)
+        for (version, isAsked) in ["2.12.3": false, "2.12.15": false, "2.14.0": true, "2.15.1": true, "3.0.0": true] {
+            config.metadata = ["_nats.ver": version]
+            XCTAssertEqual(ServerVersions.reportsUnreadableIndex(config), isAsked, version)
+        }
     }
 
     func testAForgottenSubjectIsNotProvenAbsent() {

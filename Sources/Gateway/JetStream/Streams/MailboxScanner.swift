@@ -133,7 +133,8 @@ final class MailboxScanner: Sendable {
         }
         // If the page has a message, NATS has just loaded the file with the mailbox's last one.
         if scan.page.withLock({ $0.builder.ids.isEmpty }) {
-            scan.stream.confirmIdle(from: sequence, of: scan.mailbox.subject, completion: receive)
+            let last = scan.mailbox.partition.sequence(through: id)
+            scan.stream.confirmIdle(from: sequence, through: last, of: scan.mailbox.subject, completion: receive)
         } else {
             scan.stream.confirmNone(from: sequence, of: scan.mailbox.subject, completion: receive)
         }

@@ -13,6 +13,8 @@ struct Partition: Hashable, Sendable {
 
     var stream: String { "TANDEM_\(number)" }
     var subjects: String { "tandem.\(number).*" }
+    /// The subject of a read that any replica or mirror may answer.
+    var directGet: String { "$JS.API.DIRECT.GET.\(stream)" }
 
     /// A subject in the stream that belongs to no recipient, because base64url has no `@`.
     func ownSubject(_ name: String) -> String { "tandem.\(number).@\(name)" }

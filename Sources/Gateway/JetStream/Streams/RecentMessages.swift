@@ -12,6 +12,8 @@ struct RecentMessages {
     }
 
     static let subjectsMax: Int = 200_000
+    /// No read begins more than this many messages before the end.
+    static let distanceMax: UInt64 = 256
 
     /// Every message in this range was read.
     private(set) var sequences: Range<UInt64>?
@@ -26,13 +28,14 @@ struct RecentMessages {
     }
 
     /// Chooses where to read on, for a reader that needs the messages from `start` on. The range never begins or
-    /// continues far from the end. It also grows for a reader that it can't serve, so that it serves her next poll.
+    /// continues far from the end.
     ///
-    /// - Returns: the sequence number to read next; nil if the range has reached the end.
+    /// - Returns: the sequence number to read next; nil if the range has reached the end, or can't serve the reader.
     mutating func nextSequence(for start: UInt64, in state: StreamInfo.State) -> UInt64? {
-        let current = sequences.flatMap { state.isNearEnd($0.upperBound) ? $0 : nil }
-        var wanted = state.isNearEnd(start) ? start : state.lastSeq + 1
-        if wanted < current?.lowerBound ?? .max {
+        let current = sequences.flatMap { $0.upperBound >= state.firstNearEnd ? $0 : nil }
+        if start < current?.lowerBound ?? .max {
+            guard start >= state.firstNearEnd else { return nil }
+            var wanted = start
             if let first = current?.lowerBound, first <= state.lastSeq {
                 // Doubling the range keeps a series of ever earlier readers from each downloading it again.
                 let length: UInt64 = state.lastSeq + 1 - first
@@ -59,15 +62,5 @@ struct RecentMessages {
 }
 
 extension StreamInfo.State {
-    /// One of NATS's files, which is what the other proof of absence can cost.
-    private static let nearBytesMax: UInt64 = 8 << 20
-
-    /// Estimates the distance to the end from the mean size of a message. It decides only the cost of a read.
-    fileprivate var firstNearEnd: UInt64 {
-        let meanBytes: UInt64 = bytes / max(messages, 1)
-        let count: UInt64 = Self.nearBytesMax / max(meanBytes, 1)
-        return min(messages, lastSeq) <= count ? 1 : lastSeq + 1 - count
-    }
-
-    func isNearEnd(_ sequence: UInt64) -> Bool { messages > 0 && sequence >= firstNearEnd }
+    fileprivate var firstNearEnd: UInt64 { lastSeq + 1 - min(lastSeq, RecentMessages.distanceMax) }
 }

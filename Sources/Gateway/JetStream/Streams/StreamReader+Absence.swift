@@ -5,7 +5,7 @@ import TandemThreads
 ///
 /// NATS replies "no message found" to every error of its store, such as a lack of file descriptors, so that reply is
 /// never evidence. A subject has no message in a range only if NATS returns a later one as its next or an earlier one
-/// as its last, if its count is zero, or if the gateway has read every message of the range.
+/// as its last, if its count is zero, if the gateway has read every message of the range, or if an index shows it.
 extension StreamReader {
     static let anySubject: String = ">"
 
@@ -50,11 +50,20 @@ extension StreamReader {
     }
 
     /// Like `confirmNone`, for a poll that has found nothing, and whose mailbox's last message may be old.
-    func confirmIdle(from sequence: UInt64, of subject: String, completion: @escaping Completion<StoredMessage?>) {
+    ///
+    /// - Parameter end: the page's last sequence number. A nil result says nothing about later messages.
+    func confirmIdle(
+        from sequence: UInt64,
+        through end: UInt64,
+        of subject: String,
+        completion: @escaping Completion<StoredMessage?>
+    ) {
         retry(completion) { [self] deadline throws(ReadFailure) in
             let (count, info) = try await count(of: subject, until: deadline)
             guard count > 0 else { return .absent }
             if await recentMessagesLack(subject, from: sequence, in: info.state, until: deadline) { return .absent }
+            let trustsIndex = ServerVersions.reportsUnreadableIndex(info.config)
+            if trustsIndex, await indexLacks(subject, from: sequence, through: end) { return .absent }
             return try await findWithProof(from: sequence, of: subject, until: deadline)
         }
     }

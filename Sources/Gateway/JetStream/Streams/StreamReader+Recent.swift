@@ -1,10 +1,9 @@
-import Dispatch
 import Synchronization
 import TandemMessageQueries
 import TandemThreads
 
-/// Reads the stream's new messages once for all idle polls, so that a poll need not read its mailbox's last message,
-/// which may be in an old file.
+/// Reads the new messages of a quiet stream once for all idle polls. Every other proof needs the file with the
+/// mailbox's last message, which may be old.
 extension StreamReader {
     /// What the gateway has proven about the stream's messages.
     struct Proofs {
@@ -12,8 +11,7 @@ extension StreamReader {
         var recent = RecentMessages()
         /// The read for `recent` that is in flight. Its result is whether it has succeeded.
         var read: Task<Bool, Never>?
-        /// When a read last reached the end of the stream.
-        var caughtUp: MonotonicInstant?
+        var budget = DownloadBudget()
     }
 
     private final class Replies: Sendable {
@@ -28,7 +26,7 @@ extension StreamReader {
 
         /// Ignores the message if it comes from a mirror, or if an earlier reply was lost.
         mutating func add(_ reply: NATSMessage, subject: String, of stream: String) {
-            bytes += reply.data.count
+            bytes += reply.data.count + subject.utf8.count + StreamReader.envelopeBytes
             guard reply.header("Nats-Stream") == stream,
                 reply.header("Nats-Last-Sequence").flatMap({ UInt64($0) }) == entries.last?.sequence ?? 0,
                 let sequence = reply.header("Nats-Sequence").flatMap({ UInt64($0) }),
@@ -39,12 +37,10 @@ extension StreamReader {
         }
     }
 
-    /// libnats drops any further reply while 65,536 are waiting. The batches of all permits stay below that.
-    private static let batchMessagesMax: Int = 2048
-    private static let batchBytesMax: Int = 1 << 20
-    private static let batchesPerPollMax: Int = 16
-    /// NATS may scan a file for each batch, so the polls of this time share one.
-    private static let batchPauseMilliseconds: Int = 10
+    private static let batchBytesMax: Int = 32 << 10
+    private static let batchesPerPollMax: Int = 8
+    /// About what the protocol and the headers add to a reply.
+    private static let envelopeBytes: Int = 256
 
     /// Whether the subject is proven to have no message from this sequence number to the end of `state`.
     func recentMessagesLack(
@@ -60,28 +56,23 @@ extension StreamReader {
         return proofs.withLock { $0.recent.provesAbsence(of: subject, in: sequence...state.lastSeq) }
     }
 
-    /// Nil if nothing is left to read.
+    /// Nil if nothing is left to read, or if the budget allows no read.
     private func sharedRead(for sequence: UInt64, in state: StreamInfo.State) -> Task<Bool, Never>? {
         proofs.withLock { proofs in
+            guard !proofs.budget.isExhausted else { return nil }
             guard let start = proofs.recent.nextSequence(for: sequence, in: state) else { return nil }
             if let read = proofs.read { return read }
-            let read = Task<Bool, Never> { [self] in await extendRecent(from: start, toward: state.lastSeq) }
+            let read = Task<Bool, Never> { [self] in await extendRecent(from: start) }
             proofs.read = read
             return read
         }
     }
 
-    private func extendRecent(from start: UInt64, toward end: UInt64) async -> Bool {
-        let caughtUp: MonotonicInstant? = proofs.withLock { $0.caughtUp }
-        let pause: Duration = .milliseconds(Self.batchPauseMilliseconds)
-        if let caughtUp, MonotonicInstant.now < caughtUp + pause {
-            await NATSClient.pause(.milliseconds(Self.batchPauseMilliseconds))
-        }
+    private func extendRecent(from start: UInt64) async -> Bool {
         let entries = await confirmedEntries(from: start)
         proofs.withLock { proofs in
             proofs.recent.add(entries, from: start)
             proofs.read = nil
-            if let last = entries.last, last.sequence >= end { proofs.caughtUp = MonotonicInstant.now }
         }
         return !entries.isEmpty
     }
@@ -91,7 +82,11 @@ extension StreamReader {
     private func confirmedEntries(from start: UInt64) async -> [RecentMessages.Entry] {
         let batch = await readBatch(from: start)
         let selector = Selector.next(from: batch.entries.last?.sequence ?? start, subject: Self.anySubject)
-        guard let stored = try? await get(selector, until: .now + hold), let subject = stored.subject else { return [] }
+        let stored = try? await get(selector, until: .now + hold)
+        // The leader's reply has the message in base64.
+        let bytes: Int = batch.bytes + (stored?.data.count ?? 0) * 4 / 3 + 2 * Self.envelopeBytes
+        proofs.withLock { $0.budget.spend(bytes: bytes) }
+        guard let stored, let subject = stored.subject else { return [] }
         guard let last = batch.entries.last else {
             return [RecentMessages.Entry(sequence: stored.sequence, subject: subject)]
         }
@@ -104,7 +99,7 @@ extension StreamReader {
             acquirePermit { continuation.resume(returning: $0) }
         }
         guard let release = permit else { return Batch() }
-        let limits = #""batch":\#(Self.batchMessagesMax),"max_bytes":\#(Self.batchBytesMax)"#
+        let limits = #""batch":\#(RecentMessages.distanceMax),"max_bytes":\#(Self.batchBytesMax)"#
         let body = Array(#"{"seq":\#(start),"next_by_subj":"\#(Self.anySubject)",\#(limits)}"#.utf8)
         let stream = partition.stream
         let replies = Replies()
@@ -118,13 +113,7 @@ extension StreamReader {
         // The messages that have arrived before a failure are still valid.
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             let completion: NATSClient.Completion = { _ in continuation.resume() }
-            client.request(
-                "$JS.API.DIRECT.GET.\(stream)",
-                body,
-                until: deadline,
-                takePart: takePart,
-                completion: completion
-            )
+            client.request(partition.directGet, body, until: deadline, takePart: takePart, completion: completion)
         }
         return replies.batch.withLock { $0 }
     }

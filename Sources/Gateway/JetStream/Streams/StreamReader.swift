@@ -58,7 +58,7 @@ final class StreamReader: Sendable {
     private let wanted: StreamConfiguration
     let client: NATSClient
     /// Shared by all streams. It can mistake a slow server for a stuck one, so each stream also has a strict limit.
-    private let largeReplies: LargeReplyLimit
+    let largeReplies: LargeReplyLimit
     private let ownLargeReplies = LargeReplyLimit(reclaims: false)
     let hold: Duration
     let proofs = Mutex(Proofs())
@@ -237,7 +237,7 @@ final class StreamReader: Sendable {
 
     private func directGet(_ sequence: UInt64, completion: @escaping @Sendable (StoredMessage?) -> Void) {
         let body = Selector.sequence(sequence).body
-        client.request("$JS.API.DIRECT.GET.\(partition.stream)", body, until: .now + Self.replyTimeout / 4) { [self] in
+        client.request(partition.directGet, body, until: .now + Self.replyTimeout / 4) { [self] in
             completion((try? $0.get()).flatMap { StoredMessage(direct: $0, of: partition) })
         }
     }
