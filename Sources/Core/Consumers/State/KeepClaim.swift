@@ -70,6 +70,9 @@ extension ConsumerState {
         return isFound
     }
 
+    /// Whether the SQS API has created the queue with this name, or has given it a retention period.
+    package func isSQSQueue(_ name: ExactText) -> Bool { table[name]?.settings.retentionPeriod != nil }
+
     /// The `keep` consumers that move their dead letters to this recipient.
     package func queues(withDeadTo recipient: ExactText) -> [ExactText] {
         receivers.byDeadTo.values(including: recipient)

@@ -26,6 +26,8 @@ struct LimitCheck {
     private var underPolicy = Tally()
     /// The recipients under the policy that have unhandled messages.
     private var protected: [(recipient: ExactText, tally: Tally)] = []
+    /// The same for the SQS queues with a cleanup. They get that by default, so it must not free them from a share.
+    private var sqsQueues: [(recipient: ExactText, tally: Tally)] = []
 
     private static let overbookedMax = 100
 
@@ -46,7 +48,10 @@ struct LimitCheck {
     mutating func finish() -> ExceededLimits {
         checkPolicyCount()
         // With `--keep log`, there are no shares.
-        if !state.broker.keepHoldsLog { checkShares() }
+        guard !state.broker.keepHoldsLog else { return exceeded }
+        checkShares(of: protected, dropping: state.broker.compaction.options.dropsWhenFull)
+        // The policy can't drop a job under a cleanup, so such a backlog must not shrink the shares of the others.
+        checkShares(of: sqsQueues, dropping: false)
         return exceeded
     }
 
@@ -78,6 +83,9 @@ struct LimitCheck {
     private mutating func addUnderPolicy(_ tally: Tally, of key: TallyKey) {
         var counted = tally
         if let recipient = key.ownRecipient, state.consumers.hasCleanup(for: recipient) {
+            if tally[.unhandled].bytes > 0, state.consumers.isSQSQueue(recipient) {
+                sqsQueues.append((recipient, tally))
+            }
             // A cleanup replaces the policy only for the jobs of its queue. The scan finds out which those are.
             if state.consumers.hasUnconditionalCleanup(for: recipient) { counted[.handled] = .zero }
             counted[.unhandled] = .zero
@@ -98,15 +106,15 @@ struct LimitCheck {
         record(LimitScan.Limit(countLimit), for: .policy, version: underPolicy.version)
     }
 
-    /// Divides half of the policy's `maxBytes` among the recipients with unhandled messages.
-    private mutating func checkShares() {
+    /// Divides half of the policy's `maxBytes` among these recipients.
+    private mutating func checkShares(of recipients: [(recipient: ExactText, tally: Tally)], dropping: Bool) {
         guard let maxBytes = state.broker.retention?.maxBytes else { return }
-        let sizes = protected.map { $0.tally[.unhandled].bytes }
+        let sizes = recipients.map { $0.tally[.unhandled].bytes }
         guard let share = Self.fairShare(of: Int(clamping: maxBytes / 2), among: sizes) else { return }
         // The share depends on the tallies of all these recipients.
-        let version = protected.reduce(0) { max($0, $1.tally.version) }
-        for (recipient, tally) in protected where tally[.unhandled].bytes > share {
-            if state.broker.compaction.options.dropsWhenFull {
+        let version = recipients.reduce(0) { max($0, $1.tally.version) }
+        for (recipient, tally) in recipients where tally[.unhandled].bytes > share {
+            if dropping {
                 let limit = LimitScan.Limit(RetentionPolicy(maxBytes: UInt64(share)))
                 record(limit, for: .share(recipient), version: version)
             } else {
