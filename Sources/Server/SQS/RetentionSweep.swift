@@ -9,7 +9,7 @@ import TandemQueueAPI
 /// have reached the period.
 struct RetentionSweep {
     private struct Progress {
-        /// No message up to this id is left.
+        /// No message up to this id is left to delete.
         var after: UInt64 = 0
         /// No remaining message is older.
         var oldest = Timestamp(millisecondsSinceEpoch: 0)
@@ -47,7 +47,7 @@ struct RetentionSweep {
             let isDue = Expiry.after(period).moment(since: current.oldest) <= node.now
             guard isDue, current.after < snapshot.log.lastMessage else { continue }
             do {
-                if try await sweepPage(of: name, period: period, through: snapshot.log.applied) { hasMore = true }
+                if try await sweepPage(of: name, period: period, in: snapshot) { hasMore = true }
             } catch {
                 logger.debug(
                     "can't apply the retention period of an SQS queue; retrying",
@@ -70,15 +70,21 @@ struct RetentionSweep {
     }
 
     /// Returns whether the next page is due too.
-    private mutating func sweepPage(of name: ExactText, period: Duration, through applied: UInt64) async throws -> Bool
+    private mutating func sweepPage(of name: ExactText, period: Duration, in snapshot: ConsumerSnapshot) async throws
+        -> Bool
     {
-        let now = node.now
+        guard let queue = snapshot[name] else { return false }
+        let (now, applied) = (node.now, snapshot.log.applied)
         let filter = MessageFilter(recipient: name.text, sender: Queue.sender)
-        let after = progress[name]?.after ?? 0
+        // The cleanup removes handled messages. Deleting them too would fill the state with their ids.
+        let skipsHandled = queue.settings.removeHandled != nil
+        let after = max(progress[name]?.after ?? 0, skipsHandled ? snapshot.state.retentionHold(of: name) : 0)
         let page = try await node.page(of: filter, after: after, through: applied)
         func end(of message: Message) -> Timestamp { Expiry.after(period).moment(since: message.timestamp) }
         // A message without an expiry was sent through the native API.
-        let messages = page.messages.filter { $0.expires != nil }
+        let messages = page.messages.filter {
+            $0.expires != nil && !(skipsHandled && snapshot.isHandled($0, by: queue))
+        }
         let due = messages.prefix { end(of: $0) <= now }.map { MessageDeletion($0, expires: end(of: $0)) }
         let count = due.isEmpty ? 0 : try await delete(due, of: name, period: period, readAt: applied)
         if count < messages.count {

@@ -43,6 +43,23 @@ def test_a_changed_period_applies_to_stored_messages(sandbox: Sandbox) -> None:
     assert bodies(raised.receive()) == bodies(dead.receive()) == ["a", "b"]
 
 
+def test_the_period_leaves_handled_messages_to_the_cleanup_even_behind_a_stuck_job(sandbox: Sandbox) -> None:
+    [node] = sandbox.cluster(1, node_type=AgingNode)
+    cleaned, plain = queues = [Queue(client(node), MessageRetentionPeriod="600") for _ in range(2)]
+    node.call("PATCH", f"/consumers/{plain.name}", {"removeHandled": None})
+    for queue in queues:
+        for body in "first", "stuck", "third":
+            queue.send_message(MessageBody=body)
+        for message in queue.receive(VisibilityTimeout=43_200)[::2]:
+            queue.delete_message(ReceiptHandle=message["ReceiptHandle"])
+        queue.send_message(MessageBody="unread")
+
+    node.restart()
+    wait_until("the expiry", lambda: cleaned.counts() == plain.counts() == [0, 0, 0])
+    # The log is too small for a compaction, so only a deletion would hide them.
+    assert (node.contents(cleaned.name), node.contents(plain.name)) == (["first", "third"], [])
+
+
 def test_dead_letters_wait_in_their_source_while_their_queue_is_missing(node: Node) -> None:
     sqs = client(node)
     dead = Queue(sqs)
