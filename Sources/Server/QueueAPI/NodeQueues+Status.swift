@@ -9,7 +9,7 @@ package import TandemSharedAPI
 
 /// Reports on consumers in `/status` and `/metrics`.
 extension NodeQueues {
-    /// The maximum number of consumers that `/status` names for one kind of problem.
+    /// The maximum number of consumers or recipients that `/status` names for one kind of problem.
     private static let namedMax = 10
 
     package var summary: ConsumerSummary {
@@ -30,6 +30,23 @@ extension NodeQueues {
             for sentence in holders.sentences { status.problems[diskProblem].detail += " " + sentence }
         }
         status.consumerNotices += RecurringReport(replica.recentConsumers.state.recurring).notices
+        if let notice = status.cleaningAsPrimary.flatMap(quotaNotice) { status.consumerNotices.append(notice) }
+    }
+
+    private func quotaNotice(_ cleaning: CleaningStatus) -> ReplicaStatus.Problem? {
+        let events = [
+            ("Full recipients have refused senders within the last minute", cleaning.fullRecipients),
+            ("Scheduled messages would exceed the quotas of", cleaning.overbookedRecipients),
+        ]
+        let sentences = events.filter { !$1.isEmpty }.map { event, recipients in
+            let names = recipients.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
+            return "\(event): \(names)\(recipients.count > Self.namedMax ? " and others" : "")."
+        }
+        guard !sentences.isEmpty else { return nil }
+        let holders = cleaning.usage.map { SpaceHolders(usage: $0, snapshot: replica.recentConsumers) }
+        let causes = holders?.sentences(aboutFull: cleaning.fullRecipients) ?? []
+        let advice = "\(causes.isEmpty ? "Add workers, or" : "Or") raise the limits (tandem retention show)."
+        return .init(name: .recipientFull, detail: (sentences + causes + [advice]).joined(separator: " "))
     }
 
     package func addProblems(to status: inout ReplicaStatus) {

@@ -114,7 +114,8 @@ final class RetentionReportTests: APITestCase {
         XCTAssertEqual(active, [#"notice{name="keep-holds-log"} 1"#, #"notice{name="recipient-full"} 1"#])
 
         _ = try await ask(.put, "/retention", Self.json, #"{"maxAge":"7d","keep":"log"}"#)
-        XCTAssertEqual(replica.status.notices.map(\.name), [.recipientFull], "the operator has decided")
+        let remaining: [String] = try await samples().filter { $0.contains("{name=") && $0.hasSuffix(" 1") }
+        XCTAssertEqual(remaining, [#"notice{name="recipient-full"} 1"#], "the operator has decided")
     }
 
     func testPausedCleaningAndOverdueErasureAreProblems() {

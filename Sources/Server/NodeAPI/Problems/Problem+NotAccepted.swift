@@ -107,8 +107,8 @@ extension QuotaRefusal {
             "Unhandled jobs fill its queue (\(count), including dead letters). Retry once the workers have caught up, "
                 + "discard the dead letters, or raise maxMessages or maxBytes (tandem queue set)."
         case .share:
-            "Its unhandled messages exceed its share of the policy's maxBytes. Retry once its workers have caught up, "
-                + "or raise the limit (tandem retention show)."
+            "Its unhandled messages exceed its share of the policy's maxBytes. The primary's /status names the queue "
+                + "that holds them, and the remedy (tandem status)."
         }
     }
 }

@@ -2,11 +2,8 @@ import TandemAPI
 import TandemBroker
 package import TandemRetention
 
-// What `/status` reports about compaction, erasure and quotas.
+// What `/status` reports about compaction, erasure and retention.
 extension ReplicaStatus {
-    /// The maximum number of recipients that a notice names.
-    private static let namedMax: Int = 10
-
     /// The cleaner's status on the primary. Nil on other nodes, whose measurements date from an earlier term.
     package var cleaningAsPrimary: CleaningStatus? { role == .leader ? cleaning : nil }
 
@@ -29,18 +26,6 @@ extension ReplicaStatus {
     package var notices: [Problem] {
         var found = consumerNotices + memberNotices
         if let formatNotice { found.append(formatNotice) }
-        let quotaEvents = [
-            ("Full recipients have refused senders within the last minute", cleaningAsPrimary?.fullRecipients ?? []),
-            ("Scheduled messages would exceed the quotas of", cleaningAsPrimary?.overbookedRecipients ?? []),
-        ]
-        let sentences = quotaEvents.filter { !$1.isEmpty }.map { event, recipients in
-            let names = recipients.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
-            return "\(event): \(names)\(recipients.count > Self.namedMax ? " and others" : ""). "
-        }
-        if !sentences.isEmpty {
-            let detail = sentences.joined() + "Add workers, or raise their limits (tandem retention show)."
-            found.append(Problem(name: .recipientFull, detail: detail))
-        }
         // Only an administrator may read the rules' names.
         if case let paused = compaction.rules.sorted.count(where: \.isPaused), paused > 0 {
             let detail =
