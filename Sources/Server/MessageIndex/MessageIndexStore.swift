@@ -249,12 +249,16 @@ package final class MessageIndexStore: Sendable {
         let isCarried = prefix.hasPrefix(IndexedBlock.List.recipient.name())
         let (shards, recentNames) = try state.withLock { state throws(StorageError) in
             try state.require(after: LogIndex(after), through: through)
-            return (state.shards, isCarried ? state.recent.blocks.names : state.recent.names)
+            // A list of successors has the same name for original and carried messages.
+            if prefix == SuccessorList.prefix {
+                return (state.shards, [state.recent.names, state.recent.blocks.names])
+            }
+            return (state.shards, [isCarried ? state.recent.blocks.names : state.recent.names])
         }
         // Names that start with a control character are internal.
         let first = prefix.text.isEmpty ? " " : prefix
         var names: Set<ExactText> = []
-        for name in recentNames where name.hasPrefix(prefix) && name >= first {
+        for name in recentNames.joined() where name.hasPrefix(prefix) && name >= first {
             names.insert(name)
             if names.count > limit { return nil }
         }

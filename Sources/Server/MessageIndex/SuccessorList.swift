@@ -4,7 +4,7 @@ package import TandemBroker
 ///
 /// The index treats each list like that of a recipient. Real names have no control characters.
 package enum SuccessorList {
-    static let prefix: ExactText = "\u{7}"
+    package static let prefix: ExactText = "\u{7}"
     /// This many adjacent ids share a list, so that scheduled messages don't fill a shard's `NameFilter`.
     private static let idsPerList: UInt64 = 16
 

@@ -27,6 +27,8 @@ package struct MessageQuery: Hashable, Sendable {
     package var lane: LaneKey?
     /// Unless it is empty, only the messages that succeed one of these ids. See `Command.predecessors`.
     package var predecessors: Set<UInt64> = []
+    /// Instead of a filter: the messages from and to this name, and all that have a predecessor, which may have had it.
+    package var relatedTo: ExactText?
     /// Only messages with a greater id.
     package var after: UInt64
     /// Only messages with an id up to this one, the last index visible to the read.
@@ -84,7 +86,7 @@ package struct MessageQuery: Hashable, Sendable {
     /// Whether the query has a condition that the index can look up.
     package var usesIndex: Bool {
         filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty || lane?.isPlain == false
-            || !predecessors.isEmpty
+            || !predecessors.isEmpty || relatedTo != nil
     }
 }
 

@@ -8,6 +8,7 @@ final class PayloadFilter: Sendable {
     private let attributes: [[UInt8]]
     private let attributeNameCount: Int
     private let predecessors: Set<UInt64>
+    private let relatedTo: [UInt8]?
     /// The prefix of a search for a text; empty if it has none.
     private let prefix: [UInt8]
     /// The participant whose messages the query selects in addition to those of the prefix.
@@ -15,7 +16,9 @@ final class PayloadFilter: Sendable {
 
     /// Nil if the query has none of these conditions.
     init?(_ query: MessageQuery) {
-        guard query.contains != nil || !query.filter.match.isEmpty || !query.predecessors.isEmpty else { return nil }
+        let needsPredecessors = !query.predecessors.isEmpty || query.relatedTo != nil
+        guard query.contains != nil || !query.filter.match.isEmpty || needsPredecessors else { return nil }
+        relatedTo = query.relatedTo.map { Array($0.text.utf8) }
         predecessors = query.predecessors
         // Other attributes apply to the messages of earlier periods.
         let match = query.filter.periods.isEmpty ? query.filter.match : [:]
@@ -42,6 +45,11 @@ final class PayloadFilter: Sendable {
     func admits(_ payload: [UInt8]) throws -> Bool {
         guard let fields = try StoredFields(payload) else { return true }
         if !predecessors.isEmpty, try predecessors.isDisjoint(with: Command.predecessors(of: payload)) { return false }
+        if let relatedTo, !payload[fields.recipient].elementsEqual(relatedTo),
+            !payload[fields.sender].elementsEqual(relatedTo), try Command.predecessors(of: payload).isEmpty
+        {
+            return false
+        }
         // A message has each name once, so every condition is met if the counts agree.
         if attributeNameCount > 0, try fields.countAttributes(among: attributes, in: payload) < attributeNameCount {
             return false

@@ -146,10 +146,11 @@ def test_a_schedule_loses_its_message_and_the_copy_of_that(node: Node) -> None:
         assert [node.contents(name) for name in ("jobs", "failed")] == [["b"]] * 2
 
 
-def test_a_deletion_finds_its_copy_among_a_thousand_without_reading_them(node: Node) -> None:
-    def bytes_read() -> int:
-        return int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+def bytes_read(node: Node) -> int:
+    return int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
 
+
+def test_a_deletion_finds_its_copy_among_a_thousand_without_reading_them(node: Node) -> None:
     add_queue(node, "jobs", deadTo="failed")
     [replayed] = send(node, draft("shop", "jobs"))
     fail_jobs(node, "jobs", "failed")
@@ -167,10 +168,10 @@ def test_a_deletion_finds_its_copy_among_a_thousand_without_reading_them(node: N
 
     # After a clean restart, the index has every message, so no search scans the end of the log.
     node.stop_and_restart()
-    before = bytes_read()
+    before = bytes_read(node)
     for job in *acked, replayed, moved[0]:
         node.call("DELETE", f"/messages/{job}")
-    assert bytes_read() - before < len(acked) * count * size / 2
+    assert bytes_read(node) - before < len(acked) * count * size / 2
     copies = node.pages("/messages?recipient=failed&limit=1000", "messages")
     assert sorted(each["dead"]["id"] for each in copies) == moved[1:]
 
@@ -233,6 +234,43 @@ def test_a_name_loses_a_handled_copy_of_a_removed_queue(node: Node, parameter: s
         handle_copies(node)
         node.call("DELETE", f"/consumers/{name}")
     assert node.call("DELETE", f"/messages?{parameter}=zelda").json()["count"] == 2
+    assert node.contents("failed") == ["link"]
+
+
+@pytest.mark.parametrize("place", ["the log", "a block", "a block after a restart"])
+def test_a_name_loses_the_copy_of_a_removed_job_and_no_other_message_is_read(node: Node, place: str) -> None:
+    add_queue(node, "mail", recipient=None, recipientPrefix="user:", deadTo="failed", keep=True, removeHandled="0s")
+    send(node, draft("shop", ZELDA, "zelda"), draft("shop", "user:link", "link"))
+    fail_jobs(node, "mail", "failed")
+    count, size = 2000, 4000
+    for _ in range(count // 200):
+        send(node, *[draft("ann", "bob", "x" * size)] * 200, draft(ZELDA, "room"))
+    if place != "the log":
+        carry_messages(node)
+        assert node.contents(ZELDA) == []
+        # Otherwise the deletion would start an erasure, which reads everything.
+        node.call("PUT", "/retention", {"eraseWithin": "off"})
+    if place != "a block":
+        node.stop_and_restart()
+    # These reads wait for the index and for the count of the stored messages.
+    assert len(node.contents("room")) == 10
+    wait_until("the usage", lambda: node.get("/retention/usage").json().get("recipients"))
+
+    before = bytes_read(node)
+    page = node.call("DELETE", f"/messages?participant={ZELDA}").json()
+    assert bytes_read(node) - before < count * size / 2
+    assert (page["count"], page["more"]) == (12 if place == "the log" else 11, False)
+    assert (node.contents("failed"), node.contents("room")) == (["link"], [])
+
+
+def test_a_name_loses_its_copy_among_more_successors_than_one_lookup_covers(node: Node) -> None:
+    add_queue(node, "mail", recipient=None, recipientPrefix="user:", deadTo="failed")
+    for _ in range(5):
+        send(node, *[draft("shop", "bob", deliver="1ms")] * 1000)
+    send(node, draft("shop", ZELDA, "zelda"), draft("shop", "user:link", "link"))
+    fail_jobs(node, "mail", "failed")
+    wait_until("the schedules", lambda: not node.get("/scheduled?limit=1").json()["scheduled"])
+    assert node.call("DELETE", f"/messages?participant={ZELDA}").json()["count"] == 2
     assert node.contents("failed") == ["link"]
 
 

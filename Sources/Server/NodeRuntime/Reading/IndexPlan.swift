@@ -44,11 +44,21 @@ struct IndexPlan {
     }
 }
 
+extension MessageQuery {
+    /// Names the index's lists that have the query's messages. The lists of all successors share a prefix.
+    var indexedFilter: MessageFilter {
+        guard let relatedTo else { return filter }
+        var union = MessageFilter()
+        (union.participants, union.recipientPrefix) = ([relatedTo], SuccessorList.prefix)
+        return union
+    }
+}
+
 extension MessageReader {
     /// Decides how to search for the messages above the compaction floor. Nil if there is no index.
     func plan(_ query: MessageQuery, above floor: UInt64, namesMax: Int = IndexPlan.namesMax) -> IndexPlan? {
         guard let indexer else { return nil }
-        let filter = query.filter
+        let filter = query.indexedFilter
         let named = query.predecessors.isEmpty ? filter.recipientNames : SuccessorList.names(of: query.predecessors)
         var plan = IndexPlan(
             indexed: indexer.position.rawValue,
@@ -56,7 +66,7 @@ extension MessageReader {
             sender: filter.sender,
             participants: filter.participants,
             lane: query.lane,
-            isExact: filter.needsOnlyNames && query.predecessors.isEmpty
+            isExact: filter.needsOnlyNames && query.predecessors.isEmpty && query.relatedTo == nil
         )
         let after = max(query.after, floor)
         let covered = max(after, plan.indexed)

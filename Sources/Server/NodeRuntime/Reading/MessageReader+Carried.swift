@@ -82,10 +82,11 @@ extension MessageReader {
     /// The index's lists of carried messages for the query's lane and names.
     private func lists(of query: MessageQuery, after: UInt64, through: UInt64, namesMax: Int) -> [[ExactText]] {
         typealias List = IndexedBlock.List
-        let filter = query.filter
+        let filter = query.indexedFilter
         var recipients = filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { List.recipient.name($0) }
         if let prefix = filter.recipientPrefix {
-            recipients = names(withPrefix: List.recipient.name(prefix), after: after, through: through, limit: namesMax)
+            let start = query.relatedTo == nil ? List.recipient.name(prefix) : prefix
+            recipients = names(withPrefix: start, after: after, through: through, limit: namesMax)
         }
         var participants: [[ExactText]] = filter.participants.map { [List.recipient.name($0), List.sender.name($0)] }
         if filter.isUnion {

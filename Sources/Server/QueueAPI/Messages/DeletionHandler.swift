@@ -82,8 +82,7 @@ struct DeletionHandler: QueueRouteHandler {
         try queues.serve(call, isRepeatable: true) { step in
             let deleter = MessageDeleter(step: step)
             let applied = try await step.snapshotOnPrimary().log.applied
-            // No index has the original recipient of a copy, whose job may be removed.
-            let page = try await deleter.scan(after: after, through: applied) {
+            let page = try await deleter.scan(for: party.name, after: after, through: applied) {
                 party.owns($0) && (caller.mayDelete($0) || caller.mayDelete(original: $0))
             }
             let found = page.messages

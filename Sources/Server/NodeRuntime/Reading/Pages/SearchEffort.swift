@@ -23,7 +23,7 @@ struct SearchEffort: Sendable {
 
     /// The attempts of a list.
     static func attempts(for query: MessageQuery) -> [SearchEffort] {
-        query.filter.recipientPrefix == nil ? usual : forPrefix
+        query.indexedFilter.recipientPrefix == nil ? usual : forPrefix
     }
 
     /// The effort for a lookup that replaces this many scans of a search for a text. Each scan takes longer than it

@@ -8,21 +8,21 @@ import TandemThreads
 struct MessageDeleter: AttemptPart {
     let step: ConsumerAttempt
 
-    /// Reads one page of the messages that are not deleted, including those that have expired or are beyond a limit.
-    private func page(after: UInt64, through: UInt64) async throws -> QueryResult {
-        try step.requireTimeLeft()
+    /// Reads the stored messages that may belong to a name, until the wanted ones fill a page or a quarter of the time
+    /// is used. That includes those that have expired or are beyond a limit, but no deleted ones.
+    func scan(for name: ExactText, after: UInt64, through: UInt64, where isWanted: (Message) -> Bool) async throws
+        -> QueryResult
+    {
         var query = MessageQuery(after: after, through: through, limit: ConsumerLimits.batchMax).includingExpired
+        query.relatedTo = name
         query.bytesMax = CandidateRead.bytesMax
-        return try await replica.page(query)
-    }
-
-    /// Reads all stored messages in order, until the wanted ones fill a page or a quarter of the time is used.
-    func scan(after: UInt64, through: UInt64, where isWanted: (Message) -> Bool) async throws -> QueryResult {
         let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 4
         var found = QueryResult(messages: [], more: true, scannedThrough: after)
         var bytes = 0
         repeat {
-            let next = try await page(after: found.scannedThrough, through: through)
+            try step.requireTimeLeft()
+            query.after = found.scannedThrough
+            let next = try await replica.page(query)
             for message in next.messages where isWanted(message) {
                 guard found.messages.count < ConsumerLimits.batchMax, bytes < CandidateRead.bytesMax else {
                     found.scannedThrough = message.id - 1
