@@ -35,7 +35,8 @@ export const isProblem = (error, name) => error instanceof APIError && error.typ
  */
 export function withQuery(path, query) {
   const pairs = Object.entries(query).map(([name, value]) => [name, `${value ?? ""}`]).filter(([, value]) => value)
-  return pairs.length ? `${path}?${new URLSearchParams(pairs)}` : path
+  // The server refuses a name that starts with +, which is how URLSearchParams writes a space.
+  return pairs.length ? `${path}?${new URLSearchParams(pairs).toString().replaceAll("+", "%20")}` : path
 }
 
 /**

@@ -75,5 +75,6 @@ export function target(path, parameters) {
     check(!Array.isArray(values) || values.length > 0, `${name} must not be an empty list`);
     for (const value of [values ?? []].flat()) query.append(name, value instanceof Date ? value.toJSON() : `${value}`);
   }
-  return `${path}?${query}`;
+  // The server refuses a name that starts with +, which is how URLSearchParams writes a space.
+  return `${path}?${query.toString().replaceAll("+", "%20")}`;
 }

@@ -138,6 +138,7 @@ package struct Router: Sendable {
         let (answering, unaudited) = watch(log.follow(exchange), route, pathValues, by: caller, received: received)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
+            try request.requireNoLeadingPlus(for: route)
             let call = RoutedRequest(
                 exchange: answering,
                 pathValues: pathValues,
