@@ -86,6 +86,7 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
 
     /// Cancels one page of the matching schedules, and links to the next one.
     func cancelMatching(_ call: RoutedRequest) throws(Problem) {
+        try call.exchange.request.requireNoBody()
         let (filter, after) = (try call.scheduleFilter(), try call.afterNumber())
         guard filter.recipient != nil || filter.sender != nil else {
             throw Problem(

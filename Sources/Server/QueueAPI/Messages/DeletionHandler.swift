@@ -74,6 +74,7 @@ struct DeletionHandler: QueueRouteHandler {
 
     /// Deletes one page of a name's messages, and links to the next one.
     func deleteMatching(_ call: RoutedRequest) throws(Problem) {
+        try call.exchange.request.requireNoBody()
         let party = try Party(call)
         let after = try call.afterNumber()
         let caller = call.caller

@@ -25,7 +25,9 @@ extension MessageHandler {
     private static let allTypes = [MediaType.json, MediaType.lines, MediaType.events]
 
     package func parse(_ call: RoutedRequest) throws(Problem) -> MessageRead {
-        try call.exchange.request.requireNoMessageInBody()
+        try call.exchange.request.requireNoBody(
+            advice: "To send a message, use POST. To filter the list, use parameters in the URL."
+        )
         try call.query.refuseTimesAsIDs()
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
         let types = selection.isFollowed ? Self.streamTypes : Self.allTypes
