@@ -37,7 +37,7 @@ extension SQSCall {
     }
 
     private func settle(_ entries: BatchResults<Settlement>, in name: ExactText) throws {
-        try call.caller.require(.receive(name))
+        try requireWork(on: name)
         call.settings(of: name) { settings in
             _ = try queue(name, settings)
             try settle(entries.values, in: name, failures: [:]) { failures in

@@ -96,7 +96,7 @@ extension SQSCall {
     /// A delayed SQS message belongs to its queue. Any other scheduled message belongs to its sender.
     private func mayCancel(_ draft: Draft) -> Bool {
         ExactText(draft.sender) == ExactText(Queue.sender)
-            || call.caller.maySend(from: draft.sender, to: ExactText(draft.recipient))
+            || call.caller.mayDelete(from: draft.sender, to: ExactText(draft.recipient))
     }
 
     func deleteQueue() async throws -> Response {

@@ -26,7 +26,7 @@ extension SQSCall {
         let requestedWait = try fields.number("WaitTimeSeconds", in: Queue.Setting.wait.range)
         let attemptID = name.text.isFIFOName ? try fields.token("ReceiveRequestAttemptId") : nil
         let attempt = attemptID.map { ReceiveAttempts.Key(queue: name, id: $0) }
-        try call.caller.require(.receive(name))
+        try requireWork(on: name)
         call.settings(of: name) { settings in
             let queue = try queue(name, settings)
             // Derive the elapsed time from `wait`, which a forwarding node reduces by the time already spent.

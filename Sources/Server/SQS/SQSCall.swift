@@ -21,8 +21,14 @@ struct SQSCall: Sendable {
 
     /// A caller sees the queues that it may receive from or send to.
     func visibleQueue(_ name: ExactText, _ settings: ConsumerSettings?) -> Queue? {
-        call.caller.has(.receive(name)) || call.caller.maySend(from: Queue.sender, to: name)
-            ? Queue(name, settings) : nil
+        let caller = call.caller
+        let mayReceive = caller.has(.receive(name)) || caller.has(.work(name))
+        return mayReceive || caller.maySend(from: Queue.sender, to: name) ? Queue(name, settings) : nil
+    }
+
+    /// Requires a scope for receiving messages, deleting them and changing their visibility.
+    func requireWork(on name: ExactText) throws(Problem) {
+        if !call.caller.has(.work(name)) { try call.caller.require(.receive(name)) }
     }
 
     func queue(_ name: ExactText, _ settings: ConsumerSettings?) throws(SQSError) -> Queue {
@@ -32,7 +38,7 @@ struct SQSCall: Sendable {
 
     /// Builds the request for an operation. The caller needs the scope to receive from the queue.
     func request(_ operation: ConsumerOperation, on name: ExactText) throws -> ConsumerRequest {
-        try call.caller.require(.receive(name))
+        if operation.isWork { try requireWork(on: name) } else { try call.caller.require(.receive(name)) }
         return .consumer(name, operation, visible: Self.isQueue(named: name))
     }
 

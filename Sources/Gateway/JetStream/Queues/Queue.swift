@@ -56,7 +56,7 @@ struct Queue: Sendable {
     /// while there are none, and none can be added.
     var mayChangeAckWait: Bool { settings.paused && info.numAckPending == 0 }
 
-    func isVisible(to caller: Caller) -> Bool { caller.mayUse(name: name) && caller.mayView(settings.filter) }
+    func isVisible(to caller: Caller) -> Bool { caller.mayView(name, with: settings.filter) }
 
     /// Why leasing could lose jobs, after a change with the NATS tools.
     var fault: String? {

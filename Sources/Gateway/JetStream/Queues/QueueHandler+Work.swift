@@ -9,7 +9,9 @@ import TandemThreads
 /// The actions on a consumer: lease, ack, nack, release, extend and cancel.
 extension QueueHandler {
     private func queue(_ name: ExactText, for caller: Caller) async throws(Problem) -> Queue {
-        try usable(await broker.directory.recent(name), by: caller)
+        let queue = try visible(await broker.directory.recent(name), to: caller)
+        try caller.requireWork(on: name, with: queue.settings.filter)
+        return queue
     }
 
     @Sendable func lease(_ call: RoutedRequest) throws(Problem) {

@@ -62,14 +62,14 @@ final class QueueHandler: Sendable {
     }
 
     /// Another user's consumer is reported like a missing one.
-    private func visible(_ queue: Queue?, to caller: Caller) throws(Problem) -> Queue {
+    func visible(_ queue: Queue?, to caller: Caller) throws(Problem) -> Queue {
         guard let queue, queue.isVisible(to: caller) else { throw Problem(ConsumerError.noSuchConsumer) }
         return queue
     }
 
     func usable(_ queue: Queue?, by caller: Caller) throws(Problem) -> Queue {
         let queue = try visible(queue, to: caller)
-        try caller.requireConsume(queue.settings.filter)
+        try caller.requireConsume(queue.name, with: queue.settings.filter)
         return queue
     }
 

@@ -20,7 +20,7 @@ extension Caller {
     func maySend(_ draft: Draft) -> Bool { denial(of: draft) == nil }
 
     func mayChange(_ recurring: Recurring) -> Bool {
-        denial(of: recurring.definition.envelope, isRecurring: true) == nil
+        denial(of: recurring.definition.envelope, to: .recur) == nil
     }
 
     func isSubject(of owner: Creator?) -> Bool {

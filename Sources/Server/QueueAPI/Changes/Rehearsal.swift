@@ -105,7 +105,7 @@ final class Rehearsal {
     private func setRecurring(_ change: ListedChange) throws {
         let fields = try change.body(RecurringBody.names, ignoring: RecurringBody.readOnlyNames)
         let body = try RecurringBody(fields, isPatch: change.isPatch, limits: step.messageLimits)
-        if let draft = body.draft, let denial = caller.denial(of: draft, isRecurring: true) { throw denial }
+        if let draft = body.draft, let denial = caller.denial(of: draft, to: .recur) { throw denial }
         let update = try RecurringUpdate(change.name, body, by: caller, in: snapshot, node: step.node)
         if case .request(let request) = update.effect { try decide(request.untyped) }
     }
@@ -114,7 +114,13 @@ final class Rehearsal {
         let names = SettingsPatch.fieldNames.filter { !listed.isPatch || $0 != "after" }
         let body = try listed.body(names, ignoring: SettingsPatch.readOnlyNames)
         let origins = step.node.configuration.pushOrigins
-        let change = try SettingsChange(body, isPatch: listed.isPatch, by: caller, pushOrigins: origins)
+        let change = try SettingsChange(
+            body,
+            of: listed.name,
+            isPatch: listed.isPatch,
+            by: caller,
+            pushOrigins: origins
+        )
         let skipped = change.mayChangeFilter ? Departures() : nil
         // An atomic list states the whole change, so a queue that it creates always gets jobs.
         let isSingleCreation = !isAtomic && snapshot[listed.name] == nil

@@ -19,7 +19,8 @@ struct ConsumerHandler: QueueRouteHandler {
         if fields["draining"] == .boolean(false) {
             throw .invalidField("draining", "needs POST /changes; or remove the queue that replaced this one")
         }
-        let body = try SettingsChange(fields, isPatch: isPatch, by: call.caller, pushOrigins: configuration.pushOrigins)
+        let origins = configuration.pushOrigins
+        let body = try SettingsChange(fields, of: name, isPatch: isPatch, by: call.caller, pushOrigins: origins)
         let change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
             let settings = try body.applied(to: current)
             if !isPatch { try call.checkPreconditions(of: name, from: current, to: settings) }
@@ -178,7 +179,7 @@ struct ConsumerHandler: QueueRouteHandler {
         let search = OpenSearch(name: name, state: selection.state, selection: selection, returnsMessages: true)
         try queues.serve(call) { step in
             let snapshot = try await step.snapshot()
-            let showsErrors = call.caller.mayReadErrors(of: try call.caller.viewedConsumer(name, in: snapshot).settings)
+            let showsErrors = call.caller.mayReadErrors(of: try call.caller.viewedConsumer(name, in: snapshot))
             guard showsErrors || !selection.needsReason else {
                 throw Problem.scopeMissing(.read(nil), hint: " A search by reason needs it, or receive for the queue.")
             }

@@ -94,7 +94,8 @@ struct JobFinder: Sendable {
     /// The scopes for a consumer's current filter don't reveal what it has handled under an earlier one.
     private func isJob(_ message: Message) -> Bool {
         consumer.filter.matches(message)
-            && consumer.filter.period(of: message.id)?.filter.map(step.caller.mayView) != false
+            && consumer.filter.period(of: message.id)?.filter.map { step.caller.mayView(consumer.name, with: $0) }
+                != false
     }
 
     private func findWithoutMessage(_ id: UInt64) async throws -> FoundJob {

@@ -40,7 +40,7 @@ struct JobHandler: QueueRouteHandler {
         try queues.serve(call) { step in
             let (job, finder) = try await waitForJob(id, of: name, step)
             let obstacle = try await obstacle(to: job, finder)
-            let showsErrors = !job.isHidden && call.caller.mayReadErrors(of: finder.consumer.settings)
+            let showsErrors = !job.isHidden && call.caller.mayReadErrors(of: finder.consumer)
             let detail = showsErrors ? try await detail(of: job, finder) : nil
             let reservation = try await step.reserve(responseBytes: job.message?.approximateBytes ?? 0)
             let response = Response.object { json in
@@ -115,7 +115,7 @@ extension QueueContext {
         let name = try call.consumerName()
         try serve(call) { step in
             let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
-            let done = try await step.commit(operation(current).on(name, visible: call.caller.usableConsumers))
+            let done = try await step.commit(operation(current).on(name, by: call.caller))
             return .object { $0.add("count", done.value) }.stored(copies: done.copies)
         }
     }

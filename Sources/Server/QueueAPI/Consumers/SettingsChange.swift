@@ -1,3 +1,4 @@
+import TandemBroker
 import TandemConsumers
 import TandemSecurity
 import TandemSharedAPI
@@ -7,12 +8,15 @@ struct SettingsChange: Sendable {
     let start: ConsumerOperation.Position
     /// Whether a queue that it creates would start where a removed one has stopped.
     let mayContinueRemovedQueue: Bool
+    private let name: ExactText
     private let isPatch: Bool
     private let caller: Caller
     private let push: PushPatch?
     private let patch: SettingsPatch
 
-    init(_ body: JSONFields, isPatch: Bool, by caller: Caller, pushOrigins: Set<PushOrigin>) throws(Problem) {
+    init(_ body: JSONFields, of name: ExactText, isPatch: Bool, by caller: Caller, pushOrigins: Set<PushOrigin>)
+        throws(Problem)
+    {
         // Check the scope first, because the error for a disallowed URL would reveal the node's configuration.
         if body["push"] != nil { try caller.require(.admin) }
         push = try body.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
@@ -25,6 +29,7 @@ struct SettingsChange: Sendable {
         }
         start = isPatch ? .after(0) : try body.initialPosition()
         mayContinueRemovedQueue = !isPatch && start == .after(0) && body["removeHandled"] != nil
+        self.name = name
         self.isPatch = isPatch
         self.caller = caller
     }
@@ -35,7 +40,7 @@ struct SettingsChange: Sendable {
         var settings = ConsumerSettings()
         if isPatch {
             guard let current else { throw Problem(ConsumerError.noSuchConsumer) }
-            try caller.requireConsume(current.filter)
+            try caller.requireConsume(name, with: current.filter)
             settings = current
         }
         if let push { settings.setPush(try push.applied(to: settings.push, keepingCredentialsOf: current?.push)) }

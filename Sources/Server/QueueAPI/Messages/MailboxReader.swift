@@ -92,17 +92,19 @@ struct MailboxReader: QueueRouteHandler {
         for call: RoutedRequest,
         _ read: inout MessageRead
     ) throws {
-        let found = Result { try call.caller.viewedConsumer(name, in: snapshot) }
+        // A work scope is not enough, because a link can go back to messages that are no longer jobs.
+        let readable = snapshot[name].flatMap { call.caller.mayView($0.settings.filter) ? $0 : nil }
+        let found = call.caller.mayUse(name: name) ? readable : nil
         let isLink = call.query.all("consumer").isEmpty
-        if case .failure = found, let hidden = snapshot[name] {
+        if found == nil, let hidden = snapshot[name] {
             try call.caller.requireUnrelated(hidden, toLink: isLink ? read.selection.filter : nil)
         }
         // The link of a removed consumer keeps its own filter.
-        if isLink, case .failure = found {
+        if isLink, found == nil {
             read.filterWatch = nil
             return try call.caller.requireRead(read.selection.filter)
         }
-        let consumer = try found.get()
+        guard let consumer = found else { throw Problem(ConsumerError.noSuchConsumer) }
         // The links of a draining consumer have `after` too.
         if !isLink, consumer.periods.isEmpty { try Self.refuse(["after"], in: call) }
         try consumer.settings.filter.requireFitsInURL()

@@ -8,7 +8,7 @@ struct WorkerErrors {
     let consumer: Consumer
     let step: ConsumerAttempt
 
-    private var areReadable: Bool { step.caller.mayReadErrors(of: consumer.settings) }
+    private var areReadable: Bool { step.caller.mayReadErrors(of: consumer) }
 
     /// The failures of the jobs that are still readable, newest first.
     func failures(in history: ConsumerHistory?) async throws -> [ConsumerHistory.Failure] {

@@ -24,7 +24,7 @@ struct RecurringHandler: QueueRouteHandler {
             isPatch: isPatch,
             limits: configuration.messageLimits
         )
-        if let draft = body.draft, let denial = call.caller.denial(of: draft, isRecurring: true) { throw denial }
+        if let draft = body.draft, let denial = call.caller.denial(of: draft, to: .recur) { throw denial }
         try queues.serve(call, isRepeatable: true) { step in
             // The primary's zone data counts, because it computes the times.
             let snapshot = try await step.snapshotOnPrimary()

@@ -6,10 +6,14 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     case send(ExactText?)
     /// Like `send`, but without recurring messages, whose names all senders share. It is meant for web pages.
     case post(ExactText)
+    /// Like `post`, but without deleting or cancelling messages.
+    case append(ExactText)
     /// Read the messages to this recipient, and view its consumers.
     case read(ExactText?)
     /// Like `read`, and also use and change those consumers.
     case receive(ExactText?)
+    /// Lease and settle the jobs of the consumer with this name, whatever its recipients are, and view it.
+    case work(ExactText)
     /// Read the messages from this sender.
     case sent(ExactText)
     /// `send`, `read`, `receive` and `sent` for every name that starts with these bytes.
@@ -21,8 +25,8 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     case admin
 
     package static let forms: String =
-        "send, send:NAME, send-prefix:TEXT, post:NAME, read, read:NAME, read-prefix:TEXT, receive, receive:NAME, "
-        + "receive-prefix:TEXT, sent:NAME, sent-prefix:TEXT, revoke, status or admin"
+        "send, send:NAME, send-prefix:TEXT, post:NAME, append:NAME, read, read:NAME, read-prefix:TEXT, receive, "
+        + "receive:NAME, receive-prefix:TEXT, work:QUEUE, sent:NAME, sent-prefix:TEXT, revoke, status or admin"
     /// The sender of every SQS message.
     package static let sqsSender: String = "sqs"
 
@@ -34,8 +38,10 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         switch (parts[0], name) {
         case ("send", _): self = .send(name)
         case ("post", let name?): self = .post(name)
+        case ("append", let name?): self = .append(name)
         case ("read", _): self = .read(name)
         case ("receive", _): self = .receive(name)
+        case ("work", let queue?): self = .work(queue)
         case ("sent", let name?): self = .sent(name)
         case ("send-prefix", let prefix?): self = .sendPrefix(prefix)
         case ("read-prefix", let prefix?): self = .readPrefix(prefix)
@@ -52,8 +58,10 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         switch self {
         case .send(let name): name.map { "send:\($0.text)" } ?? "send"
         case .post(let name): "post:\(name.text)"
+        case .append(let name): "append:\(name.text)"
         case .read(let name): name.map { "read:\($0.text)" } ?? "read"
         case .receive(let name): name.map { "receive:\($0.text)" } ?? "receive"
+        case .work(let queue): "work:\(queue.text)"
         case .sent(let name): "sent:\(name.text)"
         case .sendPrefix(let prefix): "send-prefix:\(prefix.text)"
         case .readPrefix(let prefix): "read-prefix:\(prefix.text)"
@@ -80,6 +88,8 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         switch (self, other) {
         case (.admin, _), (.send(nil), .send), (.send(nil), .sendPrefix): true
         case (.send, .post(let name)), (.sendPrefix, .post(let name)): covers(.send(name))
+        case (.send, .append(let name)), (.sendPrefix, .append(let name)), (.post, .append(let name)):
+            covers(.post(name))
         case (.read(nil), .read), (.read(nil), .readPrefix), (.read(nil), .sent), (.read(nil), .sentPrefix): true
         case (.receive(nil), .receive), (.receive(nil), .receivePrefix): true
         case (.sendPrefix(let prefix), .send(let name?)), (.sendPrefix(let prefix), .sendPrefix(let name)),
@@ -95,9 +105,10 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     package func isInside(_ prefix: ExactText) -> Bool {
         switch self {
         // All queues share this sender. The recipients of a confined token are checked separately.
-        case .send(let name?), .post(let name): name.hasPrefix(prefix) || name == ExactText(Self.sqsSender)
+        case .send(let name?), .post(let name), .append(let name):
+            name.hasPrefix(prefix) || name == ExactText(Self.sqsSender)
         case .receive(let name?), .sent(let name), .sendPrefix(let name), .receivePrefix(let name),
-            .sentPrefix(let name), .read(let name?), .readPrefix(let name):
+            .sentPrefix(let name), .read(let name?), .readPrefix(let name), .work(let name):
             name.hasPrefix(prefix)
         case .revoke: true
         case .send(nil), .read(nil), .receive(nil), .status, .admin: false

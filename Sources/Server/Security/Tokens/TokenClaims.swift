@@ -76,8 +76,7 @@ package struct TokenClaims: Equatable, Sendable {
     /// Whether the claim `to` permits the recipient.
     package func allowsRecipient(_ name: ExactText) -> Bool { recipients?.contains { $0.includes(name) } ?? true }
 
-    /// Whether a single grant has both the `send` or `post` scope and the recipient. Check the scope and the claim `to`
-    /// separately.
+    /// Whether a single grant has both the scope and the recipient. Check the scope and the claim `to` separately.
     package func grantsAllow(_ sending: Scope, to recipient: ExactText) -> Bool {
         sendRules?.contains { $0.allows(sending, to: recipient) } ?? true
     }

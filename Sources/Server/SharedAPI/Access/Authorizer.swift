@@ -110,9 +110,12 @@ package final class Authorizer: Sendable {
             try caller.require(scope)
             return caller
         case .receive: return try authenticate(request)
-        case .send:
+        case .append, .send:
             let caller = try authenticate(request)
-            let maySend = caller.token?.claims.scopes.contains { $0 == .admin || Scope.send(nil).includes($0) }
+            let maySend = caller.token?.claims.scopes.contains { scope in
+                if case .append = scope { return requirement == .append }
+                return scope == .admin || Scope.send(nil).includes(scope)
+            }
             guard maySend != false else { throw .scopeMissing(.send(nil), hint: " It has no send:NAME either.") }
             return caller
         }

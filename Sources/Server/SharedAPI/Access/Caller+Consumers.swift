@@ -33,10 +33,34 @@ extension Caller {
     /// Whether the caller may see a consumer with this filter, and its jobs.
     package func mayView(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter, onlyReads: true) == nil }
 
+    /// Whether the caller may see this consumer, through the scopes for its recipients or as its worker.
+    package func mayView(_ name: ExactText, with filter: MessageFilter) -> Bool {
+        mayUse(name: name) && (mayView(filter) || isWorker(of: name, with: filter))
+    }
+
+    /// Whether the caller has the consumer's `work` scope. That never lets a confined caller read outside its prefix.
+    package func isWorker(of name: ExactText, with filter: MessageFilter) -> Bool {
+        has(.work(name)) && isInsidePrefix(filter)
+    }
+
+    func isInsidePrefix(_ filter: MessageFilter) -> Bool {
+        guard let prefix else { return true }
+        let names = filter.recipientsOrPrefix
+        return !names.isEmpty && names.allSatisfy { $0.hasPrefix(prefix) }
+    }
+
     /// Like `mayConsume`. A consumer that the caller can't even see is reported as missing.
-    package func requireConsume(_ filter: MessageFilter) throws(Problem) {
+    package func requireConsume(_ name: ExactText, with filter: MessageFilter) throws(Problem) {
         guard let scope = missingScope(toReceive: filter) else { return }
+        if isWorker(of: name, with: filter) {
+            throw .scopeMissing(scope, hint: " A work scope permits only leasing jobs and settling their leases.")
+        }
         throw mayView(filter) ? lack(of: scope) : Problem(ConsumerError.noSuchConsumer)
+    }
+
+    /// Like `requireConsume`, for a request that only leases jobs or settles their leases.
+    package func requireWork(on name: ExactText, with filter: MessageFilter) throws(Problem) {
+        if !isWorker(of: name, with: filter) { try requireConsume(name, with: filter) }
     }
 
     /// Selects the consumers that the caller may use; nil for all consumers. The replica applies it when it decides a
@@ -44,6 +68,15 @@ extension Caller {
     package var usableConsumers: (@Sendable (ConsumerSettings) -> Bool)? {
         if has(.admin), has(.receive(nil)) { return nil }
         return { mayConsume($0.filter) && ($0.push == nil || has(.admin)) }
+    }
+
+    /// Like `usableConsumers`, but it also selects the consumer for an operation that its `work` scope permits.
+    package func usableConsumers(for operation: ConsumerOperation, on name: ExactText)
+        -> (@Sendable (ConsumerSettings) -> Bool)?
+    {
+        guard let isUsable = usableConsumers else { return nil }
+        guard operation.isWork else { return isUsable }
+        return { isUsable($0) || ($0.push == nil && isWorker(of: name, with: $0.filter)) }
     }
 
     /// Selects the filters whose messages the caller may receive; nil for all filters.
@@ -56,18 +89,24 @@ extension Caller {
         denial(of: Draft(sender: sender, recipient: recipient.text, content: "")) == nil
     }
 
+    package func mayDelete(from sender: String, to recipient: ExactText) -> Bool {
+        denial(of: Draft(sender: sender, recipient: recipient.text, content: ""), to: .delete) == nil
+    }
+
     /// Looks up a consumer in order to use or change it.
     package func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
         let consumer = try viewedConsumer(name, in: snapshot)
-        try requireConsume(consumer.settings.filter)
+        try requireConsume(name, with: consumer.settings.filter)
         return consumer
     }
 
     /// Looks up a consumer in order to show it. Another user's consumer is reported as missing.
     package func viewedConsumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
-        guard let consumer = snapshot[name], mayUse(name: name), mayView(consumer.settings.filter) else {
+        guard let consumer = snapshot[name], mayView(name, with: consumer.settings.filter) else {
             throw Problem(ConsumerError.noSuchConsumer)
         }
+        // A work scope does not apply to a push consumer.
+        if consumer.settings.push != nil, !mayView(consumer.settings.filter) { try require(.admin) }
         return consumer
     }
 
@@ -136,6 +175,17 @@ extension Caller {
     package func requireRedirect(to recipient: ExactText?) throws(Problem) {
         guard hasWithinPrefix(.send(nil)), recipient.map({ maySend(from: prefix?.text ?? "", to: $0) }) != false else {
             throw .scopeMissing(.send(nil), hint: " It must cover the recipient of dead letters.")
+        }
+    }
+}
+
+extension ConsumerOperation {
+    /// Whether a `work` scope permits it. An ack with `through` needs no lease, and so could purge the consumer.
+    package var isWork: Bool {
+        switch self {
+        case .lease, .ack, .nack, .release, .extend: true
+        case .scheduling(_, let ack): ack.isWork
+        default: false
         }
     }
 }

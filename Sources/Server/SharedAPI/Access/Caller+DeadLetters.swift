@@ -5,8 +5,10 @@ import TandemSecurity
 
 /// A worker's error can contain the worker's secrets. Senders and the readers of a shared topic must not learn it.
 extension Caller {
-    /// Whether a caller that may see a consumer with these settings also gets its errors and tracebacks.
-    package func mayReadErrors(of settings: ConsumerSettings) -> Bool {
+    /// Whether a caller that may see this consumer also gets its errors and tracebacks.
+    package func mayReadErrors(of consumer: Consumer) -> Bool {
+        let settings = consumer.settings
+        if isWorker(of: consumer.name, with: settings.filter) { return true }
         if hasWithinPrefix(.read(nil)) || mayConsume(settings.filter) { return true }
         return settings.deadTo.map { has(.receive($0)) } ?? false
     }

@@ -8,9 +8,11 @@ package enum Requirement: Equatable, Sendable {
     case nothing
     /// No token. The handler verifies a signature of the body.
     case signature
-    /// A `send` scope. The handler checks each message.
+    /// A `send`, `post` or `append` scope. The handler checks each message.
+    case append
+    /// A `send` or `post` scope. The handler checks each message.
     case send
-    /// A token. The handler checks the `read`, `receive` or `sent` scope for the filter or the message.
+    /// A token. The handler checks the `read`, `receive`, `work` or `sent` scope for the filter or the message.
     case receive
     case scope(Scope)
     /// The scope, or the certificate of a node.
@@ -19,6 +21,24 @@ package enum Requirement: Equatable, Sendable {
     case peer
 
     var isAdministrative: Bool { [.scope(.admin), .peerOr(.admin), .scope(.revoke)].contains(self) }
+}
+
+/// What a caller does in the name of a message's sender.
+package enum SenderAction: Sendable {
+    case send
+    /// Delete a message, or cancel a scheduled one.
+    case delete
+    /// Set, run or remove a recurring message.
+    case recur
+
+    /// The narrowest scope that permits it.
+    fileprivate func scope(for sender: ExactText) -> Scope {
+        switch self {
+        case .send: .append(sender)
+        case .delete: .post(sender)
+        case .recur: .send(sender)
+        }
+    }
 }
 
 /// The authenticated origin of a request.
@@ -65,7 +85,7 @@ package enum Caller: Sendable {
     }
 
     /// Whether the token acts under this name, rather than only reading it.
-    private func owns(_ name: ExactText) -> Bool { has(.post(name)) || has(.receive(name)) || has(.sent(name)) }
+    private func owns(_ name: ExactText) -> Bool { has(.append(name)) || has(.receive(name)) || has(.sent(name)) }
 
     package func lack(of scope: Scope) -> Problem {
         if let prefix, !scope.isInside(prefix) {
@@ -149,19 +169,18 @@ package enum Caller: Sendable {
         }
     }
 
-    /// - Parameter isRecurring: whether the draft belongs to a recurring message, for which `post` is not enough.
-    package func denial(of draft: Draft, isRecurring: Bool = false) -> Problem? {
+    package func denial(of draft: Draft, to action: SenderAction = .send) -> Problem? {
         let sender = ExactText(draft.sender)
         let scope = Scope.send(sender)
-        guard has(.post(sender)) else { return lack(of: scope) }
-        if isRecurring, !has(scope) {
+        guard has(action.scope(for: sender)) else {
+            guard has(.post(sender)) else { return lack(of: scope) }
             return .scopeMissing(scope, hint: " A post scope permits no recurring messages. Set them from your server.")
         }
         if let prefix, !ExactText(draft.recipient).hasPrefix(prefix) {
             let detail = "The token can send only to names that start with \(prefix.text)."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
         }
-        if token?.claims.grantsAllow(isRecurring ? scope : .post(sender), to: ExactText(draft.recipient)) == false {
+        if token?.claims.grantsAllow(action.scope(for: sender), to: ExactText(draft.recipient)) == false {
             let detail =
                 "The token may not send to \(draft.recipient): no --grant for this sender lists that recipient."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))

@@ -8,7 +8,7 @@ extension Caller {
     ///
     /// - Parameter filter: the consumer's filter, or nil if the consumer does not exist.
     package func recipients(of name: ExactText, filter: MessageFilter?) throws(Problem) -> Response {
-        guard let filter, mayUse(name: name), mayView(filter) || mayEnqueue(to: name, filter) else {
+        guard let filter, mayView(name, with: filter) || mayEnqueue(to: name, filter) else {
             throw Problem(ConsumerError.noSuchConsumer)
         }
         return .json(
@@ -23,8 +23,8 @@ extension Caller {
 
     /// A confined caller must not learn of a queue that reads outside its prefix.
     private func mayEnqueue(to name: ExactText, _ filter: MessageFilter) -> Bool {
-        let names = filter.recipientPrefix.map { [$0] } ?? filter.recipientNames
-        let isInsidePrefix = prefix == nil || (!names.isEmpty && names.allSatisfy { mayUse(name: $0) })
-        return has(.send(name)) && isInsidePrefix
+        // Not `post`, although it includes `append`: the users of web pages choose their names.
+        let isSender = has(.send(name)) || token?.claims.scopes.contains(.append(name)) == true
+        return isSender && mayUse(name: name) && isInsidePrefix(filter)
     }
 }

@@ -22,6 +22,7 @@ extension RoutedRequest {
         do throws(Problem) {
             try checkPreconditions(of: "consumer", exists: current != nil)
         } catch {
+            if let current, caller.isWorker(of: name, with: current.filter) { throw error }
             // A missing scope takes precedence, so that the error does not reveal another user's consumer.
             try caller.requireChange(of: name, from: current, to: new)
             throw error

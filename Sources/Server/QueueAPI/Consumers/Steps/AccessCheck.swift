@@ -36,8 +36,12 @@ package struct AccessCheck: AttemptPart {
         default: break
         }
         step.settings(of: name) { settings in
-            guard let settings, caller.mayView(settings.filter) else { return next(change, true) }
-            try caller.requireConsume(settings.filter)
+            guard let settings, caller.mayView(name, with: settings.filter) else { return next(change, true) }
+            if operation.isWork {
+                try caller.requireWork(on: name, with: settings.filter)
+            } else {
+                try caller.requireConsume(name, with: settings.filter)
+            }
             try caller.require(operation, on: settings)
             if case .lease = operation { try requireLease(from: name, settings) }
             let permitted = ConsumerRequest.consumer(name, limitingText(of: operation, on: name), visible: visible)
