@@ -79,13 +79,14 @@ struct Delete: AsyncParsableCommand {
                 throw CommandFailure(status: .refused, message: "the deletion was not confirmed, so it was not made")
             }
         }
-        let index = try await deletion.run()
+        let (index, hasMatched) = try await deletion.run()
         do {
-            try await erasure?.wait(through: index)
+            try await erasure?.wait(through: index, for: hasMatched ? "the bytes" : "what was deleted earlier")
             try await deletion.printLeftovers()
         } catch let error as TandemError {
             // The usual status would claim that nothing changed.
-            let advice = "The messages are deleted. Run the command again for the remaining steps."
+            let advice =
+                "\(hasMatched ? "The messages are deleted. " : "")Run the command again for the remaining steps."
             throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")
         }
     }

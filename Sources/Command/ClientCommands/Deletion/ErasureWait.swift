@@ -26,17 +26,18 @@ struct ErasureWait {
         self.limit = limit
     }
 
-    func wait(through index: UInt64) async throws {
+    /// - Parameter subject: what is erased, for the output.
+    func wait(through index: UInt64, for subject: String) async throws {
         let deadline = ContinuousClock.now + limit
         let status = try await client.status()
         let end = Expiry.after(limit).moment(since: status.clock.hlc.timestamp)
-        StandardError.write("Waiting for every data node to erase the bytes, for at most \(limit.text), until \(end).")
+        StandardError.write("Waiting for every data node to erase \(subject), for at most \(limit.text), until \(end).")
         var progress = NodeErasures(index: index, first: status)
         while true {
             let isLastRound = deadline <= .now
             progress.update(with: await survey.reports(within: Self.nodeTimeout).compactMap(\.status))
             let late = progress.lateNodes
-            guard !late.isEmpty else { return try StandardOutput.print("Every data node has erased the bytes.") }
+            guard !late.isEmpty else { return try StandardOutput.print("Every data node has erased \(subject).") }
             guard !isLastRound else {
                 throw CommandFailure(
                     status: .uncertain,

@@ -30,8 +30,8 @@ struct PartyDeletion {
         return "\(readable) readable and \(scheduled.count) scheduled messages \(scope), and any hidden or moved ones"
     }
 
-    /// Returns the index through which the nodes must erase.
-    func run() async throws -> UInt64 {
+    /// Returns the index through which the nodes must erase, and whether any message had the name.
+    func run() async throws -> (index: UInt64, hasMatched: Bool) {
         let progress = SearchProgress()
         var cancelled = 0
         var deleted = 0
@@ -52,7 +52,11 @@ struct PartyDeletion {
             throw CommandFailure(status: status, message: "\(error.message)\n\(advice)")
         }
         try StandardOutput.print("Deleted \(deleted) stored and \(cancelled) scheduled messages \(scope).")
-        return index
+        let hasMatched = deleted + cancelled > 0
+        if !hasMatched {
+            try StandardOutput.print("No message matched. Names are compared byte by byte, so check case and spelling.")
+        }
+        return (index, hasMatched)
     }
 
     func printLeftovers() async throws {
