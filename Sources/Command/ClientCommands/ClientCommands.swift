@@ -46,6 +46,19 @@ package enum ClientCommands {
         }
     }
 
+    /// The options that select what a command deletes, cancels or redrives. Using only the last of several values would
+    /// remove other messages than the user meant.
+    package static func selectors(of command: any ParsableCommand.Type) -> Set<String> {
+        switch command {
+        case is Delete.Type: ["participant", "recipient"]
+        case is ConsumerCommand.Cancel.Type, is ConsumerCommand.Redrive.Type: ["state", "group", "reason"]
+        default: []
+        }
+    }
+
+    /// Whether the command reads standard input if its text is omitted.
+    package static func readsInput(_ command: any ParsableCommand.Type) -> Bool { command is Send.Type }
+
     /// The repeatable options of a command whose environment variables are not split at commas.
     package static func unsplitOptions(of command: any ParsableCommand.Type) -> Set<String> {
         // `send` and `receive` share TANDEM_TO, and a recipient's name may have a comma.

@@ -97,12 +97,19 @@ struct Tandem: AsyncParsableCommand {
         let excluded = commandLineOnly(of: command, in: arguments).union(["yes"])
         // This is the only short option. Everywhere else, a word with one dash is text.
         let spelledOut = command is Apply.Type ? arguments.map { $0 == "-f" ? "--file" : $0 } : arguments
-        for warning in IgnoredValues.warnings(in: spelledOut, options: description.options) {
-            StandardError.writeWarning(warning)
-        }
         do {
+            let texts = try TextArguments(
+                spelledOut,
+                words: words,
+                command: description,
+                selectors: ClientCommands.selectors(of: command),
+                readsInput: ClientCommands.readsInput(command)
+            )
+            for warning in IgnoredValues.warnings(in: spelledOut, options: description.options) {
+                StandardError.writeWarning(warning)
+            }
             return try EnvironmentArguments(
-                try TextArguments(spelledOut, words: words, command: description).arguments,
+                texts.arguments,
                 words: words,
                 options: description.options.filter { !excluded.contains($0.name) },
                 unsplit: ClientCommands.unsplitOptions(of: command),

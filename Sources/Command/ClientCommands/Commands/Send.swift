@@ -82,7 +82,7 @@ struct Send: AsyncParsableCommand {
     @Flag(help: "Continue after a message is rejected.")
     var keepGoing = false
 
-    @Argument(help: ArgumentHelp("The message content. If omitted, read from standard input.", valueName: "text"))
+    @Argument(help: ArgumentHelp("The message content. If omitted or -, read standard input.", valueName: "text"))
     var content: String?
 
     /// Leaves space for the number of a message.

@@ -11,10 +11,19 @@ struct TextArguments {
     /// - Parameters:
     ///   - arguments: the command line, without the program's name.
     ///   - words: the number of leading words that name the command.
-    init(_ arguments: [String], words: Int, command: CommandDescription) throws(OptionError) {
+    ///   - selectors: further options that can't be repeated.
+    ///   - readsInput: whether the command reads standard input if it has no text. A lone `-` then says the same.
+    init(
+        _ arguments: [String],
+        words: Int,
+        command: CommandDescription,
+        selectors: Set<String> = [],
+        readsInput: Bool = false
+    ) throws(OptionError) {
         self.command = command
         self.arguments = []
         var texts: [String]?
+        var freeWords: [String] = []
         var given: Set<String> = []
         var rest = arguments.dropFirst(words)
         while let word = rest.popFirst() {
@@ -22,10 +31,11 @@ struct TextArguments {
                 texts = (texts ?? []) + rest
                 break
             } else if isFree(word), command.takesText || !word.hasPrefix("-") {
+                freeWords.append(word)
                 if word.hasPrefix("-") { texts = (texts ?? []) + [word] } else { self.arguments.append(word) }
             } else if let option = option(in: word) {
-                guard !Self.addressing.contains(option.name) || option.isRepeating || !given.contains(option.name)
-                else { throw .repeated(option.flag) }
+                let selects = Self.addressing.contains(option.name) || selectors.contains(option.name)
+                if selects, !option.isRepeating, given.contains(option.name) { throw .repeated(option.flag) }
                 given.insert(option.name)
                 if option.kind == .option, !word.contains("="), let value = rest.first, value != "--", isFree(value) {
                     self.arguments += value.hasPrefix("-") ? ["\(word)=\(value)"] : [word, value]
@@ -41,6 +51,7 @@ struct TextArguments {
                 throw .unknown(name, suggestion: suggestion, mayBeText: command.takesText)
             }
         }
+        if readsInput, freeWords == ["-"], texts == freeWords { texts = nil }
         self.arguments = arguments.prefix(words) + self.arguments + (texts.map { ["--"] + $0 } ?? [])
     }
 
