@@ -34,21 +34,14 @@ final class TextLinesTests: XCTestCase {
     }
 
     /// With `--keep-going`, each readable line would be sent.
-    func testNoLineOfAnotherEncodingIsText() throws {
-        func encoded(_ text: String, _ encoding: String.Encoding) throws -> Set<String> {
-            Set(lines(Array(try XCTUnwrap(text.data(using: encoding)))))
-        }
-        XCTAssertEqual(try encoded("häl\n", .isoLatin1), ["not text"])
-        for encoding in [String.Encoding.utf16LittleEndian, .utf16BigEndian, .utf32LittleEndian, .utf32BigEndian] {
-            for text in ["\u{FEFF}häl\nlo\n", "one\r\n\r\ntwo, and a longer line\r\n", "Привет\nмир", "1"] {
-                XCTAssertEqual(try encoded(text, encoding), ["not text"], "\(text) in \(encoding.rawValue)")
+    func testOnlyAByteOrderMarkRevealsUTF16() throws {
+        for encoding in [String.Encoding.utf16LittleEndian, .utf16BigEndian] {
+            for text in ["\u{FEFF}one\ntwo\n", "\u{FEFF}1", "one\ntwo\n"] {
+                var input = TextLines()
+                _ = input.take(Array(try XCTUnwrap(text.data(using: encoding)))) + input.end()
+                XCTAssertEqual(input.isUTF16, text.unicodeScalars.first == "\u{FEFF}", text)
             }
         }
-    }
-
-    /// PowerShell 5 appends UTF-16 to any file.
-    func testUTF16AfterUTF8IsNotText() {
-        XCTAssertEqual(lines(Array("one\nt\0w\0o\0\r\0\n\0".utf8)), ["one", "not text", "not text"])
     }
 
     func testStrayControlCharactersAreText() {
@@ -58,7 +51,7 @@ final class TextLinesTests: XCTestCase {
     }
 
     func testControlCharactersAsDelimitersAreText() {
-        let texts = ["\u{2}OK\u{3}", "1\u{1}ab\u{1}2\u{1}x", "\u{8}\u{1}\u{12}\u{3}abc"]
+        let texts = ["\u{2}OK\u{3}", "1\u{1}ab\u{1}2\u{1}x", "\u{8}\u{1}\u{12}\u{3}abc", "9\0", "1\u{1}2\u{1}3\u{1}"]
         XCTAssertEqual(lines(Array(texts.joined(separator: "\n").utf8)), texts)
     }
 

@@ -27,6 +27,7 @@ package struct StandardInput {
             let bytes = try Self.read()
             isAtEnd = bytes.isEmpty
             let complete = isAtEnd ? lines.end() : lines.take(bytes)
+            if lines.isUTF16 { throw complete[0].failure }
             guard lines.openBytes <= Self.lineBytesMax else {
                 throw CommandFailure(status: .refused, message: "a line of standard input is too long; split it")
             }

@@ -22,6 +22,8 @@ struct TextLines {
     /// The incomplete last line.
     private var open: [UInt8] = []
     private var count = 0
+    /// Whether the input starts with a byte order mark of UTF-16. Its other lines may be valid UTF-8 all the same.
+    private(set) var isUTF16 = false
 
     /// The size of the incomplete last line.
     var openBytes: Int { open.count }
@@ -46,6 +48,7 @@ struct TextLines {
     }
 
     private mutating func line(_ bytes: ArraySlice<UInt8>) -> Line {
+        if count == 0 { isUTF16 = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) }
         count += 1
         return Line(number: count, text: UTF8Text.decode(bytes))
     }

@@ -81,6 +81,14 @@ extension MediaType {
         throw Problem(.unsupportedMediaType, "The charset is \(charset); JSON must be UTF-8.")
     }
 
+    /// Such text can also be valid UTF-8, so only its declaration reveals it.
+    func refuseWideCharset() throws(Problem) {
+        guard let charset = parameters["charset"], ["utf-16", "utf-32"].contains(where: charset.hasPrefix) else {
+            return
+        }
+        throw Problem(.unsupportedMediaType, "The charset is \(charset); text must be UTF-8.")
+    }
+
     /// Returns the type that the client prefers. Ties go to the first in `names`.
     ///
     /// If the client accepts none of them, `Accept` is ignored, as RFC 9110 §12.5.1 allows.

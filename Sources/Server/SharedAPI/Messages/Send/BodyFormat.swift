@@ -33,6 +33,7 @@ package enum BodyFormat {
         let (sender, recipient) = (try query.one("sender"), try query.one("recipient"))
         let header = request.header(.contentType)
         let type = header == MediaType.json ? nil : header.flatMap { MediaType($0) }
+        try type?.refuseWideCharset()
         let name = type?.canonicalName ?? header
         if let sender, let recipient {
             var envelope = Draft(sender: sender, recipient: recipient, content: "")

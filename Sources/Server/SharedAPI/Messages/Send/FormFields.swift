@@ -51,6 +51,8 @@ enum FormFields {
     private static func name(inHead head: ArraySlice<UInt8>) throws(Problem) -> String? {
         guard !head.hasTooManyMarks else { throw malformed("the header of a part has \(CombiningMarks.excess)") }
         let lines = LineSequence(Array(head.prefix(4096))).map { String(decoding: $0, as: UTF8.self) }
+        let type = lines.first { $0.lowercased().hasPrefix("content-type:") }
+        try type.flatMap { MediaType($0.dropFirst("content-type:".count)) }?.refuseWideCharset()
         let disposition = lines.first { $0.lowercased().hasPrefix("content-disposition:") }
         return disposition?.split(separator: ";").compactMap { MediaType.parameter($0) }.first { $0.name == "name" }?
             .value
