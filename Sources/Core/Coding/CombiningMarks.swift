@@ -15,6 +15,11 @@ package enum CombiningMarks {
 }
 
 extension String {
+    /// Reads the whole text, so it must be short.
+    package func hasMarksInARow(beyond limit: Int) -> Bool {
+        utf8.count > 2 * limit && unicodeScalars.split { !$0.isMark }.contains { $0.count > limit }
+    }
+
     package var hasTooManyMarks: Bool {
         CombiningMarks.probes(inBytes: utf8.count).contains { offset in
             let probe = utf8.index(startIndex, offsetBy: offset)

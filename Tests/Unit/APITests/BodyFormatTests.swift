@@ -53,6 +53,14 @@ final class BodyFormatTests: APITestCase {
         XCTAssertEqual(Set(replica.read(\.messages).map(\.sender)), ["a"])
     }
 
+    func testStoredAttributeNameMayHaveMoreMarksThanANewOne() {
+        var draft = Draft(sender: "a", recipient: "b", content: "c")
+        draft.attributes = ["e" + String(repeating: "\u{301}", count: 126): "x"]
+        XCTAssertEqual(MessageLimits(batchMax: 1, contentBytesMax: 1).violation(of: draft)?.field, "attributes")
+        XCTAssertNil(draft.violation(contentBytesMax: 1), "a gateway checks stored messages")
+        XCTAssertEqual(Command.draft(ofOwn: Command.unstampedPayload(of: draft)), draft)
+    }
+
     func testJSONMayHaveTheDefaultTypeOfAClient() async throws {
         let message = #"{"sender":"a","recipient":"b","content":"1+1=2&50%"}"#
         let foreignPage: HTTPFields = [.origin: "http://other.test"]

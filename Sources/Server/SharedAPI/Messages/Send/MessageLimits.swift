@@ -1,4 +1,5 @@
 package import TandemBroker
+import TandemCoding
 
 /// The limits of new messages. Each way in checks its messages with `violation(of:)`: a send, an ack's `send`, a
 /// recurring message, a hook and SQS. A rule that is added there therefore applies to all five.
@@ -11,6 +12,8 @@ package struct MessageLimits: Sendable {
     private(set) var contentRemedy: String = Self.sizeRemedy
 
     static let sizeRemedy: String = "Send less, or raise --max-message (up to 16MiB) on every node."
+    /// Each read hashes the names of the attributes, in a time that is quadratic in this. Stored ones can have more.
+    private static let attributeMarksMax: Int = 30
 
     package init(batchMax: Int, contentBytesMax: Int) {
         self.batchMax = batchMax
@@ -18,7 +21,14 @@ package struct MessageLimits: Sendable {
     }
 
     /// The first rule that the draft breaks, if any.
-    func violation(of draft: DraftBytes) -> Draft.Violation? { draft.violation(contentBytesMax: contentBytesMax) }
+    func violation(of draft: DraftBytes) -> Draft.Violation? {
+        if let violation = draft.violation(contentBytesMax: contentBytesMax) { return violation }
+        let limit = Self.attributeMarksMax
+        guard !draft.extras.isEmpty,
+            draft.extras.fields.attributes.keys.contains(where: { $0.hasMarksInARow(beyond: limit) })
+        else { return nil }
+        return .init(field: "attributes", rule: "has a name with more than \(limit) combining marks in a row")
+    }
 
     package func violation(of draft: Draft) -> Draft.Violation? { draft.withBytes { violation(of: $0) } }
 
