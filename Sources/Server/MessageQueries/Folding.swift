@@ -36,9 +36,13 @@ final class Folding: Sendable {
     /// The folded form of each scalar, with the flags above.
     private let table: [UInt32]
     private let expansions: [[UInt32]]
+    /// Whether a scalar can be the first or the second part of a composed one. A Korean vowel is a second part.
+    private let isFirst: [Bool]
+    private let isSecond: [Bool]
 
     private init() {
-        let isSecond = Self.secondsOfCompositions()
+        let (isFirst, isSecond) = Self.partsOfCompositions()
+        (self.isFirst, self.isSecond) = (isFirst, isSecond)
         func isCombining(_ scalar: UInt32) -> Bool { uc_combining_class(scalar) != 0 || isSecond[Int(scalar)] }
         var expansions: [[UInt32]] = []
         table = (0..<Self.tableCount).map { scalar in
@@ -54,6 +58,23 @@ final class Folding: Sendable {
     /// The folded scalar, unless `combines` or `expands` is set.
     @inline(__always) func entry(of scalar: UInt32) -> UInt32 {
         scalar < table.count ? table[Int(scalar)] : min(scalar, Self.expands - 1)
+    }
+
+    /// Whether folding changes neither a combining scalar nor those that follow it, so that they need no cluster. That
+    /// holds for most marks of Thai and the Indic scripts.
+    func leaves(_ first: UInt32, after base: UInt32, before rest: ScalarReader) -> Bool {
+        var (mark, rest, lastClass) = (first, rest, Int32(0))
+        var mayCompose = base >= Self.tableCount || isFirst[Int(base)] || entry(of: base) & ~Self.combines != base
+        for _ in 0..<Self.combiningMax {
+            let markClass = uc_combining_class(mark)
+            let isInOrder = markClass == 0 || markClass >= lastClass
+            guard entry(of: mark) == mark | Self.combines, isInOrder, !(mayCompose && isSecond[Int(mark)]) else {
+                break
+            }
+            guard let next = rest.next(), entry(of: next) & Self.combines != 0 else { return true }
+            (mark, lastClass, mayCompose) = (next, markClass, mayCompose || isFirst[Int(mark)])
+        }
+        return false
     }
 
     /// Both forms of a cluster.
@@ -100,14 +121,16 @@ final class Folding: Sendable {
         return folded == [smallI, combiningDot] ? [smallI] : folded
     }
 
-    /// For each scalar, whether it forms a composed one with some previous scalar, as a Korean vowel does.
-    private static func secondsOfCompositions() -> [Bool] {
-        var isSecond = [Bool](repeating: false, count: Int(tableCount))
+    /// A composed scalar also counts as a first part, because a mark may join its own first part.
+    private static func partsOfCompositions() -> (isFirst: [Bool], isSecond: [Bool]) {
+        var isFirst = [Bool](repeating: false, count: Int(tableCount))
+        var isSecond = isFirst
         var parts = [UInt32](repeating: 0, count: Int(UC_DECOMPOSITION_MAX_LENGTH))
         for scalar in 0..<tableCount where uc_canonical_decomposition(scalar, &parts) == 2 {
-            isSecond[Int(parts[1])] = true
+            (isFirst[Int(scalar)], isSecond[Int(parts[1])]) = (true, true)
+            if uc_composition(parts[0], parts[1]) != 0 { isFirst[Int(parts[0])] = true }
         }
-        return isSecond
+        return (isFirst, isSecond)
     }
 
     private typealias Conversion = (

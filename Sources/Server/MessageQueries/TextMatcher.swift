@@ -38,7 +38,10 @@ final class TextMatcher: Sendable {
         while true {
             if matched == 0, let skipped = reader.skipASCII(before: firstByte) { last = (UInt32(skipped), 0) }
             guard let scalar = reader.next() else { break }
-            let entry = folding.entry(of: scalar)
+            var entry = folding.entry(of: scalar)
+            if entry & Folding.combines != 0, folding.leaves(scalar, after: last?.scalar ?? 0, before: reader) {
+                entry = scalar
+            }
             if matched == scalars.count, entry & Folding.combines == 0 { return true }
             if entry < Folding.expands {
                 last = (scalar, matched)
