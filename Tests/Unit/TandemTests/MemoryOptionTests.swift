@@ -19,11 +19,12 @@ final class MemoryOptionTests: XCTestCase {
         }
     }
 
-    func testConnectionLimitDependsOnWhatTheBudgetLeaves() throws {
+    func testMemoryLimitLowersOnlyTheDefaultConnectionLimit() throws {
         let cases: [(flags: [String], cgroup: Int?, connections: Int)] = [
             ([], nil, 12_000), ([], 1 << 30, 12_000), ([], 256 << 20, 3072),
             (["--max-memory", "128MiB"], 384 << 20, 4096), (["--max-message", "16MiB"], 512 << 20, 4096),
-            (["--connections-max", "10"], 1 << 30, 10), (["--connections-max", "50000"], 1 << 30, 12_288),
+            (["--connections-max", "10"], 1 << 30, 10), (["--connections-max", "50000"], 1 << 30, 50_000),
+            (["--connections-max", "12000"], 512 << 20, 12_000), ([], 512 << 20, 6144),
         ]
         for (flags, cgroup, connections) in cases {
             XCTAssertEqual(try RequestLimitOptions.parse(flags).connectionLimit(cgroupLimit: cgroup), connections)

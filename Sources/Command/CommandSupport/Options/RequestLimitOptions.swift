@@ -1,4 +1,5 @@
 package import ArgumentParser
+import Logging
 import TandemHTTPServer
 package import TandemSharedAPI
 
@@ -11,6 +12,7 @@ package struct RequestLimitOptions: ParsableArguments {
 
     /// An idle stream uses 47 kB with TLS. The rest covers its sockets in the kernel, and the node's other needs.
     private static let connectionBytes = 64 << 10
+    private static let defaultConnectionsMax = 12_000
 
     @Option("Maximum content size in UTF-8 bytes, up to 16MiB. Larger messages get 413.", default: "1MiB")
     package var maxMessage = ByteCount.mebibytes(1)
@@ -26,10 +28,11 @@ package struct RequestLimitOptions: ParsableArguments {
     package var maxMemory: ByteCount?
 
     @Option(
-        "Maximum concurrent connections. Additional ones get 503. A cgroup's memory limit can lower it.",
+        "Maximum concurrent connections. Additional ones get 503. (default: \(defaultConnectionsMax), or fewer under "
+            + "a cgroup's memory limit)",
         valueName: "count"
     )
-    package var connectionsMax = 12_000
+    package var connectionsMax: Int?
 
     @Option(
         "Requests or messages per second for each subject of an application's tokens. 0 disables the limit.",
@@ -77,12 +80,12 @@ package struct RequestLimitOptions: ParsableArguments {
         maxMemory?.bytes ?? max(min(512 << 20, (cgroupLimit ?? .max) / 4), memoryMin.bytes)
     }
 
-    /// The connections that fit beside the budget. A large --max-message needs a budget that is rarely full, so the
-    /// budget counts as at most half of the limit.
+    /// By default, the connections that fit beside the budget. A large --max-message needs a budget that is rarely
+    /// full, so the budget counts as at most half of the limit.
     func connectionLimit(cgroupLimit: Int?) -> Int {
-        guard let cgroupLimit else { return connectionsMax }
+        guard connectionsMax == nil, let cgroupLimit else { return connectionsMax ?? Self.defaultConnectionsMax }
         let bytes = cgroupLimit - min(memoryBudget(cgroupLimit: cgroupLimit), cgroupLimit / 2)
-        return min(connectionsMax, max(1, bytes / Self.connectionBytes))
+        return min(Self.defaultConnectionsMax, max(1, bytes / Self.connectionBytes))
     }
 
     package func apply(to api: inout APIConfiguration) {
@@ -90,6 +93,10 @@ package struct RequestLimitOptions: ParsableArguments {
         let budget = memoryBudget(cgroupLimit: cgroupLimit)
         api.contentBytesMax = contentBytesMax
         api.server.connectionsMax = connectionLimit(cgroupLimit: cgroupLimit)
+        if connectionsMax == nil, api.server.connectionsMax < Self.defaultConnectionsMax {
+            let advice: Logger.Message = "connection limit reduced: raise the memory limit, or set --connections-max"
+            Logger(label: "tandem").warning(advice, metadata: ["allowed": "\(api.server.connectionsMax)"])
+        }
         api.server.memory = MemoryBudget(limit: budget)
         // One use can fill half of a budget, so small bodies get a quarter as much as the main budget has.
         api.server.smallBodyMemory = MemoryBudget(limit: budget / 2)
@@ -111,7 +118,7 @@ package struct RequestLimitOptions: ParsableArguments {
         if ratePerIssuer > 1_000_000_000 { throw ValidationError("--rate-per-issuer must be from 0 to 1000000000.") }
         if streamsPerSubject < 0 { throw ValidationError("--streams-per-subject must not be negative.") }
         if maxMessage.bytes < 1 { throw ValidationError("--max-message must be at least 1 byte.") }
-        if !(1...1_000_000).contains(connectionsMax) {
+        if let connectionsMax, !(1...1_000_000).contains(connectionsMax) {
             throw ValidationError("--connections-max must be between 1 and 1000000.")
         }
     }
