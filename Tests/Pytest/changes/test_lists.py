@@ -54,7 +54,8 @@ def test_following_the_link_header_ends_on_every_node(sandbox: Sandbox) -> None:
             while "next" in pages[-1].links and len(pages) < 10:
                 pages.append(node.read(pages[-1].links["next"]["url"]))
             assert [id for page in pages for id in ids(page.json()["messages"])] == expected
-            assert len(pages) == 3 and "Link" not in pages[-1].headers
+            assert len(pages) == 3 and list(pages[-1].links) == ["prev"]
+            assert ids(node.read(pages[-1].links["prev"]["url"]).json()["messages"]) == expected[3:1:-1]
             assert node.read(pages[-1].json()["next"]).json()["messages"] == []
         lines = node.request("GET", "/messages?recipient=bob", headers={"Accept": "application/x-ndjson"})
         assert f"after={sent[-1]}" in lines.links["next"]["url"]

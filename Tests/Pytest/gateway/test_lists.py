@@ -15,7 +15,7 @@ def test_lists_end_after_links_and_after_a_gap(sandbox: Sandbox) -> None:
     first = gateway.get("/messages?recipient=bob&limit=3")
     last = gateway.get(first.links["next"]["url"])
     assert [each["id"] for each in last.json()["messages"]] == ids[3:]
-    assert "Link" not in last.headers
+    assert list(last.links) == ["prev"]
     servers.configure(max_msgs=1)
     bounded = f"/messages?recipient=bob&before={ids[2]}"
     gap = gateway.request("GET", f"{bounded}&after={ids[0]}")

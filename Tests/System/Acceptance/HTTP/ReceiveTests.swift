@@ -55,7 +55,7 @@ class ReceiveTests: AcceptanceTestCase {
             let object = try reply.object()
             let more = try XCTUnwrap(object["more"] as? Bool)
             let link = try XCTUnwrap(object["next"] as? String)
-            XCTAssertEqual(reply.header("Link")?.contains("rel=\"next\""), more ? true : nil)
+            XCTAssertEqual(reply.header("Link")?.contains("rel=\"next\""), more)
             target = more ? link : nil
             XCTAssertLessThanOrEqual(pages, 4)
         }

@@ -52,9 +52,7 @@ struct MessageList: Sendable {
         headers.append(HTTPField(name: .consistency, value: consistency.fieldValue))
         let link = self.link
         let reservedBytes = Self.otherHeaderBytes + (request.isForwarded ? Self.unforwardedBytes : 0)
-        // Generic clients follow `Link` until a page has none. Lines need it to continue later.
-        let isLast = !page.more && !comesAsLines
-        if !isLast, link.count + reservedBytes <= request.responseHeaderBytesMax {
+        if !link.isEmpty, link.count + reservedBytes <= request.responseHeaderBytesMax {
             headers.append(HTTPField(name: .link, value: String(decoding: link, as: UTF8.self)))
         } else if comesAsLines {
             // Unlike JSON, lines have no other place for `next`.
@@ -68,15 +66,9 @@ struct MessageList: Sendable {
 
     private var link: [UInt8] {
         var link: [UInt8] = []
-        link.reserveCapacity(256)
-        link.append("<")
-        link.append(next)
-        link.append(">; rel=\"next\"")
-        if let previous {
-            link.append(", <")
-            link.append(previous)
-            link.append(">; rel=\"prev\"")
-        }
+        // Generic clients follow `next` until a page has none. Lines need it to continue later.
+        if page.more || comesAsLines { link.append("<\(next)>; rel=\"next\"") }
+        if let previous { link.append("\(link.isEmpty ? "" : ", ")<\(previous)>; rel=\"prev\"") }
         return link
     }
 
