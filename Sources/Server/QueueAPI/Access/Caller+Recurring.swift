@@ -19,6 +19,8 @@ extension Caller {
 
     func maySend(_ draft: Draft) -> Bool { denial(of: draft) == nil }
 
+    func mayCancel(_ draft: Draft) -> Bool { denial(of: draft, to: .delete) == nil }
+
     func mayChange(_ recurring: Recurring) -> Bool {
         denial(of: recurring.definition.envelope, to: .recur) == nil
     }

@@ -18,7 +18,7 @@ struct FoundJob: Sendable {
     let id: UInt64
     let stage: Stage
     var message: Message?
-    /// Whether readers no longer get the message. The response then omits it, and the errors that may quote it.
+    /// Whether the caller no longer gets the message. The response then omits it, and the errors that may quote it.
     var isHidden = false
 
     /// Whether workers have yet to finish it.
@@ -94,8 +94,7 @@ struct JobFinder: Sendable {
     /// The scopes for a consumer's current filter don't reveal what it has handled under an earlier one.
     private func isJob(_ message: Message) -> Bool {
         consumer.filter.matches(message)
-            && consumer.filter.period(of: message.id)?.filter.map { step.caller.mayView(consumer.name, with: $0) }
-                != false
+            && consumer.filter.period(of: message.id)?.filter.map(step.caller.mayView) != false
     }
 
     private func findWithoutMessage(_ id: UInt64) async throws -> FoundJob {
@@ -123,7 +122,14 @@ struct JobFinder: Sendable {
         let hasMoved = [.moved, .unknown].contains(outcome) ? snapshot.hasMoved(id, from: consumer.name) : false
         let origin = hasMoved == false ? nil : try await findOrigin(id)
         let isMoved = origin != nil || (hasMoved ?? (outcome == .moved))
-        return FoundJob(id: id, stage: isMoved ? .moved(origin: origin) : .done(outcome), message: message)
+        let stage: FoundJob.Stage = isMoved ? .moved(origin: origin) : .done(outcome)
+        // Otherwise, a work scope could read the whole history, even from before the consumer's start.
+        return FoundJob(
+            id: id,
+            stage: stage,
+            message: message,
+            isHidden: !step.caller.mayView(consumer.settings.filter)
+        )
     }
 
     /// Searches `deadTo` for the copy of a message, which has a greater id.

@@ -108,7 +108,7 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
                     bytesMax: MessageQuery.usualBytesMax,
                     record: record
                 )
-                page.drafts.removeAll { !call.caller.maySend($0.draft) }
+                page.drafts.removeAll { !call.caller.mayCancel($0.draft) }
                 page.endAtLastMatch(after: after, limit: ConsumerLimits.batchMax)
                 let envelopes = Dictionary(uniqueKeysWithValues: page.drafts.map { ($0.number, $0.draft.envelope) })
                 return (envelopes, page.last, page.more)
@@ -123,7 +123,7 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
         try queues.serve(call) { step in
             let snapshot = try await step.snapshot()
             let entry = try await step.reader.readSchedules { try snapshot.scheduled(number: number, record: $0) }
-            guard let entry, call.caller.maySend(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
+            guard let entry, call.caller.mayCancel(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
             let request = ConsumerRequest.cancelScheduled(number, entry.draft.envelope)
             return .noContent.stored(copies: try await step.commit(request).copies)
         }

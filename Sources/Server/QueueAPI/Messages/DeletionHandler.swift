@@ -32,7 +32,7 @@ struct DeletionHandler: QueueRouteHandler {
     {
         guard snapshot.isScheduled(number) else { return nil }
         let entry = try await step.reader.readSchedules { try snapshot.scheduled(number: number, record: $0) }
-        guard let entry, step.caller.maySend(entry.draft) else { return nil }
+        guard let entry, step.caller.mayCancel(entry.draft) else { return nil }
         let (count, copies) = try await step.commit(TypedRequest.cancelSchedules([number: entry.draft.envelope]))
         return count > 0 ? copies : nil
     }

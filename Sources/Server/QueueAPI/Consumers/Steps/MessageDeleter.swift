@@ -123,7 +123,7 @@ struct MessageDeleter: AttemptPart {
 }
 
 extension Caller {
-    func mayDelete(_ message: Message) -> Bool { maySend(from: message.sender, to: ExactText(message.recipient)) }
+    func mayDelete(_ message: Message) -> Bool { mayDelete(from: message.sender, to: ExactText(message.recipient)) }
 
     /// Whether the caller could have sent the message or the schedule that this one succeeds.
     func mayDelete(predecessorOf message: Message) -> Bool {
@@ -132,6 +132,6 @@ extension Caller {
 
     /// Whether the message is a moved dead letter whose original the caller may delete.
     func mayDelete(original copy: Message) -> Bool {
-        copy.dead.map { maySend(from: copy.sender, to: ExactText($0.recipient)) } ?? false
+        copy.dead.map { mayDelete(from: copy.sender, to: ExactText($0.recipient)) } ?? false
     }
 }
