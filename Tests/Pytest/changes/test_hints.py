@@ -49,7 +49,7 @@ def test_only_a_caller_with_the_scope_status_gets_advice_that_names_nodes(
     primary = find_primary(nodes)
     (backup,) = [node for node in nodes if node is not primary]
     lost, survivor = (primary, backup) if loses_primary else (backup, primary)
-    sender = secret.token("new", "alice", "--scope", "send:alice")
+    sender = secret.token("new", "alice", "--scope", "send:alice", "--to-any")
     send = "/messages?sender=alice&recipient=bob"
 
     def names_a_node(path: str, **options: object) -> bool:

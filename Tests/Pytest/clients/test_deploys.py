@@ -94,7 +94,7 @@ def test_enqueue_sends_to_the_recipient_of_its_queue_and_reads_that_rarely(plain
 
 def test_a_token_that_can_only_send_enqueues_to_the_name(secure, secret):
     Tandem(**secure).queue("shop/blind").create()
-    token = secret.token("new", "sender", "--scope", "send:shop/blind")
+    token = secret.token("new", "sender", "--scope", "send:shop/blind", "--to-any")
     Tandem(**secure | {"token": token}).queue("shop/blind").enqueue(1)
     assert Tandem(**secure).queue("shop/blind").status()["unread"] == 1
 

@@ -37,7 +37,7 @@ def test_a_sender_finds_the_recipient_of_a_renamed_queue(
 ) -> None:
     name, missing = f"mailer-{library}", f"missing-{library}"
     admin.queue(name).create(recipient=f"emails-{library}")
-    token = secret.token("new", "app", "--scope", f"send:{name}", f"send:{missing}")
+    token = secret.token("new", "app", "--scope", f"send:{name}", f"send:{missing}", "--to-any")
     for queue in (name, missing):
         result = call(sandbox, library, "enqueue", url, queue, TANDEM_TOKEN=token, TANDEM_CA=secret.ca)
         assert result.kind == "ok", result.text
@@ -52,7 +52,7 @@ def test_a_sender_filter_needs_a_named_sender(
     queue = Tandem(**secure).queue(f"shop/filtered-{library}")
     queue.create(sender="shop/web")
     scopes = [f"send:{name}" for name in (queue.name, "shop/web", "shop/other")]
-    for token in (secure["token"], secret.token("new", "app", "--scope", *scopes)):
+    for token in (secure["token"], secret.token("new", "app", "--scope", *scopes, "--to-any")):
         arguments = (sandbox, library, "enqueue", secure["url"], queue.name)
         credentials = {"TANDEM_TOKEN": token, "TANDEM_CA": secret.ca}
         result = call(*arguments, **credentials)
@@ -74,8 +74,9 @@ def test_a_sender_learns_nothing_else(url: str, secret: Secret, admin: Tandem) -
         except Rejected as error:
             return error.type
 
-    assert read("inside/recipients", "--scope", "send:shop/inside") == {"recipient": "shop/jobs"}
+    for scope in "send:shop/inside", "append:shop/inside":
+        assert read("inside/recipients", "--scope", scope, "--to-any") == {"recipient": "shop/jobs"}
+        assert read("inside", "--scope", scope, "--to-any") == "no-such-consumer"
     assert read("inside/recipients", "--prefix", "shop/", "--scope", "send") == {"recipient": "shop/jobs"}
-    assert read("inside", "--scope", "send:shop/inside") == "no-such-consumer"
-    assert read("inside/recipients", "--scope", "send:shop/jobs", "post:shop/inside") == "no-such-consumer"
+    assert read("inside/recipients", "--scope", "send:shop/jobs", "post:shop/inside", "--to-any") == "no-such-consumer"
     assert read("outside/recipients", "--prefix", "shop/", "--scope", "send") == "no-such-consumer"

@@ -29,7 +29,7 @@ def tenant(secret):
 
 @pytest.fixture
 def alice(secret):
-    return ("", secret.token("new", "alice", "--scope", "post:alice", "sent:alice", "read:alice"))
+    return ("", secret.token("new", "alice", "--scope", "post:alice", "sent:alice", "read:alice", "--to-any"))
 
 
 def send(node, sender, recipient, content="hello", **fields):

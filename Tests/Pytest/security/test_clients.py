@@ -16,7 +16,7 @@ def test_curl_works_with_a_secured_cluster(sandbox):
     primary = find_primary(nodes)
     url = next(node.url for node in nodes if node is not primary) + "/messages?recipient=bob"
     assert sandbox.start("curl", "-s", url, stdout=subprocess.DEVNULL).wait(TIMEOUT) == 60, "the CA is not trusted yet"
-    token = secret.token("new", "script", "--scope", "send:alice", "receive:bob")
+    token = secret.token("new", "script", "--scope", "send:alice", "receive:bob", "--to=bob")
     curl = ["curl", "-sSfN", "--cacert", secret.ca, "--oauth2-bearer", token]
     stream = sandbox.start(*curl, "--max-time", str(TIMEOUT), f"{url}&follow=true", stdout=subprocess.PIPE)
     received = (json.loads(line) for line in stream.stdout if line.strip())

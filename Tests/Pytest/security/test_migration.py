@@ -27,7 +27,7 @@ def restart_each(load):
 
 def switch_clients(load, secret, name):
     ca = shutil.copy(secret.ca, f"{secret.ca}.{name}")
-    load.credentials = (ca, secret.token("new", "alice", "--scope", "send:alice"))
+    load.credentials = (ca, secret.token("new", "alice", "--scope", "send:alice", "--to=bob"))
     admin = secret.token("new", "admin", "--scope", "admin")
     for node in load.nodes:
         node.use_tls(ca, admin)

@@ -58,7 +58,7 @@ def test_purge_cancels_only_the_schedules_that_the_caller_may_cancel(secret, bac
     schedule("foreign", "bob", 1)
     schedule("own", "alice", 1)
     schedule("own", "bob", 500)
-    bob = client(backup, access_key(secret, "bob", "--scope", "receive:bob", "--scope", "send:own"))
+    bob = client(backup, access_key(secret, "bob", "--scope", "receive:bob", "--scope", "send:own", "--to-any"))
     delayed = "ApproximateNumberOfMessagesDelayed"
     assert bob.get_queue_attributes(QueueUrl="bob", AttributeNames=[delayed])["Attributes"] == {delayed: "1501"}
     bob.purge_queue(QueueUrl="bob")

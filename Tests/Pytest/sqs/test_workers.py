@@ -105,7 +105,7 @@ def test_celery_over_tls_survives_a_restart_of_its_node_and_a_lost_quorum(sandbo
     decorator, _, command = FRAMEWORKS["Celery"]
     sandbox.write("tasks.py", setup + "import time\n" + TASK.format(decorator=decorator) + "    time.sleep(0.02)\n")
     done = sandbox.write("done", "")
-    key = access_key(secret, "celery", "--scope", "send:sqs", "--scope", "receive")
+    key = access_key(secret, "celery", "--scope", "send:sqs", "--scope", "receive", "--to-any")
     environment = key | {"AWS_CA_BUNDLE": secret.ca, "AWS_ENDPOINT_URL": endpoint.url}
     script = f"import tasks\nfor number in range({COUNT}): tasks.work.delay(number)"
     assert sandbox.start("python", "-c", script, env=environment).wait(3 * TIMEOUT) == 0

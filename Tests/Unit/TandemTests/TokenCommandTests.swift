@@ -15,9 +15,23 @@ final class TokenCommandTests: XCTestCase {
 
     func testCommandOptionsSetTheTokensClaims() throws {
         var expected = TokenClaims(subject: "bob", scopes: [.send("bob"), .status], issuedAt: 1000)
-        XCTAssertEqual(try claims("bob --scope send:bob status"), expected)
+        XCTAssertEqual(try claims("bob --scope send:bob status --to-any"), expected)
         (expected.expiresAt, expected.recipients, expected.rate) = (1060, [.name("a"), .name("b")], 5)
         XCTAssertEqual(try claims("bob --scope send:bob --scope status --to a b --valid 1m --rate 5"), expected)
+    }
+
+    func testAScopeThatNamesASenderNeedsAChoiceOfRecipients() throws {
+        for scope in ["send:a/b", "post:a/b", "append:a/b"] {
+            XCTAssertThrowsError(try claims("bob --scope work:a/b \(scope)"), scope) { error in
+                let message = TokenCommand.New.message(for: error)
+                XCTAssert(message.contains(scope) && message.contains("--to-prefix QUEUE.results."), message)
+            }
+            for choice in ["--to a", "--to-prefix a", "--prefix a/", "--to-any", "--prefix a/ --to-any"] {
+                XCTAssertNoThrow(try claims("bob --scope \(scope) \(choice)"), choice)
+            }
+            XCTAssertThrowsError(try claims("bob --scope \(scope) --to a --to-any"))
+        }
+        XCTAssertNil(try claims("bob --scope send send-prefix:a work:a").recipients)
     }
 
     func testInvalidArgumentsAreRejected() {

@@ -23,7 +23,12 @@ struct TokenCommand: ParsableCommand {
             abstract: "Print a new token.",
             // Override the generated usage, which puts the subject last, where --scope would consume it.
             usage: "tandem token new <subject> --scope <scope> ... --secret <file> [<options>]",
-            discussion: "Example: tandem token new bob --scope send:bob --scope receive:bob --secret tandem.secret"
+            discussion: """
+                A sender and a worker for the queue emails:
+
+                  tandem token new web --scope append:emails --to emails --secret tandem.secret
+                  tandem token new mailer --scope work:emails --secret tandem.secret
+                """
         )
 
         @Argument(help: "The user or service that the token is for. Revocations and limits apply per subject.")
@@ -44,6 +49,9 @@ struct TokenCommand: ParsableCommand {
         )
         var toPrefix: [String] = []
 
+        @Flag(help: "Allow sending to every recipient, and so to every queue.")
+        var toAny = false
+
         @Option("The token's lifetime. By default, it never expires.")
         var valid: Duration?
 
@@ -61,6 +69,11 @@ struct TokenCommand: ParsableCommand {
 
         @OptionGroup var file: SecretOption
 
+        /// An inherited value must not widen the token, or contradict `--to-any`.
+        static func commandLineOnly(in arguments: [String]) -> Set<String> {
+            Set(["prefix", "to-any"] + (arguments.contains("--to-any") ? ["to", "to-prefix"] : []))
+        }
+
         private static func scope(parsing text: String) throws -> Scope {
             guard let scope = Scope(text) else { throw ValidationError("Use \(Scope.forms).") }
             return scope
@@ -68,6 +81,16 @@ struct TokenCommand: ParsableCommand {
 
         func validate() throws {
             if let valid, valid < .seconds(1) { throw ValidationError("--valid must be at least 1s.") }
+            let listsRecipients = !to.isEmpty || !toPrefix.isEmpty
+            if toAny, listsRecipients { throw ValidationError("Use either --to-any, or --to and --to-prefix.") }
+            guard !toAny, !listsRecipients, prefix == nil, let sending = scope.first(where: \.namesSender) else {
+                return
+            }
+            throw ValidationError(
+                "The scope \(sending) limits only the sender, so the token could start jobs in every queue. "
+                    + "Add --to QUEUE, or --to-prefix QUEUE.results. for a worker. "
+                    + "To allow all recipients, add --to-any."
+            )
         }
 
         func token(signedWith secret: Secret, now: UInt64) throws -> String {
@@ -128,6 +151,16 @@ struct TokenCommand: ParsableCommand {
         func run() throws {
             let key = try file.read().signer.tokenKey(issuer: issuer, prefix: prefix.map { ExactText($0) })
             try StandardOutput.print(key)
+        }
+    }
+}
+
+extension Scope {
+    /// Whether it has the name of a sender, which is easily mistaken for that of a recipient.
+    fileprivate var namesSender: Bool {
+        switch self {
+        case .send(.some), .post, .append: true
+        default: false
         }
     }
 }

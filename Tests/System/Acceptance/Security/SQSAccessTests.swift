@@ -49,7 +49,7 @@ final class SQSAccessTests: SecuredClusterTestCase {
         try shell(
             """
             tandem token new owner --sqs --scope send receive --secret tandem.secret >owner
-            tandem token new worker --sqs --scope send:sqs receive --secret tandem.secret >worker
+            tandem token new worker --sqs --scope send:sqs receive --to-any --secret tandem.secret >worker
             """
         )
         for (queue, key) in [("jobs", "owner"), ("jobs", "worker"), ("plain", "worker"), ("plain", "owner")] {
@@ -81,7 +81,7 @@ final class SQSAccessTests: SecuredClusterTestCase {
         let cluster = try await start(nodes: 2)
         try shell(
             """
-            tandem token new worker --sqs --scope send:sqs --scope receive --secret tandem.secret >worker
+            tandem token new worker --sqs --scope send:sqs receive --to-any --secret tandem.secret >worker
             tandem token new reader --sqs --scope receive:jobs --secret tandem.secret >reader
             sed '/SECRET/s/$/0/' worker >forged
             tandem secret new other.secret >other.token
@@ -105,7 +105,7 @@ final class SQSAccessTests: SecuredClusterTestCase {
         // One large message uses the key's rate for a minute.
         let large = #"{"QueueUrl":"jobs","MessageBody":"\#(String(repeating: "x", count: 1_000_000))"}"#
         try large.write(to: cluster.directory.appendingPathComponent("large"), atomically: true, encoding: .utf8)
-        try shell("tandem token new slow --sqs --rate 1 --scope send:sqs --scope receive --secret tandem.secret >slow")
+        try shell("tandem token new slow --sqs --rate 1 --scope send:sqs receive --to-any --secret tandem.secret >slow")
         assertHas(try call("SendMessage", "@large", at: cluster.urls[0], key: "slow"), " 200")
         assertHas(try call("ReceiveMessage", queue, at: cluster.urls[0], key: "slow"), "#RequestThrottled")
         let deletion = #"{"QueueUrl":"jobs","ReceiptHandle":"jobs:1-1"}"#

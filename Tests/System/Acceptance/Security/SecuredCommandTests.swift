@@ -4,7 +4,7 @@ import XCTest
 
 final class SecuredCommandTests: SecuredClusterTestCase {
     private let asBob = """
-        tandem token new bob --scope send:bob receive:bob --secret tandem.secret >bob.token
+        tandem token new bob --scope send:bob receive:bob --to-any --secret tandem.secret >bob.token
         export TANDEM_CA=tandem.secret.ca.pem TANDEM_TOKEN=$(cat bob.token);
         """
 
