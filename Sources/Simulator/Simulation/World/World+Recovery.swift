@@ -21,12 +21,16 @@ extension World {
     }
 
     /// The writes of a degraded pair can outgrow its backup's disk. An operator then adds the space that the primary
-    /// asks for. A pair without faults gets no such help.
+    /// asks for.
     func enlargeOutgrownBackup() {
-        guard knobs.diskBytes > 0, !scenario.faults.isEmpty, let primary = prevailingPrimary,
+        guard knobs.diskBytes > 0, let primary = prevailingPrimary,
             let backup = primary.node.pairBackup.map({ machine($0) }), let size = backup.diskBytes,
             primary.core.disk.isBackupOutOfSpace || primary.core.disk.isFullBackupOfPair(backup.id)
         else { return }
+        // Tolerance: a pair without faults gets this help only if it continues degraded, because its backup has the
+        // smaller disk.
+        let hasSmallerDisk = size < primary.machine.diskBytes ?? .max
+        guard !scenario.faults.isEmpty || (hasSmallerDisk && primary.node.status.isDegraded) else { return }
         trace("the operator enlarges the disk of \(backup.id)")
         backup.disk.setCapacity(max(size, backup.disk.usedBytes) + primary.core.disk.missingBytes(on: backup.id))
     }
