@@ -116,16 +116,22 @@ final class GrantTests: XCTestCase {
         XCTAssertFalse(mixed.grantsAllow(.send("a"), to: "help"))
     }
 
-    func testUnconditionalGrantOfAPublicIssuerIsNoticed() throws {
-        for (grant, isOpen) in ["p=send:ci": true, "p:repository_id=7=send:ci": false] {
-            let settings = try ProviderSettings(
-                name: "p",
-                issuer: "https://token.actions.githubusercontent.com",
-                keys: nil,
-                audiences: ["tandem"],
-                grants: [Grant(parsing: grant)]
-            )
-            XCTAssertEqual(settings.grantsToAnyone, isOpen)
+    func testGrantOfAPublicIssuerNeedsAClaim() throws {
+        func settings(_ issuer: String, _ grants: String...) throws -> ProviderSettings {
+            let grants = try grants.map { try Grant(parsing: $0) }
+            return try ProviderSettings(name: "p", issuer: issuer, keys: nil, audiences: ["tandem"], grants: grants)
         }
+        let issuers = [
+            "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
+        ]
+        for issuer in issuers {
+            XCTAssertThrowsError(try settings(issuer, "p:sub=7=admin", "p=receive:ci")) { error in
+                XCTAssertTrue("\(error)".contains("--grant 'p:sub=SUBJECT=SCOPES'"), "\(error)")
+                XCTAssertTrue("\(error)".contains("everybody, use 'p:iss=\(issuer)=SCOPES'"), "\(error)")
+            }
+            XCTAssertNoThrow(try settings(issuer, "p:repository_id=7=receive:ci", "other=receive:ci"))
+            XCTAssertNoThrow(try settings(issuer, "p:iss=\(issuer)=receive:user/{sub}"))
+        }
+        XCTAssertNoThrow(try settings("https://login.example.com", "p=receive:ci"))
     }
 }

@@ -49,12 +49,6 @@ package final class KeyRefresher: Sendable {
     }
 
     private func start(savingTo path: String?) {
-        if provider.settings.grantsToAnyone {
-            logger.warning(
-                "anyone can get a token from this provider; give each --grant a condition: NAME:CLAIM=VALUE=SCOPES",
-                metadata: ["issuer": "\(provider.settings.name)"]
-            )
-        }
         do throws(SecurityError) {
             if let path { try provider.restore(from: path) }
         } catch {

@@ -33,6 +33,12 @@ package struct ProviderSettings: Sendable {
         self.issuer = ExactText(issuer)
         self.audiences = audiences.map { ExactText($0) }
         self.grants = grants.filter { $0.provider == name }
+        guard !Self.publicIssuers.contains(self.issuer) || !self.grants.contains(where: \.isUnconditional) else {
+            throw SecurityError(
+                "anyone can get a token from this provider, so each of its grants needs a claim, as in --grant "
+                    + "'\(name):sub=SUBJECT=SCOPES'. To admit everybody, use '\(name):iss=\(issuer)=SCOPES'"
+            )
+        }
         if let keys, !keys.contains("://") {
             source = .file(keys)
         } else if let keys {
@@ -49,11 +55,6 @@ package struct ProviderSettings: Sendable {
     private static let publicIssuers: [ExactText] = [
         "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
     ]
-
-    /// Whether strangers get scopes, which the operator probably does not intend.
-    package var grantsToAnyone: Bool {
-        Self.publicIssuers.contains(issuer) && grants.contains(where: \.isUnconditional)
-    }
 
     /// Keys that arrive without TLS could be anyone's, so plain HTTP is accepted only on loopback.
     private static func origin(of url: String) throws(SecurityError) -> BaseURL {
