@@ -2345,7 +2345,7 @@ paths:
         request fails with 409 unless `acceptLoss` is true. The error names the ID after which entries may be missing.
         Those entries can hold older messages that compaction has moved, so lower IDs can be lost too.
 
-        A learner can be promoted too, and always needs `acceptLoss`. With a possible loss, the node first copies its
+        A learner can be promoted too, and always needs `acceptLoss`. With that field, the node first copies its
         log to skip the lost IDs. If that outlasts the request, `/status` reports `promoting` until it is done.
 
         For five election timeouts after the node starts or last hears from a primary (2.5 s by default), an election
@@ -5175,7 +5175,7 @@ components:
         acceptLoss:
           type: boolean
           default: false
-          description: Promote the node even if acknowledged messages may be missing.
+          description: Promote the node even if acknowledged messages may be missing, and skip their IDs.
     PromotionReport:
       type: object
       required: [epoch, mayLackAfter]

@@ -53,6 +53,9 @@ package struct IDSkip: Sendable {
         return LogIndex(byClock > last.rawValue ? byClock : last.rawValue + distanceWithoutClock)
     }
 
+    /// Whether a log that ends at `last` has skipped IDs, as far as its length shows.
+    package static func precedes(_ last: LogIndex) -> Bool { last.rawValue >= distanceWithoutClock }
+
     /// Replaces the log, which no other thread may write. Durable on return. Unless `consumesLog` is set, a crash
     /// leaves either log intact, and the disk needs space for a second copy of the stored messages.
     ///

@@ -13,13 +13,9 @@ struct Promote: AsyncParsableCommand {
             primary and the only voter. Other voters return as learners and are promoted once they catch up. You must \
             add a witness again.
 
-            A voter of a pair loses no acknowledged messages, unless the other node was promoted earlier. If messages \
-            may be lost, the command says which, and requires --accept-loss. The node then copies its log, so that \
-            new ids start far above the lost ones.
-
-            A voter of a pair skips no ids, even with --accept-loss. If its data is old, because the other node \
-            continued without it, ids would be used again. Save it with tandem backup --stale, and restore that file \
-            instead.
+            A voter of a pair loses no acknowledged messages, unless its data is old, such as a snapshot of its disk. \
+            Add --accept-loss then. If any other node may lack messages, the command says which, and requires that \
+            option. With --accept-loss, the node copies its log, so that new ids start far above the lost ones.
 
             Never promote two nodes: both stop serving when they detect the split brain, and you must discard the \
             data of one. Exit status 75: temporary failure, nothing was changed.

@@ -91,9 +91,11 @@ struct RecoveryPlanner {
     }
 
     /// The commands that save the messages of these nodes. A witness has none, a damaged log can't be saved, and a
-    /// removed node accepts no token.
+    /// removed node accepts no token. A primary that is no member has formed a cluster of its own.
     func backups(of nodes: [ObservedNode]) -> [RecoveryStep.Line] {
-        let saved = nodes.filter { $0.runsUndamaged && !evidence.isWitness($0) && !$0.reports(.notAMember) }
+        let saved = nodes.filter {
+            $0.runsUndamaged && !evidence.isWitness($0) && ($0.isPrimary || !$0.reports(.notAMember))
+        }
         let commands: [RecoveryStep.Line] = saved.compactMap { node in
             guard let url = node.url else { return nil }
             // A new name for each state of each directory, so that no file replaces another.

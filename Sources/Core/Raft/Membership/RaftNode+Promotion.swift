@@ -1,10 +1,10 @@
 /// Forced promotion: after quorum loss, an operator makes one node the only voter.
 extension RaftNode {
     /// The index after which this node may lack committed entries. Nil if every commit needed this node, in which case
-    /// it lacks none.
+    /// it lacks none, unless its directory is an old copy. Only the operator knows that, and then accepts a loss.
     package func mayLackAfter(_ promotion: Promotion) -> LogIndex? {
         if promotion.lacksCarries { return .zero }
-        return isVoter && memberships.takesAllVoters(commit: commit) ? nil : commit
+        return !promotion.acceptsLoss && isVoter && memberships.takesAllVoters(commit: commit) ? nil : commit
     }
 
     /// The last entry that a recovery from this node keeps. Entries after the commit index may have been acknowledged,

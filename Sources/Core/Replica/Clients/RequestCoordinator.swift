@@ -3,6 +3,7 @@ import TandemBroker
 import TandemCoding
 import TandemRaft
 import TandemRetention
+import TandemStateMachine
 
 /// Owns client and operator requests from arrival to completion: proposes, holds or rejects them.
 package final class RequestCoordinator: ReplicaComponent {
@@ -43,10 +44,10 @@ package final class RequestCoordinator: ReplicaComponent {
     func record(_ claim: Claim) { lastClaim = claim }
     func leave() { isLeaving = true }
 
-    /// Another cluster's claim that this node is its member. It applies only to a single node without messages, because
-    /// such a node may be a member that lost its data directory.
+    /// Another cluster's claim that this node is its member. It applies to a single node, which may be a member that
+    /// has started without its data directory. A restored node replaces that cluster, and has skipped IDs.
     package var claim: Claim? {
-        guard let claim = lastClaim, applier.broker.messageCount == 0, node.membership.members.count == 1,
+        guard let claim = lastClaim, node.membership.members.count == 1, !IDSkip.precedes(node.lastIndex),
             claim.counts(now: now)
         else { return nil }
         return claim

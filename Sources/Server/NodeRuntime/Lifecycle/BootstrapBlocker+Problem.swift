@@ -31,7 +31,7 @@ extension BootstrapBlocker {
         case .anotherNode(let url, let listed, let found):
             "Expected node \(listed) at \(url), but found node \(found). Correct that node's --id, or the "
                 + "URLs in --voter and --witness."
-        case .claimed(let claim, let id, let url): claim.problem(for: id, at: url).detail
+        case .claimed(let claim, let id, let url): claim.problem(for: id, at: url, hasMessages: false).detail
         case .diskFull(let detail):
             "This node can't store its cluster's first entry. \(detail)"
         case .joining(let url, let reason):
@@ -53,12 +53,17 @@ extension BootstrapBlocker {
 
 extension Claim {
     /// - Parameter url: the address of this node.
-    func problem(for id: NodeID, at url: String) -> ReplicaStatus.Problem {
-        ReplicaStatus.Problem(
+    func problem(for id: NodeID, at url: String, hasMessages: Bool) -> ReplicaStatus.Problem {
+        let state =
+            hasMessages
+            ? "has formed another cluster. First save the messages that it has accepted: tandem receive --json --url "
+                + "\(url) >saved.jsonl. Later, tandem send --json <saved.jsonl adds them to the right cluster"
+            : "has no messages"
+        return ReplicaStatus.Problem(
             name: .notAMember,
             detail:
-                "\(by) in cluster \(cluster) expects member \(id) at this address, but this node has no messages. If "
-                + "its data is elsewhere, correct --data. If the data is lost, start the node with an empty "
+                "\(by) in cluster \(cluster) expects member \(id) at this address, but this node \(state). If the "
+                + "member's data is elsewhere, correct --data. If that data is lost, start the node with an empty "
                 + "directory, --join with the URL of \(by), and --rejoin. To run a separate cluster, use a different "
                 + "--id, or an address other than \(url)."
         )

@@ -15,7 +15,8 @@ extension ReplicaCore {
             return [.init(name: .notAMember, detail: "This node was removed from the cluster." + Self.wayBack)]
         }
         if let claim = requests.claim {
-            return [claim.problem(for: context.identity.id, at: context.settings.url)]
+            let hasMessages = applier.broker.messageCount > 0
+            return [claim.problem(for: context.identity.id, at: context.settings.url, hasMessages: hasMessages)]
         }
         if let divergence = status.divergence {
             return [.init(name: .promotedApart, detail: promotedApart(divergence, status))]
