@@ -42,7 +42,8 @@ tags:
     x-displayName: Consumers (queues)
     description: |
       Mailboxes, work queues and webhooks. A consumer's calls need the scope `receive`, or `receive:NAME` if its
-      recipient is NAME; other consumers get 404. Bodies are JSON, also with the default type of `curl -d`.
+      recipient is NAME; other consumers get 404. `work:CONSUMER` is enough to read a consumer without `push`, and for
+      `lease`, `nack`, `release`, `extend` and an `ack` without `through`. Bodies are JSON, also with the default type of `curl -d`.
   - name: hooks
     description: Incoming webhooks with verified signatures.
   - name: administration
@@ -88,7 +89,7 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Send a message or a batch.
       description: |
-        Scope: `send:SENDER` for each message.
+        Scope: `append:SENDER` for each message.
 
         Returns 201 once the message is on disk on a majority of the voters, and on at least `copies` and `--min-copies`
         of them. A pair with a witness writes to both voters. If one is unavailable for longer than `--degrade-after`,
@@ -1826,8 +1827,8 @@ paths:
         A page can be short or empty although `more` is true. `reason` finds only messages that still have their reason,
         which includes the latest 1,000 dead letters. Jobs that a retention rule hides are omitted.
 
-        Scope: a worker's error needs `read` without a name, or `receive` for the consumer's recipients or its `deadTo`.
-        Other tokens get a `reason` of `null`, and 403 for a search by reason.
+        Scope: a worker's error needs `read` without a name, `work` for the consumer, or `receive` for its recipients or
+        its `deadTo`. Other tokens get a `reason` of `null`, and 403 for a search by reason.
 
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/open?state=dead'
@@ -1879,6 +1880,7 @@ paths:
       description: |
         The result is linearizable. A wait needs no primary, so it continues through a failover. A job that a
         retention rule hides has no `message`, `reason` or `detail`. The last two need the same scopes as in `/open`.
+        With only a `work` scope, a finished job has no `message`.
 
         The ID that the sender got also finds a scheduled job, and one that has returned from `deadTo`. The response has
         the ID of the job's current message. The cluster remembers the latest 100,000 such IDs. For an older one, it
@@ -2034,8 +2036,8 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Get the recipients and the sender filter of a consumer.
       description: |
-        The client libraries use it to address a job. Besides the scopes that can read the consumer, `send:NAME` for the
-        consumer's own name is enough.
+        The client libraries use it to address a job. Besides the scopes that can read the consumer, `append:NAME` or
+        `send:NAME` for the consumer's own name is enough.
 
         ```
         curl -s http://127.0.0.1:12345/consumers/jobs/recipients
@@ -3532,8 +3534,9 @@ components:
         Wherever an operation accepts a scope such as `send:NAME`, it also accepts `send-prefix:TEXT` if NAME starts with
         TEXT. A token with the claim `tandem_prefix` can use only names that start with it, and lists show only those.
 
-        `post:NAME` can replace `send:NAME`, except for recurring messages. The claim `to` limits the recipients of both:
-        each element is a name, or an object such as `{"prefix":"user:"}`. A token has at most 15 KiB.
+        `post:NAME` can replace `send:NAME`, except for recurring messages. Both include `append:NAME`, which permits only
+        sending. The claim `to` limits the recipients of all three: each element is a name, or an object such as
+        `{"prefix":"user:"}`. A token has at most 15 KiB.
 
   parameters:
     Tandem-Worker:

@@ -286,7 +286,7 @@ def test_service_finishes_its_job_after_sigterm(sandbox: Sandbox) -> None:
     """Starts and stops the unit's command as systemd would, with the token that the page asks for."""
     secret = Secret(sandbox)
     nodes = secret.cluster()
-    sandbox.write("token", secret.token("new", "thumbnails", "--scope=receive:thumbnails"))
+    sandbox.write("token", secret.token("new", "thumbnails", "--scope=work:thumbnails"))
     handler = sandbox.write("resize", "#!/bin/sh\ntouch started\nuntil [ -e finish ]; do sleep 0.05; done\n")
     handler.chmod(0o755)
     replacements = {
