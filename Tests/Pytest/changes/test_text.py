@@ -28,7 +28,8 @@ def test_declared_utf16_or_utf32_gets_415(sandbox: Sandbox) -> None:
         for name in "text/plain", "application/x-ndjson", "application/json":
             headers = {"Content-Type": f"{name}; charset={charset}"}
             assert node.request("POST", NAMED, data=thai, headers=headers).status_code == 415
-        form = {"sender": (None, "a"), "recipient": (None, "b"), "content": (None, thai, f"text/plain; charset={charset}")}
+        content = (None, thai, f"text/plain; charset={charset}")
+        form = {"sender": (None, "a"), "recipient": (None, "b"), "content": content}
         assert node.request("POST", "/messages", files=form).status_code == 415
     assert node.request("POST", NAMED, data=b"ok", headers={"Content-Type": "text/plain; charset=latin1"}).ok
     assert node.contents("b") == ["ok"]
