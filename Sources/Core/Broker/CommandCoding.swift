@@ -37,6 +37,16 @@ extension Command {
         return payloads
     }
 
+    /// Stores one key in each payload, as if each message were written alone.
+    package static func adding(each keys: [IdempotencyKey], to payloads: [[UInt8]]) -> [[UInt8]] {
+        precondition(keys.count == payloads.count, "\(payloads.count) messages have \(keys.count) keys")
+        return zip(keys, payloads).map { key, payload in
+            var payload = payload
+            append(StoredKey(key: key, count: 1), to: &payload)
+            return payload
+        }
+    }
+
     static func append(_ stored: StoredKey, to payload: inout [UInt8]) {
         let (scope, text) = (stored.key.scope.utf8, stored.key.text.utf8)
         payload.append(keyTag)

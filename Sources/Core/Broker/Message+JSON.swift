@@ -58,7 +58,7 @@ extension [UInt8] {
         }
     }
 
-    package mutating func append(json draft: Draft, embeddingJSON: Bool = false) {
+    package mutating func append(json draft: Draft, key: String? = nil, embeddingJSON: Bool = false) {
         append("{\"sender\":")
         append(json: draft.sender)
         append(",\"recipient\":")
@@ -73,6 +73,10 @@ extension [UInt8] {
         if let expires = draft.expires {
             append(",\"expires\":")
             append(json: expires.description)
+        }
+        if let key {
+            append(",\"key\":")
+            append(json: key)
         }
         append("}")
     }

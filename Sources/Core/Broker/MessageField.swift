@@ -1,6 +1,6 @@
 /// A field that the sender of a message can set. Error messages list the fields in this order.
 enum MessageField: UInt8, CaseIterable {
-    case sender, recipient, content, contentType, attributes, expires, deliver, group, priority
+    case sender, recipient, content, contentType, attributes, expires, deliver, group, priority, key
 
     /// The name in JSON and in forms. It uses reflection, so it is too slow to call for each message.
     var name: String { "\(self)" }

@@ -1,6 +1,6 @@
 import TandemCoding
 
-/// Parsers for times and priorities.
+/// Parsers for times, priorities and keys.
 extension MessageFields {
     package static func expiry(_ text: String) throws(Invalid) -> Expiry {
         guard let expiry = Expiry(lenient: text) else {
@@ -29,6 +29,13 @@ extension MessageFields {
     static func priority(of value: JSONDocument.Value) throws(Invalid) -> Int? {
         if case .string(let text) = value { return try priority(text) }
         return value == .null ? nil : try priority(value.wholeNumber.map { String($0) } ?? "")
+    }
+
+    static func key(_ text: String) throws(Invalid) -> String {
+        guard IdempotencyKey(text) != nil else {
+            throw .field("key", rule: "must have 1 to \(IdempotencyKey.bytesMax) printable ASCII characters")
+        }
+        return text
     }
 
     /// Parses `deliver`. A delay of zero or a past time is due immediately.

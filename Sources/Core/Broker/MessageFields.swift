@@ -19,6 +19,8 @@ package struct MessageFields: Equatable {
     package var assumesUTC = false
     private var extras = MessageExtras()
     private var contentType: String?
+    /// The message's own idempotency key. It is no part of a draft.
+    package var key: String?
     private var seen = MessageFieldSet()
     private var invalid: Invalid?
     /// The names of all other fields, in their order.
@@ -162,6 +164,7 @@ package struct MessageFields: Equatable {
         case "deliver": extras.fields.deliver = try time(.deliver).map(Self.delivery)
         case "group": extras.fields.group = try text(.group, isNullable: true)
         case "priority": extras.fields.priority = try Self.priority(of: once(.priority))
+        case "key": key = try text(.key, isNullable: true).map(Self.key)
         case _ where isPartial: others.append(name)
         // A serializer writes these for a class that it also uses for responses.
         case _ where value == .null && (Self.serverNames.contains(name) || name == "contentBytes"): break
@@ -210,9 +213,10 @@ package struct MessageFields: Equatable {
         if let invalid { throw invalid }
     }
 
-    /// - Throws: if a field is invalid or missing.
+    /// - Throws: if a field is invalid or missing, or if `key` is set, which the draft would lose.
     package func draft() throws(Invalid) -> Draft {
-        try withDraft { bytes in
+        guard key == nil else { throw .field("key", rule: "is not allowed here; omit it") }
+        return try withDraft { bytes in
             let (sender, recipient) = (String(repairing: bytes.sender), String(repairing: bytes.recipient))
             var draft = Draft(sender: sender, recipient: recipient, content: String(repairing: bytes.content))
             draft.expires = expires
@@ -221,7 +225,7 @@ package struct MessageFields: Equatable {
         }
     }
 
-    /// Like `draft()`, but creates no strings.
+    /// Like `draft()`, but creates no strings, and leaves `key` to the caller.
     @inline(__always) package func withDraft<Result>(_ body: (DraftBytes) -> Result) throws(Invalid) -> Result {
         if let invalid { throw invalid }
         guard let senderText, let recipientText, let contentText else {

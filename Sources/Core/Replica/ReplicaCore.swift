@@ -192,6 +192,7 @@ package final class ReplicaCore: ReplicaComponent {
         // Last, because any earlier part can apply the entry, or find the primary, that a request waits for.
         begin(.responses)
         requests.endTurn()
+        keys.endTurn()
         receiver.endTurn()
         history.check(context)
         if let fault = node.fault { context.fail(fault.description) }
@@ -339,7 +340,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .deferredInput(let input): handle(input)
         case .keys(let earlier): keys.loaded(earlier)
         case .keysMissing(let last): keys.retryLoad(through: last)
-        case .key(let key, let id, let presence): requests.hold(keys.found(key, at: id, presence))
+        case .foundKeys(let lookup, let result): requests.hold(keys.found(lookup, result))
         case .cleaned(let result): retention.cleaned(result, latest: consumers.latestState) { consumers.remove($0) }
         case .usageUpdated(let result):
             retention.usageUpdated(result)

@@ -20,8 +20,8 @@ extension LogContents {
 
     /// The stub of the write that starts at this id.
     package func stub(at id: UInt64, in log: SegmentedLog) throws -> KeyStub? {
-        guard let block = directory.block(containing: id), block.summary.stubCount > 0 else { return nil }
-        return try read(block, in: log).stubs.first { $0.ids.lowerBound == id }
+        var reader = PayloadReader(self, in: log)
+        return try reader.stub(at: id)
     }
 
     /// The last id before the first stored message at or after `moment`.
@@ -37,11 +37,11 @@ extension LogContents {
     }
 }
 
-/// Reads payloads by id. Consecutive ids in the same block need only one read.
+/// Reads payloads and stubs by id. Consecutive ids in the same block need only one read.
 package struct PayloadReader {
     private let contents: LogContents
     private let log: SegmentedLog
-    private var cached: (index: UInt64, items: [Carry.Item])?
+    private var cached: (index: UInt64, carry: Carry)?
 
     package init(_ contents: LogContents, in log: SegmentedLog) {
         self.contents = contents
@@ -56,7 +56,21 @@ package struct PayloadReader {
             return isItem ? entry.payload : nil
         }
         guard let block = contents.directory.block(containing: id) else { return nil }
-        if cached?.index != block.index { cached = (block.index, try contents.read(block, in: log).items) }
-        return cached?.items.payload(of: id)
+        return try read(block).items.payload(of: id)
+    }
+
+    /// See `LogContents.stub(at:in:)`.
+    package mutating func stub(at id: UInt64) throws -> KeyStub? {
+        guard let block = contents.directory.block(containing: id), block.summary.stubCount > 0 else { return nil }
+        let stubs = try read(block).stubs
+        let position = partitionPoint(stubs.count) { stubs[$0].ids.lowerBound >= id }
+        return stubs[position...].first.flatMap { $0.ids.lowerBound == id ? $0 : nil }
+    }
+
+    private mutating func read(_ block: Block) throws -> Carry {
+        if let cached, cached.index == block.index { return cached.carry }
+        let carry = try contents.read(block, in: log)
+        cached = (block.index, carry)
+        return carry
     }
 }

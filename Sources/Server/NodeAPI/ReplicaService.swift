@@ -19,6 +19,18 @@ package protocol ReplicaService: MessageSource, ConversationSource, TokenAuthori
         hold: Duration,
         completion: @escaping @Sendable (WriteOutcome) -> Void
     )
+    func propose(
+        _ payloads: [[UInt8]],
+        keys: [IdempotencyKey],
+        isRepetition: Bool,
+        copies: Int,
+        hold: Duration,
+        completion: @escaping @Sendable (WriteOutcome) -> Void
+    )
+    func compare(
+        _ repeats: [RepeatedMessage],
+        completion: @escaping @Sendable (Result<RepeatedMessage.Verdict, ReadFailure>) -> Void
+    )
     func read(hold: Duration, completion: @escaping @Sendable (ReadOutcome) -> Void)
     func backup(hold: Duration, isStale: Bool, completion: @escaping @Sendable (BackupOutcome) -> Void)
     func whenApplied(_ index: UInt64, within limit: Duration, completion: @escaping @Sendable (Bool) -> Void)
@@ -80,6 +92,13 @@ extension NodeRuntime: ReplicaService {
 
     package func stub(at id: UInt64, completion: @escaping @Sendable (Result<KeyStub?, ReadFailure>) -> Void) {
         reader.stub(at: id, completion: completion)
+    }
+
+    package func compare(
+        _ repeats: [RepeatedMessage],
+        completion: @escaping @Sendable (Result<RepeatedMessage.Verdict, ReadFailure>) -> Void
+    ) {
+        reader.compare(repeats, completion: completion)
     }
 
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {

@@ -87,7 +87,7 @@ package final class FakeReplica: QueueReplica {
         }
     }
 
-    private let state: Mutex<State>
+    let state: Mutex<State>
 
     package init() {
         var state = State()
@@ -178,7 +178,7 @@ package final class FakeReplica: QueueReplica {
         if let outcome { completion(outcome) }
     }
 
-    private static func commit(_ payloads: [[UInt8]], to state: inout State) -> WriteOutcome {
+    static func commit(_ payloads: [[UInt8]], to state: inout State) -> WriteOutcome {
         let first = (state.messages.last?.id ?? 0) + 1
         let last = first + UInt64(payloads.count) - 1
         for (id, payload) in zip(first...last, payloads) {

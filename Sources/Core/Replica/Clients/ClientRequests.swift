@@ -11,6 +11,8 @@ package final class ClientWrite: Sendable {
     package let payloads: [[UInt8]]
     /// The idempotency key, which is also encoded in the first payload.
     package let key: IdempotencyKey?
+    /// Instead of `key`: a different key for each message, which is also encoded in its payload.
+    package let messageKeys: [IdempotencyKey]
     /// Whether the messages have already expired. The write then succeeds only as a retry of a stored one.
     package let isRepetition: Bool
     package let copies: Int
@@ -25,6 +27,7 @@ package final class ClientWrite: Sendable {
     package init(
         payloads: [[UInt8]],
         key: IdempotencyKey?,
+        messageKeys: [IdempotencyKey] = [],
         isRepetition: Bool = false,
         copies: Int,
         holdUntil: Instant,
@@ -35,6 +38,7 @@ package final class ClientWrite: Sendable {
     ) {
         self.payloads = payloads
         self.key = key
+        self.messageKeys = messageKeys
         self.isRepetition = isRepetition
         self.copies = copies
         self.holdUntil = holdUntil
@@ -43,6 +47,8 @@ package final class ClientWrite: Sendable {
         self.queue = queue
         handler = completion
     }
+
+    var needsKeys: Bool { key != nil || !messageKeys.isEmpty }
 
     package func completion(_ outcome: WriteOutcome) {
         if let queue { queue.add(outcome, for: handler) } else { handler(outcome) }
@@ -53,6 +59,7 @@ package final class ClientWrite: Sendable {
         ClientWrite(
             payloads: payloads,
             key: key,
+            messageKeys: messageKeys,
             isRepetition: isRepetition,
             copies: copies,
             holdUntil: forSpace ? holdUntil : usageDeadline(now: now),

@@ -1,27 +1,28 @@
 import TandemBroker
 import TandemRaft
 
-/// The result of looking up an idempotency key in a block.
-package enum KeyPresence: Sendable {
-    /// The block at this log index has the key's stub.
-    case present(block: UInt64)
-    case absent
-    /// The block was carried and trimmed during the read.
-    case moved
-    case unreadable
-}
-
 /// Owns the idempotency keys: those of writes in flight, those applied, and those loaded from the log after a boot.
 package final class KeyTracker: ReplicaComponent {
+    /// What is known about the keys of a batch whose messages have their own.
+    enum BatchStatus {
+        /// All keys are new, and now in flight.
+        case new
+        /// The ids under the keys that are stored, by position. A node that has the entry `needed` has all of them.
+        case stored([Int: ClosedRange<UInt64>], needed: LogIndex)
+        /// The write is retried after another write or a lookup.
+        case waiting
+        case unknown
+    }
+
     let context: ReplicaContext
     package private(set) var writes = WriteDeduplicator<ClientWrite>()
     /// The last entry applied before this boot; nil once loading of its keys has started.
     private var unloadedThrough: LogIndex?
     private var nextLoad = Instant.zero
     private var contents = LogContents()
-    /// The key lookups in progress, each with its waiting writes, and the block in which each confirmed key was found.
-    /// A carried key must be looked up in its block, because compaction drops stubs without updating the key table.
+    /// The writes that wait for each `KeyLookup` in progress, under its first key.
     private var lookups: [IdempotencyKey: [ClientWrite]] = [:]
+    /// The block in which a lookup has found each key.
     private var confirmed: [IdempotencyKey: UInt64] = [:]
     private static let pauseAfterCorruption = Duration.milliseconds(500)
 
@@ -35,23 +36,63 @@ package final class KeyTracker: ReplicaComponent {
     {
         let status = writes.admit(key, write, leadingSince: node.leadingSince, applied: applied)
         guard case .stored(let ids) = status, ids.lowerBound <= contents.floor else { return status }
-        guard let block = contents.directory.block(containing: ids.lowerBound), block.summary.stubCount > 0 else {
-            writes.forget(key, at: ids.lowerBound)
-            return admit(write, under: key, applied: applied)
+        guard storedIDs(under: key) != nil else { return admit(write, under: key, applied: applied) }
+        return confirm([KeyLookup.Place(key: key, id: ids.lowerBound)], for: write) ? status : .inFlight
+    }
+
+    /// Takes all of the write's `messageKeys`, or none.
+    func admit(batch write: ClientWrite, applied: UInt64) -> BatchStatus {
+        guard writes.isReady(leadingSince: node.leadingSince, applied: applied) else { return .unknown }
+        guard !writes.queue(write, behindAnyOf: write.messageKeys) else { return .waiting }
+        var stored: [Int: ClosedRange<UInt64>] = [:]
+        var carried: [KeyLookup.Place] = []
+        for (position, key) in write.messageKeys.enumerated() {
+            guard let ids = storedIDs(under: key) else { continue }
+            stored[position] = ids
+            if ids.lowerBound <= contents.floor { carried.append(KeyLookup.Place(key: key, id: ids.lowerBound)) }
         }
-        guard confirmed[key] != block.index else { return status }
-        if lookups[key] == nil { shell.begin(.findKey(key, id: ids.lowerBound, contents)) }
-        lookups[key, default: []] += write.map { [$0] } ?? []
-        return .inFlight
+        guard let last = stored.values.map(\.upperBound).max() else {
+            writes.take(write.messageKeys)
+            return .new
+        }
+        guard confirm(carried, for: write) else { return .waiting }
+        // A node that has installed a snapshot has carried messages only once it has their carries.
+        let lastCarry = carried.isEmpty ? nil : contents.compaction.lastCarry?.index
+        return .stored(stored, needed: LogIndex(max(last, lastCarry ?? 0)))
+    }
+
+    /// Also forgets a carried key whose block has no stubs, which needs no lookup.
+    private func storedIDs(under key: IdempotencyKey) -> ClosedRange<UInt64>? {
+        guard let ids = writes[key] else { return nil }
+        let id = ids.lowerBound
+        guard id <= contents.floor, contents.directory.block(containing: id)?.summary.stubCount ?? 0 == 0 else {
+            return ids
+        }
+        writes.forget(key, at: id)
+        return nil
+    }
+
+    /// Whether these carried keys are known to have stubs. If not, the write waits for a lookup of all of them, so that
+    /// its retry does not depend on what `confirmed` has kept until then.
+    private func confirm(_ places: [KeyLookup.Place], for write: ClientWrite?) -> Bool {
+        if places.allSatisfy({ confirmed[$0.key] == contents.directory.block(containing: $0.id)?.index }) {
+            return true
+        }
+        let first = places[0].key
+        if lookups[first] == nil { shell.begin(.findKeys(KeyLookup(places: places, contents: contents))) }
+        lookups[first, default: []] += write.map { [$0] } ?? []
+        return false
     }
 
     /// Ends a lookup, and returns the writes to retry.
-    func found(_ key: IdempotencyKey, at id: UInt64, _ presence: KeyPresence) -> [ClientWrite] {
-        let waiting = lookups.removeValue(forKey: key) ?? []
-        if confirmed.count >= settings.heldMax { confirmed = [:] }
-        switch presence {
-        case .present(let block): confirmed[key] = block
-        case .absent: writes.forget(key, at: id)
+    func found(_ lookup: KeyLookup, _ result: KeyLookup.Result) -> [ClientWrite] {
+        let waiting = lookups.removeValue(forKey: lookup.places[0].key) ?? []
+        switch result {
+        case .found(let blocks):
+            for place in lookup.places {
+                confirmed[place.key] = blocks[place.key]
+                if blocks[place.key] == nil { writes.forget(place.key, at: place.id) }
+            }
         case .moved: break
         case .unreadable:
             for write in waiting { write.completion(.notAccepted(.repairing)) }
@@ -60,9 +101,14 @@ package final class KeyTracker: ReplicaComponent {
         return waiting
     }
 
+    /// Bounds `confirmed` only now, when the writes that waited for this turn's lookups have been retried.
+    func endTurn() { if confirmed.count >= settings.heldMax { confirmed = [:] } }
+
     // These four methods return the duplicate writes that no longer wait for their original.
     func apply(_ entry: Entry) throws -> [ClientWrite] { try writes.apply(entry.payload, at: entry.index.rawValue) }
-    func release(_ write: ClientWrite) -> [ClientWrite] { release(key: write.key) }
+    func release(_ write: ClientWrite) -> [ClientWrite] {
+        release(key: write.key) + write.messageKeys.flatMap { writes.refuse($0) }
+    }
     func release(key: IdempotencyKey?) -> [ClientWrite] { key.map { writes.refuse($0) } ?? [] }
     func checkLeadership() -> [ClientWrite] { writes.lead(since: node.leadingSince) }
 

@@ -23,6 +23,7 @@ package final class RequestCoordinator: ReplicaComponent {
     /// Results that are reported once their entries are applied.
     private var settling: Deque<RequestResult> = []
     private var lastClaim: Claim?
+    private var batchKeys: BatchKeyShare
     /// Whether another turn is needed, because completing a request has stepped the Raft node.
     var needsTurn = false
 
@@ -34,6 +35,8 @@ package final class RequestCoordinator: ReplicaComponent {
         clock = applier.clock
         keys = applier.keys
         retention = applier.retention
+        let tuning = context.settings.tuning
+        batchKeys = BatchKeyShare(limit: tuning.batchKeysMax, window: tuning.retention.keyWindow)
     }
 
     func register(_ request: consuming WaitingClients.Submitted) -> Ticket { waiting.ask(request, now: now) }
@@ -69,6 +72,7 @@ package final class RequestCoordinator: ReplicaComponent {
     func propose(_ write: ClientWrite) {
         guard node.role == .leader, !node.isTransferring, !awaitsMembers else { return wait(for: write) }
         if let key = write.key, !admit(write, under: key) { return }
+        if !write.messageKeys.isEmpty, !admit(batch: write) { return }
         switch admission.check(write, as: .messages, mayWait: waiting.heldCount < settings.heldMax) {
         case .admit: break
         case .refuse(let reason): return refuse(write, reason)
@@ -88,7 +92,9 @@ package final class RequestCoordinator: ReplicaComponent {
         let ticket = register(.write(write, firstStamp: firstStamp, proposedAt: now))
         let previous = node.lastIndex
         context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
-        if node.lastIndex > previous { retention.recordProposed(stamped, changesProtection: false) }
+        guard node.lastIndex > previous else { return }
+        retention.recordProposed(stamped, changesProtection: false)
+        if !write.messageKeys.isEmpty { batchKeys.add(write.messageKeys.count, now: now) }
     }
 
     /// Whether to propose the write. If not, this method has already queued or completed it.
@@ -103,6 +109,20 @@ package final class RequestCoordinator: ReplicaComponent {
             let ticket = register(.repeated(write))
             let indexes = LogIndex(ids.lowerBound)...LogIndex(ids.upperBound)
             context.step(.confirm(ticket, indexes, copies: write.copies))
+        }
+        return false
+    }
+
+    /// The same for a write whose messages have their own keys.
+    private func admit(batch write: ClientWrite) -> Bool {
+        switch keys.admit(batch: write, applied: applier.broker.appliedIndex) {
+        case .new:
+            guard let reason = write.isRepetition ? .expired : batchKeys.refusal(now: now) else { return true }
+            refuse(write, reason)
+        case .waiting: break
+        case .unknown: wait(for: write)
+        case .stored(let ids, let needed):
+            context.step(.confirm(register(.keysTaken(write, ids: ids)), needed...needed, copies: write.copies))
         }
         return false
     }
@@ -171,6 +191,7 @@ package final class RequestCoordinator: ReplicaComponent {
             case .repeated(let write):
                 let ids = indexes.lowerBound.rawValue...indexes.upperBound.rawValue
                 write.completion(.repeated(ids: ids, copies: copies))
+            case .keysTaken(let write, let ids): write.completion(.keysTaken(ids: ids, copies: copies))
             case .change(let completion): completion(.changed(index: indexes.upperBound.rawValue))
             case .promote(let completion, let mayLackAfter):
                 completion(promoted(mayLackAfter: mayLackAfter))
@@ -186,7 +207,8 @@ package final class RequestCoordinator: ReplicaComponent {
             }
         case .overwritten(let ticket):
             switch waiting.take(ticket) {
-            case .write(let write, _, _), .repeated(let write): write.completion(.notAccepted(.overwritten))
+            case .write(let write, _, _), .repeated(let write), .keysTaken(let write, _):
+                write.completion(.notAccepted(.overwritten))
             case .change(let completion): completion(.notAccepted(.overwritten))
             case .promote(let completion, _): completion(.notAccepted(.overwritten))
             case .directive(let completion): completion(.notAccepted(.overwritten))
@@ -209,7 +231,7 @@ package final class RequestCoordinator: ReplicaComponent {
             guard let reason = NotAccepted(rejection) else { return wait(for: write) }
             write.completion(.notAccepted(reason))
         // A retried write reaches this case only if this node is no longer the leader.
-        case .repeated(let write): wait(for: write)
+        case .repeated(let write), .keysTaken(let write, _): wait(for: write)
         case .read(let read):
             guard let reason = NotAccepted(rejection) else { return wait(for: read) }
             read.completion(.notAccepted(reason))
@@ -248,7 +270,7 @@ package final class RequestCoordinator: ReplicaComponent {
         let knowsKeys = keys.writes.isReady(leadingSince: node.leadingSince, applied: applier.broker.appliedIndex)
         let hasSpace = disk.hasSpaceForClients
         return !waiting.heldReads.isEmpty
-            || waiting.heldWrites.contains { (knowsKeys || $0.key == nil) && (hasSpace || !$0.awaitsSpace) }
+            || waiting.heldWrites.contains { (knowsKeys || !$0.needsKeys) && (hasSpace || !$0.awaitsSpace) }
     }
 
     func endTurn() {
@@ -286,7 +308,7 @@ package final class RequestCoordinator: ReplicaComponent {
         for asked in waiting.asked.values {
             switch asked {
             // Leave these unanswered: they may still take effect, so their outcome is unknown.
-            case .write, .repeated, .promote, .directive, .transfer, .change, .callback: break
+            case .write, .repeated, .keysTaken, .promote, .directive, .transfer, .change, .callback: break
             case .read(let read): read.completion(.notAccepted(.stopping))
             }
         }

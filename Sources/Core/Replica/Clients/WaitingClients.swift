@@ -8,6 +8,8 @@ package struct WaitingClients {
         case write(ClientWrite, firstStamp: HybridTimestamp, proposedAt: Instant)
         /// A retry of a write whose messages are already stored under the same key.
         case repeated(ClientWrite)
+        /// A batch with some keys that are already stored, under these ids.
+        case keysTaken(ClientWrite, ids: [Int: ClosedRange<UInt64>])
         case read(ClientRead)
         case transfer(@Sendable (TransferOutcome) -> Void)
         case change(@Sendable (MembershipOutcome) -> Void)

@@ -79,6 +79,19 @@ package struct WriteDeduplicator<Waiting> {
         return .new
     }
 
+    /// The ids of the applied messages that are stored under a key.
+    subscript(key: IdempotencyKey) -> ClosedRange<UInt64>? { stored[key] }
+
+    /// Queues a write if any of its keys is in flight, and returns whether it did.
+    mutating func queue(_ write: Waiting, behindAnyOf keys: [IdempotencyKey]) -> Bool {
+        guard let key = keys.last(where: { inFlight[$0] != nil }) else { return false }
+        inFlight[key]?.append(write)
+        return true
+    }
+
+    /// Marks keys as in flight that are neither stored nor in flight.
+    mutating func take(_ keys: [IdempotencyKey]) { for key in keys { inFlight[key] = [] } }
+
     /// Records the key of an applied message.
     ///
     /// - Returns: the duplicates that waited for it.

@@ -11,6 +11,9 @@ package enum WriteOutcome: Sendable {
     /// Nothing was stored, because the key already belongs to the messages with these ids. The caller must check that
     /// they are the same messages.
     case repeated(ids: ClosedRange<UInt64>, copies: Int)
+    /// Nothing was stored, because some of the write's `messageKeys` are taken. `ids` has their messages, by position.
+    /// The caller must check that they are the same messages, and may then propose the others.
+    case keysTaken(ids: [Int: ClosedRange<UInt64>], copies: Int)
     /// Nothing was or will be stored. It is safe to retry.
     case notAccepted(NotAccepted)
 }
@@ -33,6 +36,8 @@ package enum NotAccepted: Error, Hashable {
     case recipientFull(String, QuotaRefusal)
     /// A message has expired, and nothing is stored under the write's key.
     case expired
+    /// Batches with a key for each message have used their share of the idempotency keys.
+    case tooManyKeys(limit: Int, retryAfter: Duration)
     /// The cluster has not been formed yet.
     case forming
     /// This node was removed from the cluster.

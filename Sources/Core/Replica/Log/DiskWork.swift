@@ -15,8 +15,7 @@ package enum DiskWork: Sendable {
     case persistBoot(Membership.Member, BootHistory, thenHandle: ReplicaInput)
     /// Reads the idempotency keys of the entries applied before this boot.
     case readKeys(through: LogIndex, LogContents)
-    /// Checks whether a block still has the stub of this key.
-    case findKey(IdempotencyKey, id: UInt64, LogContents)
+    case findKeys(KeyLookup)
     case clean(CleaningRun)
     case updateUsage(UsageUpdate)
     /// Compacts the log through this applied entry.
@@ -37,7 +36,7 @@ package enum DiskWork: Sendable {
         indirect case deferredInput(ReplicaInput)
         case keys(KeyTable)
         case keysMissing(through: LogIndex)
-        case key(IdempotencyKey, id: UInt64, KeyPresence)
+        indirect case foundKeys(KeyLookup, KeyLookup.Result)
         /// Nil if the log could not be read.
         case cleaned(CleaningRun.Result?)
         /// Nil if the log could not be read.
@@ -96,7 +95,7 @@ extension DiskWork {
         case .updateUsage: "count the stored messages"
         case .trim, .trimFullLog: "trim the log"
         case .reserveSpace: "reserve disk space"
-        case .findKey, .readKeys: "read idempotency keys"
+        case .findKeys, .readKeys: "read idempotency keys"
         case .readEntries, .readBase, .persistBoot, .skipIDs: nil
         }
     }
@@ -117,11 +116,7 @@ extension DiskWork {
         case .readKeys(let last, let contents):
             return .keys(try KeyTable.read(from: directory.log, contents, through: last))
         case .updateUsage(let update): return .usageUpdated(try update.run(in: directory, search: search))
-        case .findKey(let key, let id, let contents):
-            guard let block = contents.directory.block(containing: id),
-                try contents.stub(at: id, in: directory.log)?.key == key.fingerprint
-            else { return .key(key, id: id, .absent) }
-            return .key(key, id: id, .present(block: block.index))
+        case .findKeys(let lookup): return .foundKeys(lookup, try lookup.run(in: directory.log))
         case .clean(let run): return .cleaned(try run.run(in: directory.log))
         case .trim(let index, let cluster, let membership, let state):
             let isUrgent = directory.log.holdsErasedEntries(of: state.broker)
@@ -197,7 +192,7 @@ extension DiskWork {
         // The log was trimmed meanwhile, or is corrupt and will be repaired. The next check retries.
         case .clean: return storage == nil ? .failed("log compaction failed: \(error)") : .cleaned(nil)
         case .updateUsage: return .usageUpdated(nil)
-        case .findKey(let key, let id, _): return .key(key, id: id, storage?.code == .outOfRange ? .moved : .unreadable)
+        case .findKeys(let lookup): return .foundKeys(lookup, storage?.code == .outOfRange ? .moved : .unreadable)
         // A non-fatal error means that a snapshot has replaced the log, or that the trim will be retried later.
         case .trim, .trimFullLog: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
         case .reserveSpace: return isFinal ? .failed("can't reserve disk space: \(error)") : .nothing

@@ -11,6 +11,10 @@ extension JetStreamLog {
     static let upgradeAdvice: String = "Start one gateway with --upgrade-streams."
 
     package func append(_ write: MessageWrite) throws(Problem) {
+        guard write.reply.body.keys.isEmpty else {
+            let advice = "Send each message alone, with the header Idempotency-Key."
+            throw .notOnThisEngine("The field key", .init(field: "key"), advice: advice)
+        }
         let drafts = write.drafts
         // Only consumers use these fields, and those of NATS would ignore them.
         if let draft = drafts.first(where: \.hasGroupOrPriority) {

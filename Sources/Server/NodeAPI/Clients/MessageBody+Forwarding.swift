@@ -11,9 +11,9 @@ extension MessageBody {
     /// - Returns: the original request if escaping would make a batch exceed `limit` bytes.
     func jsonRequest(replacing request: Request, limit: Int) -> Request {
         var json: [UInt8] = []
-        for draft in drafts() {
+        for (index, draft) in drafts().enumerated() {
             if isBatch { json.append(json.isEmpty ? "[" : ",") }
-            json.append(json: draft)
+            json.append(json: draft, key: keys.isEmpty ? nil : keys[index])
             guard json.count < limit else { return request }
         }
         if isBatch { json.append("]") }

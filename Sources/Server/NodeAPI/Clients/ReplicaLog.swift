@@ -26,7 +26,9 @@ package final class ReplicaLog: MessageLog {
         let copies = try copies(write.query)
         guard !lifecycle.isStopping else { return relay.settle(pending(write, copies: copies), after: .stopping) }
         // A fast path: most writes commit at the first attempt, and never need a `PendingRequest`.
-        guard write.isPlainJSON, !write.isExpired, write.reply.body.payloadBytes <= MemoryBudget.exemptBytesMax else {
+        guard write.isPlainJSON, !write.isExpired, write.messageKeys.isEmpty,
+            write.reply.body.payloadBytes <= MemoryBudget.exemptBytesMax
+        else {
             let pending = pending(write, copies: copies)
             return pending.attempt(pending)
         }
@@ -43,6 +45,9 @@ package final class ReplicaLog: MessageLog {
     private func pending(_ write: MessageWrite, copies: Int) -> PendingRequest {
         let exchange = write.exchange
         var pending = PendingRequest(exchange, configuration: configuration, begun: write.begun) { [self] pending in
+            guard write.messageKeys.isEmpty else {
+                return KeyedBatch(write, copies: copies, for: pending, in: self).proposeRest()
+            }
             let payloads = Command.adding(write.key, to: write.reply.body.payloads)
             store(payloads, key: write.key, isRepetition: write.isExpired, copies: copies, for: pending) { [self] in
                 respond(to: write, $0)
@@ -50,6 +55,7 @@ package final class ReplicaLog: MessageLog {
                 reason == .expired ? write.expiryProblem(at: replica.time) : nil
             }
         }
+        if !write.reply.body.keys.isEmpty { pending.isIdempotent = true }
         if !write.isPlainJSON { pending.rewritten = rewrite(exchange.request, as: write.reply.body) }
         return pending
     }
@@ -190,6 +196,7 @@ package struct StoredWrite: Sendable {
         switch outcome {
         case .committed(let ids, let stamp, let copies): .success(Self(ids: ids, firstStamp: stamp, copies: copies))
         case .repeated(let ids, let copies): .success(Self(ids: ids, copies: copies))
+        case .keysTaken: preconditionFailure("only the messages of a `KeyedBatch` have their own keys")
         case .notAccepted(let reason): .failure(reason)
         }
     }

@@ -52,8 +52,8 @@ package struct Relay: Sendable {
             pass(pending, to: primary)
         case .overwritten where pending.hold > .zero:
             pending.attempt(pending)
-        case .noPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .forming,
-            .removed, .repairing, .overwritten, .stopping:
+        case .noPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .tooManyKeys,
+            .forming, .removed, .repairing, .overwritten, .stopping:
             pending.refuse(mayNameNodes(to: request) ? Problem(reason, knowing: replica.status) : Problem(reason))
         }
     }

@@ -27,7 +27,8 @@ extension Problem {
             let name: StatusProblemName = status.awaitsFormat ? .mixedVersions : .noPrimary
             if let cause = problems.first(where: { $0.name == name }) { detail = cause.detail }
         case .noQuorum: if let cause = status.missingMajority { detail = cause }
-        case .notPrimary, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .overwritten, .stopping:
+        case .notPrimary, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .tooManyKeys, .overwritten,
+            .stopping:
             break
         }
     }
@@ -63,6 +64,16 @@ extension Problem {
         case .recipientFull(let recipient, let cause):
             self.init(.recipientFull, "The recipient \(recipient) has reached its quota. \(cause.advice)")
         case .expired: self = .invalidField("expires", "is in the past")
+        case .tooManyKeys(let limit, let wait):
+            let detail =
+                "Batches with a key for each message have stored \(limit) keys in ten minutes, which is their share. "
+                + "Retry later, or use the header Idempotency-Key."
+            self = .rateLimited(
+                detail,
+                policy: "batch-keys",
+                limit: limit,
+                retryAfter: Int((wait / .seconds(1)).rounded(.up))
+            )
         case .forming:
             self.init(.forming, "This node is starting. Retry, or see what it waits for in /status.")
         case .removed: self = .removed

@@ -36,8 +36,37 @@ extension NodeRuntime {
             queue: answers,
             completion: completion
         )
+        submit(write, at: now)
+    }
+
+    /// Like `propose`, for messages that each have a different key. They are stored only if all keys are new.
+    ///
+    /// - Parameter payloads: encoded without their keys.
+    package func propose(
+        _ payloads: [[UInt8]],
+        keys: [IdempotencyKey],
+        isRepetition: Bool,
+        copies: Int,
+        hold: Duration,
+        completion: @escaping @Sendable (WriteOutcome) -> Void
+    ) {
+        let now = Clocks.monotonic()
+        let write = ClientWrite(
+            payloads: Command.adding(each: keys, to: payloads),
+            key: nil,
+            messageKeys: keys,
+            isRepetition: isRepetition,
+            copies: copies,
+            holdUntil: now + hold,
+            queue: answers,
+            completion: completion
+        )
+        submit(write, at: now)
+    }
+
+    @inline(__always) private func submit(_ write: ClientWrite, at now: Instant) {
         guard isThrottled(at: now) else { return inbox.send(.replica(.write(write))) }
-        throttle.delay(messages: payloads.count, bytes: write.messageBytes, now: now) { [inbox] refusal in
+        throttle.delay(messages: write.payloads.count, bytes: write.messageBytes, now: now) { [inbox] refusal in
             if let refusal { write.completion(.notAccepted(refusal)) } else { inbox.send(.replica(.write(write))) }
         }
     }

@@ -59,7 +59,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
             inbox.send(.replica(.diskWork(outcome)))
         }
         switch work {
-        case .readEntries, .readBase, .findKey: entriesQueue.async(run)
+        case .readEntries, .readBase, .findKeys: entriesQueue.async(run)
         case .persistBoot: startsQueue.async(run)
         case .updateUsage: usageQueue.async(run)
         case .readKeys, .clean, .trim, .trimFullLog, .reserveSpace, .skipIDs: maintenanceQueue.async(run)

@@ -7,14 +7,16 @@ extension Authorizer {
     /// An estimate of what a message occupies in the log and the index, besides its own bytes.
     package static let messageOverheadBytes: Int = 64
 
-    /// Takes messages and their idempotency key from the daily allowances.
-    package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {
+    /// Takes messages and their idempotency keys from the daily allowances.
+    ///
+    /// - Parameter keys: how many messages have their own key, which replaces that of the request.
+    package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int, keys: Int = 0) throws(Problem) {
         guard let token = call.caller.token, token.attachment != nil else { return }
         let request = call.exchange.request
-        let hasKey = request.header(.idempotencyKey) != nil
-        if hasKey { try paceKey(of: token, mayOverdraw: call.settlesLease) }
+        let keys = max(keys, request.header(.idempotencyKey) == nil ? 0 : 1)
+        if keys > 0 { try paceKeys(keys, of: token, mayOverdraw: call.settlesLease) }
         guard !request.isForwardedByPeer else { return }
-        if hasKey { try take(1, of: .keys, from: call.caller, mayOverdraw: call.settlesLease) }
+        if keys > 0 { try take(keys, of: .keys, from: call.caller, mayOverdraw: call.settlesLease) }
         let bytes = storedBytes + messages * Self.messageOverheadBytes
         try take(bytes, of: .stored, from: call.caller, mayOverdraw: call.settlesLease)
     }
@@ -40,12 +42,18 @@ extension Authorizer {
     }
 
     /// Forwarded requests count too, so that the primary limits a confined application's keys for the whole cluster.
-    func paceKey(of token: VerifiedToken, mayOverdraw: Bool = false) throws(Problem) {
+    func paceKeys(_ count: Int, of token: VerifiedToken, mayOverdraw: Bool = false) throws(Problem) {
         guard token.claims.prefix != nil, let account = token.account else { return }
         let limit = allowances(of: .keys, for: token).issuer
         guard limit > 0 else { return }
         do throws(Problem) {
-            try account.issuer.paceKey(perDay: limit, burst: limits.keyBurst, mayOverdraw: mayOverdraw, now: uptime)
+            try account.issuer.paceKeys(
+                count,
+                perDay: limit,
+                burst: limits.keyBurst,
+                mayOverdraw: mayOverdraw,
+                now: uptime
+            )
         } catch {
             quotaRejections.add(1, ordering: .relaxed)
             throw counting(error, against: token)

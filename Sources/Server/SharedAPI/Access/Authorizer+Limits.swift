@@ -49,7 +49,7 @@ extension Authorizer {
         let cost = RateLimiter.cost(bodyBytes: bytes)
         if cost > paid { try charge(cost, paid: paid, as: .refusable, to: token) }
         if hasKey {
-            try paceKey(of: token)
+            try paceKeys(1, of: token)
             try take(1, of: .keys, from: .token(token))
         }
         try take(bytes + Self.messageOverheadBytes, of: .stored, from: .token(token))

@@ -13,10 +13,10 @@ final class IssuerAccount: Sendable {
     init(memory: MemoryShare) { self.memory = memory }
 
     /// Spreads the issuer's daily allowance of idempotency keys over the day, so that it can't displace recent ones.
-    func paceKey(perDay limit: Int, burst: Int, mayOverdraw: Bool, now: Duration) throws(Problem) {
+    func paceKeys(_ count: Int, perDay limit: Int, burst: Int, mayOverdraw: Bool, now: Duration) throws(Problem) {
         let wait = recentKeys.withLock { keys in
-            let wait = keys.wait(for: 1, limit: limit, burst: burst, now: now.components.seconds)
-            if wait == 0 || mayOverdraw { keys.take(1) }
+            let wait = keys.wait(for: count, limit: limit, burst: burst, now: now.components.seconds)
+            if wait == 0 || mayOverdraw { keys.take(count) }
             return wait
         }
         guard wait > 0 else { return }
@@ -27,7 +27,7 @@ final class IssuerAccount: Sendable {
         }
         let detail =
             "The token's issuer uses idempotency keys faster than its allowance of \(limit) a day refills. "
-            + "Send more slowly, or in batches."
+            + "Send more slowly, or in batches that have one Idempotency-Key."
         throw .rateLimited(detail, policy: "issuer-keys", limit: limit, retryAfter: wait)
     }
 }

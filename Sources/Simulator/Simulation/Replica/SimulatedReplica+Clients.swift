@@ -42,6 +42,7 @@ extension SimulatedReplica {
             oracle.acknowledging(ids, copies: copies, call, by: self)
             guard let stamps = try? stamps(of: ids) else { return answer(call, .unknown) }
             answer(call, .acknowledged(ids: ids, stamps: stamps, copies: copies))
+        case .keysTaken: preconditionFailure("no simulated message has its own key")
         case .notAccepted(let reason):
             answer(call, .notAccepted(primary: machineNumber(of: reason)))
         }

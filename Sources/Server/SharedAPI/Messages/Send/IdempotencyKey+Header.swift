@@ -20,6 +20,14 @@ extension IdempotencyKey {
         return key
     }
 
+    /// The messages' own keys, in their order.
+    static func read(from body: MessageBody, scope: String) throws(Problem) -> [IdempotencyKey] {
+        try body.keys.map { text throws(Problem) in
+            guard let key = IdempotencyKey(text, scope: scope) else { throw .invalidField("key", "is invalid") }
+            return key
+        }
+    }
+
     private static func unquoted(_ field: String) -> String {
         guard field.utf8.count >= 2, field.hasPrefix("\""), field.hasSuffix("\"") else { return field }
         return String(field.dropFirst().dropLast()).replacing("\\\"", with: "\"").replacing("\\\\", with: "\\")

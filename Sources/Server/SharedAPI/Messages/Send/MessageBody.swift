@@ -8,6 +8,8 @@ package struct MessageBody: Sendable {
     package private(set) var payloadBytes = 0
     /// The `expires` and `deliver` of the messages that have either.
     private var times: [(index: Int, expires: Expiry?, deliver: Expiry?)] = []
+    /// The `key` of each message. Either all of them have one, or none.
+    package private(set) var keys: [String] = []
     /// Whether the response is an array. True for any batch, even one with a single message.
     package private(set) var isBatch = false
 
@@ -44,6 +46,7 @@ package struct MessageBody: Sendable {
             }
         }
         guard !payloads.isEmpty else { throw Self.noMessage }
+        if !keys.isEmpty { try requireDifferentKeys() }
     }
 
     /// Parses the messages in a field of another JSON body.
@@ -54,14 +57,17 @@ package struct MessageBody: Sendable {
             // Remove the advice about raw bodies, which applies only to `POST /messages`.
             throw Problem(error.type, error.detail.replacing(" \(BodyFormat.advice)", with: ""), error.members)
         }
+        guard keys.isEmpty else { throw .invalidField("key", "is allowed only in POST /messages; omit it") }
     }
 
     /// The problem for a message that has already expired. It does not apply to the retry of a stored write.
-    package func overdue(at now: Timestamp) -> Problem? {
-        guard let index = times.first(where: { $0.expires.map { $0.moment(since: now) <= now } ?? false })?.index else {
-            return nil
+    ///
+    /// - Parameter isNew: whether to check the message at an index.
+    package func overdue(at now: Timestamp, where isNew: (Int) -> Bool = { _ in true }) -> Problem? {
+        let first = times.first { time in
+            time.expires.map { $0.moment(since: now) <= now && isNew(time.index) } ?? false
         }
-        return locate(.invalidField("expires", PastExpiry.rule(at: now)), at: index)
+        return first.map { locate(.invalidField("expires", PastExpiry.rule(at: now)), at: $0.index) }
     }
 
     func expiryProblem(at now: Timestamp) -> Problem { overdue(at: now) ?? .invalidField("expires", "is in the past") }
@@ -144,6 +150,26 @@ package struct MessageBody: Sendable {
         let failure: Problem?
         do { failure = try fields.withDraft { append($0, limits) } } catch { throw problem(error) }
         if let failure { throw failure }
+        if fields.key != nil || !keys.isEmpty { try add(key: fields.key) }
+    }
+
+    /// Adds the key of the last message.
+    private mutating func add(key: String?) throws(Problem) {
+        let index = payloads.count - 1
+        guard let key, keys.count == index else { throw locate(.invalidField("key", Self.allOrNone), at: index) }
+        guard !isScheduled else {
+            throw locate(.invalidField("key", "is not allowed with deliver; use the header Idempotency-Key"), at: index)
+        }
+        keys.append(key)
+    }
+
+    private func requireDifferentKeys() throws(Problem) {
+        var indexes = [String: Int](minimumCapacity: keys.count)
+        for (index, key) in keys.enumerated() {
+            guard let earlier = indexes.updateValue(index, forKey: key) else { continue }
+            let rule = "is the same as in message \(earlier + 1); each message needs its own"
+            throw locate(.invalidField("key", rule), at: index)
+        }
     }
 
     private func problem(_ invalid: MessageFields.Invalid) -> Problem {
@@ -178,8 +204,7 @@ package struct MessageBody: Sendable {
         }
         let deliver = draft.deliver
         guard payloads.isEmpty || isScheduled == (deliver != nil) else {
-            let rule = "must be in all messages of a request or in none; send two requests"
-            return locate(.invalidField("deliver", rule), at: payloads.count)
+            return locate(.invalidField("deliver", Self.allOrNone), at: payloads.count)
         }
         if draft.expires != nil || deliver != nil { times.append((payloads.count, draft.expires, deliver)) }
         let payload = Command.unstampedPayload(ofBytes: draft)
@@ -189,7 +214,7 @@ package struct MessageBody: Sendable {
     }
 
     /// Adds the position of the message to a problem in a batch.
-    private func locate(_ problem: Problem, at index: Int) -> Problem {
+    func locate(_ problem: Problem, at index: Int) -> Problem {
         guard isBatch else { return problem }
         var problem = problem
         problem.detail = "Message \(index + 1): \(problem.detail)"
@@ -197,6 +222,7 @@ package struct MessageBody: Sendable {
         return problem
     }
 
+    private static let allOrNone = "must be in all messages of a request or in none; send two requests"
     private static let noMessage = Problem(.invalidBody, "The body contains no messages, or an empty array.")
 
     private static func tooMany(_ limit: Int) -> Problem {

@@ -21,6 +21,7 @@ extension MessageHandler {
     private struct AdmittedSend {
         let parsed: ParsedSend
         let key: IdempotencyKey?
+        let messageKeys: [IdempotencyKey]
         let isExpired: Bool
     }
 
@@ -91,19 +92,32 @@ extension MessageHandler {
         let body = parsed.body
         try call.caller.requireSend(body)
         try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: parsed.bodyBytes)
-        try authorizer?.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
-        let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
+        try authorizer?.charge(
+            call,
+            storedBytes: body.payloadBytes,
+            messages: body.payloads.count,
+            keys: body.keys.count
+        )
+        let scope = call.caller.token?.owner ?? ""
         let isExpired = body.hasTimes && body.overdue(at: source.time) != nil
+        // The messages' own keys replace the header, which the client libraries always add.
+        guard body.keys.isEmpty else {
+            let keys = try IdempotencyKey.read(from: body, scope: scope)
+            let (key, messageKeys) = body.isBatch ? (nil, keys) : (keys.first, [])
+            return AdmittedSend(parsed: parsed, key: key, messageKeys: messageKeys, isExpired: isExpired)
+        }
+        let key = try IdempotencyKey.read(from: call.exchange.request, scope: scope)
         // With a key, this may be the retry of a write that was stored in time.
         if isExpired, key == nil { throw body.expiryProblem(at: source.time) }
-        return AdmittedSend(parsed: parsed, key: key, isExpired: isExpired)
+        return AdmittedSend(parsed: parsed, key: key, messageKeys: [], isExpired: isExpired)
     }
 
     /// A compressed body or many short messages need more memory than was reserved for the request's size.
     private func reserveMemory(for parsed: ParsedSend, of call: RoutedRequest) -> Memory {
         guard parsed.body.isBatch || parsed.isCompressed else { return .reserved(nil) }
         let request = call.exchange.request
-        let size = parsed.body.payloadBytes + 48 * parsed.body.payloads.count
+        let keyBytes = parsed.body.keys.reduce(0) { $0 + $1.utf8.count + 48 }
+        let size = parsed.body.payloadBytes + 48 * parsed.body.payloads.count + keyBytes
         guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return .reserved(nil) }
         let cost = size * APIConfiguration.bodyCopies
         let memory = configuration.server.memory
@@ -125,6 +139,7 @@ extension MessageHandler {
             call,
             reply: SendResponse(body: parsed.body, preference: preference, reservation: reservation),
             key: admitted.key,
+            messageKeys: admitted.messageKeys,
             isExpired: admitted.isExpired,
             isPlainJSON: parsed.isDeclaredJSON && !parsed.isCompressed
         )

@@ -8,6 +8,8 @@ package final class MessageWrite: Sendable {
     package let query: Query
     package let reply: SendResponse
     package let key: IdempotencyKey?
+    /// Instead of `key`: one for each message of a batch.
+    package let messageKeys: [IdempotencyKey]
     /// Whether the messages have already expired, so that only the replay of an earlier attempt can succeed.
     package let isExpired: Bool
     /// Whether the request's body is uncompressed JSON, and its type says so.
@@ -18,12 +20,19 @@ package final class MessageWrite: Sendable {
         (firstID: UInt64(0), firstStamp: HybridTimestamp.zero, durability: Durability.replicated)
     )
 
-    init(_ call: RoutedRequest, reply: consuming SendResponse, key: IdempotencyKey?, isExpired: Bool, isPlainJSON: Bool)
-    {
+    init(
+        _ call: RoutedRequest,
+        reply: consuming SendResponse,
+        key: IdempotencyKey?,
+        messageKeys: [IdempotencyKey],
+        isExpired: Bool,
+        isPlainJSON: Bool
+    ) {
         exchange = call.exchange
         query = call.query
         self.reply = reply
         self.key = key
+        self.messageKeys = messageKeys
         self.isExpired = isExpired
         self.isPlainJSON = isPlainJSON
     }

@@ -51,16 +51,24 @@ extension SendResponse {
     }
 
     private func replay(unless difference: String?, to request: Request, original: () -> Response) -> Response {
-        if let difference {
-            return Problem(
-                .keyReused,
-                "This Idempotency-Key was already used for \(difference). All senders share one set of keys, unless "
-                    + "their tokens have different subjects: use a UUID, or prefix the key with the sender's name."
-            ).response(to: request)
-        }
+        if let difference { return keyReused(for: difference).response(to: request) }
         var response = original()
         response.headers[.idempotencyReplayed] = "true"
         return response
+    }
+
+    /// The problem for the message at an index of the batch, whose own key was used for something else.
+    package func keyReused(for original: String, at index: Int) -> Problem {
+        body.locate(keyReused(for: original), at: index)
+    }
+
+    private func keyReused(for original: String) -> Problem {
+        let name = body.keys.isEmpty ? "Idempotency-Key" : "key"
+        return Problem(
+            .keyReused,
+            "This \(name) was already used for \(original). All senders share one set of keys, unless their tokens "
+                + "have different subjects: use a UUID, or prefix the key with the sender's name."
+        )
     }
 
     /// Describes how the stored messages differ from those of a retry; nil if they are the same.

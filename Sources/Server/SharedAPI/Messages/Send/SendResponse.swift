@@ -68,6 +68,24 @@ package struct SendResponse: Sendable {
         }
     }
 
+    /// For a batch whose messages have their own keys, and may have been stored at different times.
+    ///
+    /// - Parameter stored: the id and the clock reading of each message.
+    package func response(_ stored: [(id: UInt64, hlc: HybridTimestamp)], isReplay: Bool, _ durability: Durability)
+        -> Response
+    {
+        let (first, last) = (stored[0].id, stored[stored.count - 1].id)
+        let isRange = zip(stored, first...).allSatisfy { $0.id == $1 }
+        let location = isRange ? location(of: first...last, durability) : "/messages/\(first)"
+        var response = response(count: stored.count, at: location, durability) {
+            stored[$0].id
+        } appendMessage: { text, index in
+            text.append(jsonOfOwn: body.payloads[index], id: stored[index].id, hlc: stored[index].hlc)
+        }
+        if isReplay { response.headers[.idempotencyReplayed] = "true" }
+        return response
+    }
+
     private func response(
         ids: ClosedRange<UInt64>,
         step: UInt64,
@@ -76,7 +94,24 @@ package struct SendResponse: Sendable {
     )
         -> Response
     {
-        let (first, last) = (ids.lowerBound, ids.upperBound)
+        response(
+            count: Int((ids.upperBound - ids.lowerBound) / step) + 1,
+            at: location(of: ids, durability),
+            durability,
+            id: { ids.lowerBound + UInt64($0) * step },
+            appendMessage: appendMessage
+        )
+    }
+
+    @inline(__always) private func response(
+        count: Int,
+        at location: String,
+        _ durability: Durability,
+        id: (Int) -> UInt64,
+        appendMessage: (inout [UInt8], Int) -> Void
+    )
+        -> Response
+    {
         var headers = durability.headers
         if let preference { headers[.preferenceApplied] = "return=\(preference.rawValue)" }
         var text: [UInt8] = []
@@ -85,17 +120,17 @@ package struct SendResponse: Sendable {
             text.reserveCapacity(body.payloadBytes + body.payloadBytes / 4 + 112 * body.payloads.count)
         }
         if body.isBatch { text.append("[") }
-        for position in 0...Int((last - first) / step) {
+        for position in 0..<count {
             if position > 0 { text.append(UInt8(ascii: ",")) }
             if preference == .minimal {
                 text.append("{\"id\":")
-                text.append(decimal: first + UInt64(position) * step)
+                text.append(decimal: id(position))
                 text.append("}")
             } else {
                 appendMessage(&text, position)
             }
         }
         if body.isBatch { text.append("]") }
-        return Response(status: .created, location: location(of: ids, durability), headers: headers, body: text)
+        return Response(status: .created, location: location, headers: headers, body: text)
     }
 }
