@@ -319,8 +319,8 @@ paths:
         open jobs and their copies in `deadTo`. While `more` is true, send `DELETE` to `next`. Cancel the scheduled messages
         first, with `DELETE /scheduled`. With `eraseWithin`, each request causes an erasure.
 
-        To find every copy whose `dead.recipient` is the name, the requests read all stored messages. A page can therefore
-        have a `count` of 0 while `more` is true.
+        To find every copy whose `dead.recipient` is the name, the requests also read all messages with `dead` or
+        `scheduled`. A page can therefore have a `count` of 0 while `more` is true.
 
         Scope: `send`. Messages outside the token's prefix or `to` claim stay.
 
@@ -5588,6 +5588,7 @@ components:
           description: |
             What happens once unhandled messages of consumers with `keep` take more than half of `maxBytes`. The
             recipients that hold the most refuse their senders with 507 (`refuse`, the default), or lose their oldest.
+            SQS queues with `removeHandled` share another half, and always refuse.
         keep:
           type: [string, 'null']
           enum: [messages, log, null]

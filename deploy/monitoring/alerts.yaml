@@ -207,7 +207,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A quota of {{ $labels.job }} refuses senders"
-          description: Find the recipient in `tandem status`. Add workers, or raise the limit of its rule.
+          description: Find the recipient, the cause and the remedy in `tandem status`.
           runbook_url: docs/operate/alerts.md#tandemquotarefusing
         #| The limit is a [queue's size](retention.md#a-queues-size) or a [quota](retention.md#quotas).
 
