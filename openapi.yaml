@@ -315,9 +315,10 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Delete the messages of a person or a room.
       description: |
-        Give either `participant` or `recipient`. One request deletes up to 1,000 stored messages, including hidden ones,
-        open jobs and their copies in `deadTo`. While `more` is true, send `DELETE` to `next`. Cancel the scheduled messages
-        first, with `DELETE /scheduled`. With `eraseWithin`, each request causes an erasure.
+        Give either `participant` or `recipient` in the URL; a body gets 400. One request deletes up to 1,000 stored
+        messages, including hidden ones, open jobs and their copies in `deadTo`. While `more` is true, send `DELETE` to
+        `next`. Cancel the scheduled messages first, with `DELETE /scheduled`. With `eraseWithin`, each request causes an
+        erasure.
 
         To find every copy whose `dead.recipient` is the name, the requests also read all messages with `dead` or
         `scheduled`. A page can therefore have a `count` of 0 while `more` is true.
@@ -633,8 +634,8 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Cancel the scheduled messages for a recipient or from a sender.
       description: |
-        Give `recipient`, `sender` or both. One request cancels up to 1,000 messages. While `more` is true, send `DELETE`
-        to `next`.
+        Give `recipient`, `sender` or both in the URL; a body gets 400. One request cancels up to 1,000 messages. While
+        `more` is true, send `DELETE` to `next`.
 
         Scope: `send:SENDER` with that `sender`, otherwise `send`. Messages outside the token's `to` claim stay.
 
@@ -4037,7 +4038,7 @@ components:
       type: string
       minLength: 1
       maxLength: 256
-      description: 1 to 256 bytes of UTF-8 without control characters.
+      description: 1 to 256 bytes of UTF-8 without control characters. In a query, it can't start with an unescaped `+`.
       examples: [alice]
     Draft:
       type: object
