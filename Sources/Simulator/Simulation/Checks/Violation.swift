@@ -17,7 +17,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case nodeHalts, healthyNodeExits, nodeCannotStart
         // Rules for responses to clients.
         case idGivenTwice, acknowledgedMessageMissing, acknowledgedMessageMoved, messageTwice
-        case refusedMessageAppears, unknownMessageTwice, batchTorn, stampDiffers
+        case refusedMessageAppears, unknownMessageTwice, batchTorn, stampDiffers, keyForgotten
         case realTimeOrder, readIsNoPrefix, staleRead
         // Rules for consumers.
         case leasedTwice, leasedAfterAck, leaseNotAllowed, messageSkipped, notStoredOnce, workerMisled, consumerStalls

@@ -3,8 +3,21 @@ import TandemBroker
 /// One request of a client to one machine.
 final class ClientCall {
     enum Request {
-        case send([Draft], key: IdempotencyKey?, copies: Int)
+        case send([Draft], keys: Keys?, copies: Int)
         case read(Consistency)
+    }
+
+    enum Keys {
+        case ofRequest(IdempotencyKey)
+        /// Each message has its own key. The batch starts with the messages of `repeating`.
+        case ofMessages(repeating: AcknowledgedBatch?)
+    }
+
+    /// Messages with their own keys, and the ids that they got in a timeline.
+    struct AcknowledgedBatch {
+        let drafts: [Draft]
+        let ids: ClosedRange<UInt64>
+        let line: Int
     }
 
     enum Consistency: Hashable {
@@ -20,7 +33,7 @@ final class ClientCall {
     let client: Int
     let operation: Int
     let machine: Int
-    let request: Request
+    var request: Request
     /// The timeline of the responding node.
     var line = 0
     /// Whether the call has completed or timed out.

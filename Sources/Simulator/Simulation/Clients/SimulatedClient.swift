@@ -15,6 +15,8 @@ struct SimulatedClient {
     var isInDoubt = false
     /// The highest message id that the client has seen.
     var seen: UInt64 = 0
+    /// The last write with a key for each message, which the next such write repeats.
+    var lastKeyedBatch: ClientCall.AcknowledgedBatch?
     /// Whether the client has finished.
     var isDone = false
 

@@ -78,10 +78,16 @@ extension World {
         client.operation = operation
         client.request = .send(
             drafts,
-            // Choose without a random number, so that enabling keys does not change the rest of the run.
-            key: operation * 617 % 1000 < knobs.keyPermille ? IdempotencyKey("operation \(operation)") : nil,
+            keys: keys(of: operation, by: client),
             copies: wantsMore ? client.random.next(in: 1...scenario.topology.voters) : 1
         )
+    }
+
+    /// Chooses without a random number, so that enabling keys does not change the rest of the run.
+    private func keys(of operation: Int, by client: SimulatedClient) -> ClientCall.Keys? {
+        guard operation * 617 % 1000 < knobs.keyPermille else { return nil }
+        if operation * 379 % 1000 < knobs.messageKeyPermille { return .ofMessages(repeating: client.lastKeyedBatch) }
+        return IdempotencyKey("operation \(operation)").map { .ofRequest($0) }
     }
 
     /// On small disks, the first messages outlive the backlog, so that no space is freed without carrying them.
@@ -144,6 +150,9 @@ extension World {
         case .acknowledged(let ids, let stamps, _):
             statistics.acknowledged += stamps.count
             clients[call.client].seen = max(clients[call.client].seen, ids.upperBound)
+            if case .send(let drafts, .ofMessages, _) = call.request {
+                clients[call.client].lastKeyedBatch = .init(drafts: drafts, ids: ids, line: call.line)
+            }
             hash.mix(ids.upperBound)
             end(call, .acknowledged(ids: ids, stamps: stamps))
             // An acknowledgement from a superseded epoch does not prove liveness.

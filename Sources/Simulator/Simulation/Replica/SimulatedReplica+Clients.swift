@@ -12,11 +12,16 @@ extension SimulatedReplica {
         let completions = completions
         let number = call.number
         switch call.request {
-        case .send(let drafts, let key, let copies):
-            let payloads = Command.unstampedPayloads(of: drafts, key: key)
-            let write = ClientWrite(payloads: payloads, key: key, copies: copies, holdUntil: holdUntil) { outcome in
-                completions.enqueue(.write(number, outcome))
-            }
+        case .send(let drafts, let keys, let copies):
+            let batch = SimulatedBatch(drafts, keys: keys)
+            let write = ClientWrite(
+                payloads: batch.payloads,
+                key: batch.key,
+                messageKeys: batch.messageKeys,
+                isRepetition: batch.repeated != nil,
+                copies: copies,
+                holdUntil: holdUntil
+            ) { completions.enqueue(.write(number, $0)) }
             core.handle(.write(write))
         case .read(.linearizable):
             core.handle(.read(ClientRead(holdUntil: holdUntil) { completions.enqueue(.read(number, $0)) }))
@@ -27,7 +32,7 @@ extension SimulatedReplica {
         }
     }
 
-    private func answer(_ call: ClientCall, _ outcome: CallOutcome) {
+    func answer(_ call: ClientCall, _ outcome: CallOutcome) {
         openCalls[call.number] = nil
         world.answer(call, outcome)
     }
@@ -42,7 +47,8 @@ extension SimulatedReplica {
             oracle.acknowledging(ids, copies: copies, call, by: self)
             guard let stamps = try? stamps(of: ids) else { return answer(call, .unknown) }
             answer(call, .acknowledged(ids: ids, stamps: stamps, copies: copies))
-        case .keysTaken: preconditionFailure("no simulated message has its own key")
+        case .keysTaken(let ids, let copies): resume(call, taken: ids, copies: copies)
+        case .notAccepted(.expired): resume(call, taken: [:], copies: 0)
         case .notAccepted(let reason):
             answer(call, .notAccepted(primary: machineNumber(of: reason)))
         }
@@ -67,13 +73,16 @@ extension SimulatedReplica {
 
     /// Reads the timestamps of previously stored messages from the log.
     private func stamps(of ids: ClosedRange<UInt64>) throws -> [HybridTimestamp] {
-        if let stub = try LogContents(broker).stub(at: ids.lowerBound, in: directory.log) {
-            return ids.map { HybridTimestamp(rawValue: stub.stamp.rawValue + $0 - ids.lowerBound) }
-        }
+        var reader = PayloadReader(LogContents(broker), in: directory.log)
         var stamps: [HybridTimestamp] = []
+        var stub: KeyStub?
         for id in ids {
-            let entry = try directory.log.entry(at: LogIndex(id))
-            if let stamp = Command.stamp(of: entry.payload) { stamps.append(stamp) }
+            stub = try reader.stub(at: id) ?? stub
+            if let stub, stub.ids.contains(id) {
+                stamps.append(HybridTimestamp(rawValue: stub.stamp.rawValue + id - stub.ids.lowerBound))
+            } else if let stamp = Command.stamp(of: try directory.log.entry(at: LogIndex(id)).payload) {
+                stamps.append(stamp)
+            }
         }
         return stamps
     }

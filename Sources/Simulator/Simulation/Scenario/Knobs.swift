@@ -68,6 +68,8 @@ package struct Knobs: Hashable, Sendable {
     package var copiesPermille = 50
     /// The share of writes that have a key, and are retried if their outcome is unknown.
     package var keyPermille = 0
+    /// The share of those that have a key for each message, and also repeat the client's last such write.
+    package var messageKeyPermille = 0
     /// The number of clients that use consumers.
     package var workers = 0
     /// The number of recurring messages. They require `workers`.
@@ -114,6 +116,7 @@ package struct Knobs: Hashable, Sendable {
         ("duplicatePermille", \.duplicatePermille), ("lateAnswers", \.lateAnswers), ("appendStall", \.appendStall),
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
+        ("messageKeyPermille", \.messageKeyPermille),
         ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers), ("recurring", \.recurring),
         ("timeoutPermille", \.timeoutPermille), ("stallTimeout", \.stallTimeout), ("liveFrom", \.liveFrom),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),

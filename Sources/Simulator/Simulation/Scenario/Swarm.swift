@@ -100,6 +100,7 @@ package struct Swarm {
     private mutating func drawKeys(seed: UInt64) {
         var random = Seeds(seed: seed).random(.swarm, 8)
         if knobs.trimAfter == 0 { knobs.keyPermille = random.pick([0, 500, 1000]) }
+        if knobs.keyPermille > 0 { knobs.messageKeyPermille = random.pick([0, 500, 1000]) }
     }
 
     /// Enables retention, using its own random stream.
