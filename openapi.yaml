@@ -4815,7 +4815,10 @@ components:
           type: boolean
           description: |
             Act on the copies that this consumer moved to `deadTo`. Each copy is deleted, and sent to its original
-            recipient as a new message. `ids` are the IDs of the copies.
+            recipient as a new message. `ids` are the IDs of the copies. If another queue would run one of them too, the
+            request gets 422 for `toAll`, and changes nothing. That excludes a consumer that has neither `keep` nor
+            `push`, and has never had a worker.
+        toAll: { type: boolean, description: 'With `moved`, send the copies even if other queues would run them too.' }
     RedriveResult:
       type: object
       required: [count]

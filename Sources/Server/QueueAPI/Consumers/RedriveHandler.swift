@@ -32,7 +32,8 @@ struct RedriveHandler: QueueRouteHandler {
                 selection: selection,
                 discard: discard
             )
-            let count = if let ids { try await redrive.run(ids: ids) } else { try await redrive.run() }
+            if !discard, !body.toAll { try await redrive.requireNoOtherQueue(ids: ids) }
+            let count = try await redrive.run(ids: ids)
             return .object { $0.add("count", count) }
         }
     }
@@ -64,37 +65,79 @@ private struct MovedRedrive: Sendable {
     let selection: FailureSelection
     let discard: Bool
 
-    func run(ids: [UInt64]) async throws -> Int {
-        var remaining = ids
+    /// Gets the selected copies of a page, and the applied index before they were read.
+    private typealias Visitor = (_ copies: [Message], _ readAt: UInt64) async throws -> Void
+
+    private static let receiversMax: Int = 1000
+
+    /// - Parameter ids: nil for all.
+    func run(ids: [UInt64]?) async throws -> Int {
         var count = 0
-        while !remaining.isEmpty {
-            let readAt = step.replica.status.appliedIndex
-            let found = try await step.reader.messages(remaining, bytesMax: CandidateRead.bytesMax)
-            count += try await redrive(found.compactMap { $0 }, readAt: readAt)
-            remaining.removeFirst(found.count)
+        try await forEachPage(ids: ids) { copies, readAt in
+            let operation = TypedOperation.redriveMoved(copies, discard: discard, readAt: readAt)
+            count += try await step.commit(operation.on(consumer.name, visible: step.caller.usableConsumers)).value
         }
         return count
     }
 
-    /// Also searches the recipients that were the consumer's `deadTo` earlier.
-    func run() async throws -> Int {
+    /// A returned copy is a new message, which every queue of its recipient runs. This checks all pages first, so that
+    /// a refused request changes nothing.
+    func requireNoOtherQueue(ids: [UInt64]?) async throws {
+        try await forEachPage(ids: ids) { copies, _ in
+            for copy in copies {
+                guard let other = otherQueue(getting: copy) else { continue }
+                let isVisible = step.caller.mayView(other.settings.filter)
+                let queue = isVisible ? "the queue \(other.name.text)" : "another queue"
+                let remedy = "To retry them for \(consumer.name.text) alone, run a worker on \(copy.recipient)."
+                let cause = "is required, because \(queue) would run the dead letters too. \(remedy)"
+                throw Problem.invalidField("toAll", "\(cause) To send them to every queue, set toAll, or add --to-all")
+            }
+        }
+    }
+
+    private func otherQueue(getting copy: Message) -> Consumer? {
+        guard let origin = copy.dead else { return nil }
+        var job = copy.envelope
+        job.recipient = origin.recipient
+        let isReplaced = !consumer.filter.matches(job, id: .max)
+        return snapshot.consumers(receiving: ExactText(origin.recipient), limit: Self.receiversMax).first { other in
+            // A confined token must not learn of the queues outside its prefix.
+            guard other.name != consumer.name, other.isWatched, step.caller.mayUse(name: other.name) else {
+                return false
+            }
+            // A queue that has taken over the consumer's jobs since then is meant to get the copy.
+            let isSuccessor = isReplaced && !other.filter.matches(job, id: origin.id)
+            return other.filter.matches(job, id: .max) && !isSuccessor
+        }
+    }
+
+    /// Without ids, it also searches the recipients that were the consumer's `deadTo` earlier.
+    private func forEachPage(ids: [UInt64]?, _ visit: Visitor) async throws {
+        if let ids { return try await forEachPage(of: ids, visit) }
         var recipients = Set(snapshot.movedCounts[consumer.name, default: [:]].keys)
         if let current = consumer.settings.deadTo { recipients.insert(current) }
         guard !recipients.isEmpty else {
             throw Problem.invalidField("moved", "requires ids, because the consumer has no deadTo")
         }
-        var count = 0
-        for recipient in recipients.sorted() { count += try await run(in: recipient) }
-        return count
+        for recipient in recipients.sorted() { try await forEachPage(in: recipient, visit) }
     }
 
-    private func run(in recipient: ExactText) async throws -> Int {
+    private func forEachPage(of ids: [UInt64], _ visit: Visitor) async throws {
+        var remaining = ids
+        while !remaining.isEmpty {
+            let readAt = step.replica.status.appliedIndex
+            let found = try await step.reader.messages(remaining, bytesMax: CandidateRead.bytesMax)
+            try await visit(found.compactMap { $0 }.filter(isSelected), readAt)
+            remaining.removeFirst(found.count)
+        }
+    }
+
+    private func forEachPage(in recipient: ExactText, _ visit: Visitor) async throws {
         // Skip dead letters that the dead-letter queue's own consumer, or one that replaces it, has acknowledged.
         var queues = snapshot.consumers(receiving: recipient, limit: 100).filter { !$0.periods.isEmpty }
         if let own = snapshot[recipient] { queues.append(own) }
         queues.removeAll { $0.settings.recipient != recipient }
         var after: UInt64 = 0
-        var count = 0
         while true {
             let readAt = step.replica.status.appliedIndex
             let page = try await step.reader.page(
@@ -102,9 +145,8 @@ private struct MovedRedrive: Sendable {
                 after: after,
                 in: snapshot
             )
-            let unresolved = page.messages.filter { !isResolved($0, by: queues) }
-            count += try await redrive(unresolved, readAt: readAt)
-            guard page.more else { return count }
+            try await visit(page.messages.filter { !isResolved($0, by: queues) && isSelected($0) }, readAt)
+            guard page.more else { return }
             after = page.scannedThrough
         }
     }
@@ -119,16 +161,8 @@ private struct MovedRedrive: Sendable {
         return precedesCutover && KeepingConsumers(snapshot.state).watchedAwaiting(copy.id, copy.envelope).isEmpty
     }
 
-    private func redrive(_ messages: [Message], readAt: UInt64) async throws -> Int {
-        let operation = TypedOperation.redriveMoved(
-            messages.filter {
-                consumer.mayRedrive($0, in: snapshot.state)
-                    && selection.matches(group: $0.lane.group, reason: $0.dead?.reason)
-            },
-            discard: discard,
-            readAt: readAt
-        )
-        let request = operation.on(consumer.name, visible: step.caller.usableConsumers)
-        return try await step.commit(request).value
+    private func isSelected(_ copy: Message) -> Bool {
+        consumer.mayRedrive(copy, in: snapshot.state)
+            && selection.matches(group: copy.lane.group, reason: copy.dead?.reason)
     }
 }

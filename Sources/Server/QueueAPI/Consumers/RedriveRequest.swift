@@ -4,17 +4,23 @@ import TandemSharedAPI
 
 /// The body of `POST /consumers/{name}/redrive`.
 struct RedriveRequest: Sendable {
-    static let names: [String] = ["ids", "state", "group", "reason", "discard", "moved"]
+    static let names: [String] = ["ids", "state", "group", "reason", "discard", "moved", "toAll"]
 
     let ids: [UInt64]?
     let selection: FailureSelection
     let discard: Bool
     let isMoved: Bool
+    /// Whether other queues may get the moved dead letters too.
+    let toAll: Bool
 
     init(_ fields: JSONFields) throws(Problem) {
         ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
         discard = try fields.flag("discard")
         isMoved = try fields.flag("moved")
+        toAll = try fields.flag("toAll")
+        guard isMoved || !toAll else {
+            throw .invalidField("toAll", "requires moved; any other redrive concerns only its own queue")
+        }
         selection = try FailureSelection(fields, states: [.dead, .waiting])
         guard selection.state != .waiting || !(discard || isMoved) else {
             throw .invalidField("state", "must be dead with discard or moved; cancel waiting jobs first")
