@@ -43,7 +43,8 @@ final class MessageFieldTests: XCTestCase {
     func testTheListsHaveEveryField() {
         assertHas(all, Set(samples.keys), "this test's `samples`")
         assertHas(sent, Set(MessageFields.names), "MessageField")
-        XCTAssertEqual(Set(MessageFields.names).subtracting(sent), [], "fields that a draft can't hold")
+        // The key identifies a write, and is no part of the message.
+        XCTAssertEqual(Set(MessageFields.names).subtracting(sent), ["key"], "fields that a draft can't hold")
         assertHas(options, Set(Draft.Parameter.allCases.map { Self.fieldName($0.rawValue) }), "Draft.Parameter")
     }
 

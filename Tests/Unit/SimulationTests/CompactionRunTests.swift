@@ -18,4 +18,15 @@ final class CompactionRunTests: XCTestCase {
             XCTAssertGreaterThan(world.statistics.carries, 5, "seed \(seed)")
         }
     }
+
+    func testMessagesKeepTheirOwnKeysThroughFailoversAndCompactions() throws {
+        let knobs = "compaction 2\nbatchMax 4\nkeyPermille 1000\nmessageKeyPermille 1000\nthinkMax 200000"
+        let faults = ["a", "b", "c"].enumerated().map { number, node in
+            "at \(900_000 * number + 700_000) pause \(node)\nat \(900_000 * number + 1_500_000) resume \(node)"
+        }
+        let world = World(try Scenario(text: "seed 1\nnodes 3\n\(knobs)\n" + faults.joined(separator: "\n")))
+        XCTAssertEqual(world.run(), [])
+        XCTAssertGreaterThan(world.statistics.carries, 0)
+        XCTAssertGreaterThan(world.statistics.elections, 1)
+    }
 }

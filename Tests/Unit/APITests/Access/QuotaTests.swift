@@ -152,6 +152,21 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(try usage(by: "keys").map { [$0.keys, $0.deletions] }, [[1, 1]])
     }
 
+    func testEachMessageWithItsOwnKeyCountsTowardsTheAllowance() throws {
+        configuration.subjectLimits.quotasPerSubject = [.keys: 3]
+        func send(_ keys: String..., as name: String) throws -> String {
+            let messages = keys.map { #"{"key":"\#($0)","sender":"\#(name)","recipient":"bob","content":"x"}"# }
+            let headers: HTTPFields = try user(name) + [.idempotencyKey: "ignored"]
+            return limit(of: try post("/messages", headers, "[\(messages.joined(separator: ","))]"))
+        }
+        XCTAssertEqual(try send("a", "b", as: "alice"), "201")
+        XCTAssertEqual(try send("c", "d", as: "alice"), "keys")
+        XCTAssertEqual(try send("c", as: "alice"), "201")
+        XCTAssertEqual(try send("a", "b", as: "eve"), "201", "each subject has its own keys")
+        replica.update { $0.writeOutcomes = [.notAccepted(.tooManyKeys(limit: 9, retryAfter: .seconds(5)))] }
+        XCTAssertEqual(try send("c", as: "eve"), "batch-keys")
+    }
+
     func testADeletionThatCompactionOvertakesSucceedsAndIsChargedOnce() throws {
         configuration.subjectLimits.quotasPerSubject = [.deletions: 1]
         replica.store("hello")

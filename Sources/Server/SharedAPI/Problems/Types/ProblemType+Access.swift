@@ -70,7 +70,8 @@ extension ProblemType {
         .tooManyRequests,
         "Limit exceeded",
         means: "The token's subject or issuer has exceeded a request rate, a daily allowance, or its number of "
-            + "streams, consumers, open messages or revocations. The `RateLimit` header names the limit.",
+            + "streams, consumers, open messages or revocations. Or batches with a `key` in each message have used "
+            + "their share of the keys. The `RateLimit` header names the limit.",
         remedy: "Retry after `Retry-After` seconds. To allow more, set the token's `rate` or `tandem_quota` claim, or "
             + "raise `--rate`, `--rate-per-issuer`, `--streams-per-subject`, `--quota-per-subject` or "
             + "`--quota-per-issuer`."

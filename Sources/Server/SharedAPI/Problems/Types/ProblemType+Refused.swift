@@ -24,7 +24,8 @@ extension ProblemType {
         "key-reused",
         .unprocessableContent,
         "Idempotency key reused",
-        means: "This `Idempotency-Key` was already used for a different request.",
+        means: "This `Idempotency-Key`, or the `key` of the message at `position`, was already used "
+            + "for a different request.",
         remedy: "Nothing was stored. Use a new key for a new message, and do not modify a message when you retry it."
     )
 
