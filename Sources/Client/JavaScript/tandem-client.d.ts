@@ -46,6 +46,8 @@ export interface Draft extends Omit<MessageOptions, "delay"> {
   recipient: string;
   content: Content;
   deliver?: Duration | Date;
+  /** This message's own idempotency key. All messages of a batch need one, or none. Not with `deliver`. */
+  key?: string;
 }
 
 export interface Message<C = any> {
@@ -166,7 +168,7 @@ export class Tandem {
     content: Content,
     options?: MessageOptions & WriteOptions,
   ): Promise<Message | Scheduled>;
-  /** Stores all messages or none. */
+  /** Stores all messages or none. If they have a `key`, it stores only the new ones. */
   sendBatch(drafts: (Draft & { deliver?: undefined })[], options?: WriteOptions): Promise<Message[]>;
   sendBatch(drafts: Draft[], options?: WriteOptions): Promise<(Message | Scheduled)[]>;
   /** The stored messages. It fetches one page of `limit` messages at a time. */

@@ -65,7 +65,10 @@ class Tandem:
         return run_inline(self._client.send(sender, recipient, content, **options))
 
     def send_batch(self, messages: Iterable[Mapping[str, Any]], *, key: str | None = None) -> list[JSON]:
-        """Stores all of the messages or none. They have the fields of the HTTP API."""
+        """Stores all of the messages or none. They have the fields of the HTTP API.
+
+        If each has its own `key`, only the new ones are stored, and the others keep their first IDs.
+        """
         return run_inline(self._client.send_batch(messages, key=key))
 
     def messages(self, **filters: Any) -> Iterator[JSON]:

@@ -34,7 +34,10 @@ class Client:
         return stored if "scheduled" in stored else _with_content(stored, content)
 
     async def send_batch(self, messages: Iterable[Mapping[str, Any]], *, key: str | None = None) -> list[JSON]:
-        """Stores all of the messages or none. They have the fields of the HTTP API."""
+        """Stores all of the messages or none. They have the fields of the HTTP API.
+
+        If each has its own `key`, only the new ones are stored, and the others keep their first IDs.
+        """
         batch = [dict(each) for each in messages]
         stored = await self._transport.call("POST", "/messages", batch, key=key) if batch else []
         return [new if "scheduled" in new else _with_content(new, old["content"]) for new, old in zip(stored, batch)]
