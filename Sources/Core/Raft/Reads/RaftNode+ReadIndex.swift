@@ -69,7 +69,7 @@ extension RaftNode {
     /// this term then. The request is thus its confirmation, which is enough if two voters are a quorum.
     private func formsQuorum(with asker: MemberIdentity, _ leading: Leadership) -> Bool {
         guard isVoter, quorum <= 2, isLeaderReady, undecidedDifference == nil,
-            relaxationForWithheldChange(leading) == nil, let peer = leading.peers.first(where: { $0.identity == asker })
+            !readNeedsAllMembers(leading), let peer = leading.peers.first(where: { $0.identity == asker })
         else { return false }
         // An entry of this term shows that the follower has compared its history with the leader's.
         return peer.isVoter && peer.match >= leading.termStart && peer.history.different == nil

@@ -23,13 +23,17 @@ extension RaftNode {
     /// The places of just enough voters for a quorum: those that confirmed the latest round first. Nil if the round
     /// must go to all members. The choice affects only speed, because `confirmReads` counts the replies.
     private func votersForRead(_ leading: Leadership) -> ArraySlice<Int>? {
-        // Every member must learn that an idle pause has ended.
-        guard leading.pause == .zero, relaxationForWithheldChange(leading) == nil else { return nil }
+        guard !readNeedsAllMembers(leading) else { return nil }
         let peers = leading.peers
         let needed = quorum - (isVoter ? 1 : 0)
         let voters = peers.indices.filter { peers[$0].isVoter }
         guard needed < voters.count else { return nil }
         return voters.sorted { peers[$0].hasConfirmed(aheadOf: peers[$1]) }.prefix(needed)
+    }
+
+    /// Whether a read ends an idle pause, which every member must learn, or needs the former voters' confirmations.
+    func readNeedsAllMembers(_ leading: Leadership) -> Bool {
+        leading.pause > .zero || relaxationForWithheldChange(leading) != nil
     }
 
     /// Starts a round for some voters. The regular heartbeats stay due, and show whether another voter is faster.
