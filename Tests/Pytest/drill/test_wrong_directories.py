@@ -3,7 +3,7 @@
 import re
 import shutil
 
-from harness import RELAXED, TANDEM, Node, find_primary, kill, wait_for_http, wait_until
+from harness import RELAXED, TANDEM, TIMEOUT, Node, find_primary, kill, wait_for_http, wait_until
 from steps import Step
 
 
@@ -96,7 +96,7 @@ def test_the_snapshot_of_a_voter_of_a_pair_assigns_no_id_again(sandbox):
         page = survivor.read(f"/messages?recipient=bob&after={cursor}").json()
         assert [message["id"] for message in page["messages"]] == new
 
-    # The other voter has the only copy of the lost messages, and keeps it.
+    # The other voter has the only copy of the lost messages. It keeps them, and stops the node on the snapshot.
     nodes[1].launch()
-    wait_for_http(f"{nodes[1].url}/livez")
-    wait_until("the split", lambda: "promoted-apart" in str(nodes[1].status()["problems"]))
+    assert survivor.process.wait(TIMEOUT) != 0
+    assert max(lost) <= nodes[1].status()["lastIndex"] < min(new)
