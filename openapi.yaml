@@ -117,6 +117,11 @@ paths:
         a failover or a restart. A different request with the same key fails with 422. The cluster remembers the last
         1,000,000 keys; a restarted node remembers those in the last GiB of its log. One key covers all messages of a
         request. Keys are scoped to the token's subject. Without tokens, all senders share one set: use UUIDs.
+
+        **With a `key` in each message**, the header is ignored, and the new messages are stored atomically and in
+        order. A repeated one keeps its first ID, so the IDs of the response need not ascend. A key that was used for
+        another message fails the whole batch with 422 and its `position`. Once such batches have stored 500,000 keys in
+        ten minutes, one with a new message gets 429.
       parameters:
         - $ref: '#/components/parameters/copies'
         - $ref: '#/components/parameters/textSender'
@@ -3960,7 +3965,7 @@ components:
       schema: { type: string }
       example: '"019ab1f3c2580000"'
     Idempotency-Replayed:
-      description: An earlier request with this key was stored, so this one stored nothing new.
+      description: Earlier requests have stored all of these messages under their keys, so nothing was new.
       schema: { type: string, enum: ['true'] }
     Last-Event-ID:
       description: The position at which a stream starts. Resume from it if the stream ends before the first message.
@@ -3971,7 +3976,9 @@ components:
       schema: { type: string }
       example: 'no'
     Location:
-      description: The URL of the stored message or batch, or the target of a redirect.
+      description: |
+        The URL of the stored message or batch, or the target of a redirect. For a batch whose IDs are not consecutive,
+        it is that of the first message.
       schema: { type: string }
       example: /messages/1042
     Durability:
@@ -4083,6 +4090,15 @@ components:
             A time to live, such as `10m`, `2h` or `7d`, or a time with its offset. An expired message is not delivered.
             It uses disk space until compaction reaches it.
           examples: [10m]
+        key:
+          type: [string, 'null']
+          minLength: 1
+          maxLength: 255
+          pattern: '^[ -~]+$'
+          description: |
+            Means the same as sending this message alone with that `Idempotency-Key`. All messages of a request have a
+            different one, or none has one. It is rejected with `deliver`, in an ack's `send`, in recurring messages,
+            and on gateways. Responses omit it.
     Message:
       type: object
       required: [id, sender, recipient, content, timestamp, hlc]
@@ -5828,7 +5844,7 @@ components:
         requests: { type: integer, format: int64, minimum: 0, description: Includes rejected requests. }
         rejections: { type: integer, format: int64, minimum: 0, description: Requests that a limit rejected with 429. }
         storedBytes: { type: integer, format: int64, minimum: 0, description: Taken from the daily allowance. }
-        keys: { type: integer, format: int64, minimum: 0, description: Sends with an idempotency key. }
+        keys: { type: integer, format: int64, minimum: 0, description: The idempotency keys that it has sent. }
         schedules: { type: integer, format: int64, minimum: 0, description: Days of delay. The primary counts them. }
         deletions: { type: integer, format: int64, minimum: 0, description: Deleted messages. The primary counts them. }
         responseBytes: { type: integer, format: int64, minimum: 0, description: Excludes the responses to sends. }
@@ -6010,15 +6026,17 @@ components:
       x-problems: [foreign-page, tls-required, peers-only, scope-missing]
       content: { application/problem+json: { schema: { $ref: '#/components/schemas/Problem' } } }
     RateLimited:
-      description: A limit of the token's subject or issuer is exceeded, or the rate of unverified webhooks.
+      description: |
+        A limit of the token's subject or issuer is exceeded, the rate of unverified webhooks, or the share of batches
+        in the idempotency keys.
       x-problems: [rate-limited]
       headers:
         Retry-After: { description: Seconds to wait., schema: { type: integer, format: int64 } }
         RateLimit:
           description: |
             The exceeded limit, such as `"rate";r=0;t=2`. The others are `streams`, `consumers`, `open`,
-            `revocations`, and the daily allowances `stored`, `keys`, `schedules` and `deletions`. `issuer-` before a
-            name means the total of the token's issuer.
+            `revocations`, `batch-keys`, and the daily allowances `stored`, `keys`, `schedules` and `deletions`.
+            `issuer-` before a name means the total of the token's issuer.
           schema: { type: string }
       content: { application/problem+json: { schema: { $ref: '#/components/schemas/Problem' } } }
     BackupInProgress:
