@@ -249,12 +249,12 @@ def test_a_name_loses_the_copy_of_a_removed_job_and_no_other_message_is_read(nod
         carry_messages(node)
         assert node.contents(ZELDA) == []
         # Otherwise the deletion would start an erasure, which reads everything.
-        node.call("PUT", "/retention", {"eraseWithin": "off"})
+        node.call("PUT", "/retention", {"eraseWithin": None})
     if place != "a block":
         node.stop_and_restart()
     # These reads wait for the index and for the count of the stored messages.
     assert len(node.contents("room")) == 10
-    wait_until("the usage", lambda: node.get("/retention/usage").json().get("recipients"))
+    wait_until("the usage", lambda: node.request("GET", "/retention/usage").ok)
 
     before = bytes_read(node)
     page = node.call("DELETE", f"/messages?participant={ZELDA}").json()

@@ -46,6 +46,8 @@ def test_a_changed_period_applies_to_stored_messages(sandbox: Sandbox) -> None:
 def test_the_period_leaves_handled_messages_to_the_cleanup_even_behind_a_stuck_job(sandbox: Sandbox) -> None:
     [node] = sandbox.cluster(1, node_type=AgingNode)
     cleaned, plain = queues = [Queue(client(node), MessageRetentionPeriod="600") for _ in range(2)]
+    # The cleanup is not due during this test, so only a deletion would hide a handled message.
+    node.call("PATCH", f"/consumers/{cleaned.name}", {"removeHandled": "1d"})
     node.call("PATCH", f"/consumers/{plain.name}", {"removeHandled": None})
     for queue in queues:
         for body in "first", "stuck", "third":
@@ -56,7 +58,6 @@ def test_the_period_leaves_handled_messages_to_the_cleanup_even_behind_a_stuck_j
 
     node.restart()
     wait_until("the expiry", lambda: cleaned.counts() == plain.counts() == [0, 0, 0])
-    # The log is too small for a compaction, so only a deletion would hide them.
     assert (node.contents(cleaned.name), node.contents(plain.name)) == (["first", "third"], [])
 
 
