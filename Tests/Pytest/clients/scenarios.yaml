@@ -14,8 +14,9 @@
 # worker.py has further items for faults that only Python has.
 #
 # The worker starts once the row's `jobs` are enqueued. Each step is a method of Scenario in test_scenarios.py.
-# `python` uses threads. Its variants `asyncio` and `processes` run the rows that name them in `also`. A row with `only`
-# runs with just those workers. With `proxy`, the worker reaches the node through proxy.py.
+# `python` uses threads. Its variants `asyncio` and `processes` run the rows that name them in `also`. So does `command`,
+# which is `tandem work` with job.py. A row with `only` runs with just those workers. With `proxy`, the worker
+# reaches the node through proxy.py.
 
 - name: a result is stored only if the sender asks
   concurrency: 4
@@ -143,8 +144,8 @@
     - exits: -15
 
 - name: after the grace period, a job is released and its attempt does not count
-  also: [asyncio, processes]
-  queue: {attempts: 1}
+  also: [asyncio, processes, command]
+  queue: {attempts: 2}
   grace: 0.1
   jobs: {a: {do: [hold]}}
   steps:
@@ -153,6 +154,62 @@
     - exits: 0
     - output: [start a 1, cancelled a]
     - counts: {leased: 0, waiting: 1, dead: 0}
+    - attempts: {a: 0}
+
+- name: after the grace period, a job with one attempt is a dead letter
+  also: [asyncio, processes, command]
+  queue: {attempts: 1}
+  grace: 0.1
+  jobs: {a: {do: [hold]}, b: {}}
+  steps:
+    - output: [start a 1]
+    - signal: SIGTERM
+    - exits: 0
+    - dead_letters: {a: the grace period ended}
+    - counts: {unread: 1, leased: 0, dead: 1}
+
+- name: a job with one attempt is released if it arrives during the stop
+  also: [command]
+  proxy: true
+  queue: {attempts: 1}
+  grace: 0
+  steps:
+    - stops_as_job_arrives: a
+    - exits: 0
+    - output: []
+    - counts: {leased: 0, waiting: 1, dead: 0}
+
+- name: a running worker follows a longer lease
+  also: [command]
+  queue: {lease: 2s}
+  jobs: {a: {do: [hold]}, b: {do: [hold]}}
+  steps:
+    - output: [start a 1]
+    - change: {lease: 1h}
+    - leased_for: {a: [3000, 3600]}
+    - finish: a
+    - leased_for: {b: [3000, 3600]}
+    - output: [start a 1, start b 1]
+
+- name: a running worker follows a shorter lease
+  also: [command]
+  queue: {lease: 1h}
+  jobs: {a: {do: [hold]}}
+  steps:
+    - output: [start a 1]
+    - change: {lease: 2s}
+    - leased_for: {a: [0, 2]}
+    - outlasts_lease: a
+
+- name: an idle worker follows the lease with at most one request per second
+  also: [command]
+  proxy: true
+  queue: {lease: 2s}
+  jobs: {a: {}}
+  steps:
+    - output: [start a 1]
+    - change: {lease: 1h}
+    - idles_until_asking_for: 3600
 
 - name: a rejected result fails only its own job
   # The name of the result's recipient is then too long.
@@ -172,7 +229,6 @@
 
 - name: a handler that returns because it was cancelled has not finished its job
   only: [swift, python, asyncio, processes, javascript]
-  queue: {attempts: 1}
   grace: 0.1
   jobs: {a: {do: [quit], result: true}}
   steps:
@@ -279,6 +335,25 @@
     - results: {a: second}
     - output: [start a 1, cancelled a, start a 2]
 
+- name: a redrive restarts a job whose worker has not noticed its cancellation
+  concurrency: 2
+  queue: {lease: 1h}
+  jobs: {a: {do: [hold]}}
+  steps:
+    - output: [start a 1]
+    - cancel: a
+    - redrive: a
+    - output_in_order: [start a 1, cancelled a, start a 1]
+
+- name: the retry after a timeout waits until another worker has stopped its handler
+  also: [command]
+  queue: {ordered: true, lease: 6s, timeout: 7s, attempts: 2, backoff: []}
+  jobs: {a: {do: [hold, return]}}
+  steps:
+    - output: [start a 1]
+    - add_workers: 1
+    - output_in_order: [start a 1, cancelled a, start a 2]
+
 - name: a crash fails only its own job
   only: [processes]
   concurrency: 2
@@ -301,7 +376,7 @@
 
 - name: a child that ignores a cancellation is killed
   only: [processes]
-  queue: {lease: 1s, attempts: 1}
+  queue: {lease: 1s}
   grace: 0
   jobs: {a: {do: [freeze]}, b: {do: [freeze]}}
   steps:

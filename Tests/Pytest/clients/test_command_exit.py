@@ -76,7 +76,7 @@ def test_the_command_waits_for_threads_unless_a_cancelled_job_waits_for_an_execu
     is_forced = task not in ("obeys", "sleeps")
     assert ("Forcing the exit" in output) == is_forced
     assert ("the thread finished" in output) != is_forced
-    assert {"leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
+    assert {"leased": 0, "waiting": 0, "dead": 1}.items() <= queue.status().items()
 
 
 BACKGROUND_WORK = """
@@ -127,4 +127,4 @@ def test_a_job_that_outlasts_the_grace_period_does_not_drop_the_work_of_others(s
     wait_until("the job", (sandbox.directory / "waiting").exists)
     worker.terminate()
     assert output_of(worker).count("sent a mail") == 5
-    assert {"leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
+    assert {"leased": 0, "waiting": 0, "dead": 1}.items() <= queue.status().items()

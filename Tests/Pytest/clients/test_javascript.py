@@ -42,4 +42,4 @@ def test_the_documented_worker_exits_although_its_handler_still_runs(sandbox, pl
     program = sandbox.write("app.mjs", recipe("JavaScript", replacements, index=2, name="clients"))
     queue.enqueue(1)
     assert sandbox.start(NODE, program, env={"TANDEM_URL": plain.url}).wait(TIMEOUT) == 0
-    assert queue.status()["waiting"] == 1
+    assert queue.status()["dead"] == 1

@@ -31,11 +31,12 @@ def computes():
 
 @queue.task
 def hangs_once():
-    if current_job().attempt == 1:
+    if not os.path.exists("started"):
+        os.mkdir("started")
         current_job().cancelled.wait()
         waits.enqueue()
         hangs()
-    return current_job().attempt
+    return "again"
 
 @queue.task
 def waits():
@@ -58,9 +59,13 @@ def test_a_slot_leases_only_once_its_child_is_ready(sandbox, queue, start, task,
     following.result(TIMEOUT)
 
 
-def test_a_retry_gets_the_idle_child_if_the_previous_attempt_still_runs(plain, queue, start):
-    plain.call("PATCH", queue._queue._path, {"attempts": 2, "backoff": [], "timeout": "3s"})
+def test_a_retry_gets_the_idle_child_if_the_previous_attempt_still_runs(sandbox, plain, queue, start):
+    # With this lease, the worker learns of the cancellation only from the retry.
+    plain.call("PATCH", queue._queue._path, {"lease": "1h"})
     job = call(queue, "hangs_once")
     start(SLOW_IMPORT, "--processes=2")
+    wait_until("the job", (sandbox.directory / "started").exists)
+    for action in ["cancel", "redrive"]:
+        plain.call("POST", f"{queue._queue._path}/{action}", {"ids": [job.id]})
     # The other job would keep that child, and the replacement never ends its import.
-    assert job.result(TIMEOUT) == 2
+    assert job.result(TIMEOUT) == "again"

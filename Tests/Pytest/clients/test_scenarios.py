@@ -1,8 +1,10 @@
 """Runs scenarios.yaml with the worker of each language."""
 
 import datetime
+import functools
 import json
 import signal
+import threading
 import time
 
 import pytest
@@ -12,6 +14,7 @@ from concurrent_cases import TABLE_TIMEOUT, run_selected_cases
 from harness import TIMEOUT, Sandbox, wait_until
 from proxy import Proxy
 from tandem_client import JobFailed, Tandem
+from tandem_client._values import seconds
 from workers import COMMANDS, HERE, processes_in, start_worker
 
 ROWS = yaml.safe_load((HERE / "scenarios.yaml").read_text())
@@ -20,7 +23,7 @@ ROWS = yaml.safe_load((HERE / "scenarios.yaml").read_text())
 def applies(row, language):
     if "only" in row:
         return language in row["only"]
-    return language not in ("asyncio", "processes") or language in row.get("also", [])
+    return language not in ("asyncio", "processes", "command") or language in row.get("also", [])
 
 
 CASES = {
@@ -42,7 +45,15 @@ class Scenario:
         if row.get("proxy"):
             self.proxy = sandbox.enter_context(Proxy(url))
             url = self.proxy.url
-        self.worker = start_worker(sandbox, language, {"TANDEM_URL": url}, self.queue.name, **options)
+        self.start = functools.partial(start_worker, sandbox, language, {"TANDEM_URL": url}, self.queue.name, **options)
+        self.worker = self.start()
+
+    def add_workers(self, count):
+        for _ in range(count):
+            self.start()
+
+    def change(self, settings):
+        self.client.request("PATCH", self.path, settings)
 
     def enqueue(self, name, do=("return",), value=None, number=None, digits=0, **options):
         content = {"name": name, "do": do} | ({"value": value} if value else {})
@@ -65,6 +76,10 @@ class Scenario:
 
         wait_until(expected, lambda: len(lines()) >= len(expected))
         assert sorted(lines()) == sorted(expected)
+
+    def output_in_order(self, expected):
+        self.output(expected)
+        assert (self.directory / "output").read_text().splitlines() == expected
 
     def errors(self, text):
         assert text in (self.directory / "errors").read_text()
@@ -91,6 +106,9 @@ class Scenario:
         for name, reason in expected.items():
             assert self.state(name)["state"] == "dead" and reason in self.state(name)["reason"]
 
+    def attempts(self, expected):
+        assert {name: self.state(name)["attempt"] for name in expected} == expected
+
     def details(self, expected):
         for name, text in expected.items():
             assert text in self.state(name)["detail"]
@@ -100,6 +118,9 @@ class Scenario:
 
     def cancel(self, name):
         assert self.client.request("POST", f"{self.path}/cancel", {"ids": [self.jobs[name].id]}) == {"count": 1}
+
+    def redrive(self, name):
+        assert self.client.request("POST", f"{self.path}/redrive", {"ids": [self.jobs[name].id]}) == {"count": 1}
 
     def proxy_responds(self, status):
         """The proxy responds to two requests with a page of its own."""
@@ -113,15 +134,44 @@ class Scenario:
 
         wait_until(f"one extension of {count} leases", lambda: count in sizes())
 
+    def lease_end(self, name):
+        state = self.state(name)
+        return datetime.datetime.fromisoformat(state["until"]).timestamp() if state["state"] == "leased" else 0
+
     def outlasts_lease(self, name):
         """The job is still leased after its present lease would have ended."""
+        first = wait_until("a lease", lambda: self.lease_end(name))
+        wait_until("an extension", lambda: first < time.time() < self.lease_end(name))
 
-        def lease_end():
-            state = self.state(name)
-            return datetime.datetime.fromisoformat(state["until"]).timestamp() if state["state"] == "leased" else 0
+    def leased_for(self, expected):
+        """The job's lease has a number of seconds left that is in this range."""
+        [(name, (least, most))] = expected.items()
+        wait_until(expected, lambda: least < self.lease_end(name) - time.time() <= most, pause=0.25)
 
-        first = wait_until("a lease", lease_end)
-        wait_until("an extension", lambda: first < time.time() < lease_end())
+    def idles_until_asking_for(self, lease):
+        def is_new(request):
+            return "/lease" in request[0] and seconds(json.loads(request[1])["for"]) == lease
+
+        self.counts({"leased": 0})
+        began, before = time.monotonic(), len(self.proxy.requests)
+        wait_until("the new lease", lambda: any(map(is_new, self.proxy.requests)))
+        # The first and the last poll lie partly outside the period, and the first after a start does not wait.
+        assert len(self.proxy.requests) - before <= time.monotonic() - began + 3
+
+    def stops_as_job_arrives(self, name):
+        """The response to a poll that began before SIGTERM has a job."""
+        has_arrived = threading.Event()
+
+        def intercept(request):
+            if "/lease" in request.path and not has_arrived.is_set():
+                self.signal("SIGTERM")
+                self.add({name: {}})
+                # A worker gives no sign of having noticed the signal. It waits three seconds for the response.
+                time.sleep(1)
+                has_arrived.set()
+
+        self.proxy.intercept = intercept
+        assert has_arrived.wait(TIMEOUT)
 
     def finish(self, name):
         (self.directory / name).touch()

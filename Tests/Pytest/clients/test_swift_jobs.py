@@ -54,6 +54,7 @@ def test_python_enqueues_for_swift(sandbox, plain, queue):
 
 
 def test_sigterm_grants_the_grace_period_and_then_releases(sandbox, plain, queue):
+    plain.call("PATCH", queue._queue._path, {"attempts": 2})
     jobs = [{"task": "TypedWorker.Hold", "args": [name]} for name in ["quick", "slow"]]
     quick, slow = queue.enqueue_many(jobs, result=True)
     log = sandbox.write("log", "")
@@ -64,12 +65,12 @@ def test_sigterm_grants_the_grace_period_and_then_releases(sandbox, plain, queue
     sandbox.write("quick", "")
     assert worker.wait(TIMEOUT) == 0
     assert quick.result() is None
-    # The queue allows one attempt.
     queue.work(lambda job: job.attempt, until_empty=True)
     assert slow.result() == 1
 
 
 def test_sigterm_releases_a_job_that_blocks_every_thread(sandbox, plain, queue):
+    plain.call("PATCH", queue._queue._path, {"attempts": 2})
     job = queue.enqueue({"task": "TypedWorker.Block", "args": []}, result=True)
     log = sandbox.write("log", "")
     with log.open("a") as output:

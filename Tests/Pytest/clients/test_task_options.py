@@ -42,6 +42,23 @@ def test_a_task_can_have_fewer_attempts_than_its_queue(client, caplog):
     assert sorted(runs) == list("122999")
 
 
+def test_a_task_with_one_attempt_does_not_start_again_after_a_stop(client):
+    queue = client.queue("one-attempt")
+    queue.create(attempts=3)
+    stop = threading.Event()
+
+    @queue.task(attempts=1)
+    def outlasts_grace():
+        job = current_job()
+        assert job
+        stop.set()
+        job.cancelled.wait(TIMEOUT)
+
+    outlasts_grace.enqueue()
+    queue.work(queue.tasks, grace=0, stop=stop)
+    assert {"leased": 0, "waiting": 0, "dead": 1}.items() <= queue.status().items()
+
+
 def test_periodic_tasks_follow_the_code_but_keep_a_pause(sandbox, secure, caplog, capsys):
     client = Tandem(**secure)
     path = "/recurring/shop%2Fmail.periodic.digest"

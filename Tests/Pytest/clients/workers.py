@@ -16,14 +16,17 @@ COMMANDS: dict[str, list[str | Path]] = {
     "asyncio": [PYTHON, HERE / "worker.py", "--asyncio"],
     "processes": [PYTHON, HERE / "worker.py", "--processes"],
     "javascript": [NODE, HERE / "javascript/worker.mjs"],
+    "command": [TANDEM, "work"],
 }
 
 
 def start_worker(sandbox, language, environment, queue, concurrency=1, grace=20, timeout=None):
     """Every worker of a sandbox appends to its files `output` and `errors`."""
     with open(sandbox.directory / "output", "a") as output, open(sandbox.directory / "errors", "a") as errors:
-        command = [*COMMANDS[language], queue, str(concurrency), str(grace), *([str(timeout)] if timeout else [])]
-        return sandbox.start(*command, env=environment, stdout=output, stderr=errors)
+        arguments = [str(concurrency), str(grace), *([str(timeout)] if timeout else [])]
+        if language == "command":
+            arguments = [f"--jobs={concurrency}", f"--grace={grace * 1000:.0f}ms", "--", PYTHON, str(HERE / "job.py")]
+        return sandbox.start(*COMMANDS[language], queue, *arguments, env=environment, stdout=output, stderr=errors)
 
 
 def processes_in(directory):

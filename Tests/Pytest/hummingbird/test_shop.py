@@ -42,8 +42,7 @@ def test_a_failed_test_prints_the_logs(sandbox, arguments, cause):
 
 def test_jobs_survive_a_failover_and_restarts(sandbox, report):
     nodes = sandbox.cluster(3)
-    # Any attempt that counts makes a dead letter.
-    nodes[0].call("PUT", "/consumers/orders", {"recipient": "orders", "attempts": 1})
+    nodes[0].call("PUT", "/consumers/orders", {"recipient": "orders", "attempts": 2})
     port = sandbox.port()
     url = f"http://127.0.0.1:{port}/orders"
     environment = {"TANDEM_URL": ",".join(node.url for node in nodes), "PORT": str(port), "GRACE_SECONDS": "1"}

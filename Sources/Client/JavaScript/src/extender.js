@@ -1,6 +1,6 @@
 import { lastPause } from "./cluster.js";
 import { isLeaseLost, isRefusal } from "./failures.js";
-import { leasesMax } from "./leases.js";
+import { leasesMax, secondsMin } from "./leases.js";
 import { now, sleep } from "./timers.js";
 
 /**
@@ -20,16 +20,25 @@ import { now, sleep } from "./timers.js";
  * @param {AbortSignal} signal
  */
 export async function extendLeases(worker, signal) {
-  let hasFailed = false;
+  const { leases } = worker;
+  let lastRound = now();
   while (!signal.aborted) {
-    const interval = worker.leases.seconds / 3;
-    await sleep(hasFailed ? Math.min(interval, lastPause) : interval, signal);
+    const interval = leases.shortest / 3;
+    const left = lastRound + interval - now();
+    if (left > 0) {
+      // The sleep is brief, because a shorter lease may arrive meanwhile.
+      await sleep(Math.min(left, secondsMin / 3), signal);
+      continue;
+    }
     // A job that has just started can wait for the next round, and its ack would make this request fail.
-    const startedBy = now() - interval / 4;
+    const startedBy = leases.shortest === leases.seconds ? now() - interval / 4 : Infinity;
+    leases.shortest = leases.seconds;
     const runs = [...worker.runs.values()].filter((run) => run.startedAt <= startedBy);
     const requests = [];
     while (runs.length > 0) requests.push(extend(worker, runs.splice(0, leasesMax)));
-    hasFailed = (await Promise.all(requests)).includes(false);
+    const hasFailed = (await Promise.all(requests)).includes(false);
+    if (hasFailed) leases.noteLease(3 * lastPause);
+    lastRound = now();
   }
 }
 

@@ -10,7 +10,7 @@ import { duration, seconds } from "./values.js";
 
 export const leasesMax = 1000;
 /** A shorter lease could not be extended in time. */
-const secondsMin = 1;
+export const secondsMin = 1;
 
 /** The requests of one worker. An ack also leases a job for each slot that it frees. */
 export class Leases {
@@ -30,6 +30,8 @@ export class Leases {
     this.headers = name ? { "Tandem-Worker": name } : {};
     /** An explicit duration for all leases, so that extensions do not depend on the local clock. */
     this.seconds = secondsMin;
+    /** The shortest duration that a running lease may have. It differs from `seconds` after a change. */
+    this.shortest = Infinity;
     this.perRequest = leasesMax;
     /** @type {Set<Promise<unknown>>} The requests that may still deliver jobs. */
     this.inFlight = new Set();
@@ -52,11 +54,23 @@ export class Leases {
   /** @param {import("../tandem-client").QueueStatus} settings */
   configure({ lease, timeout = lease, maxBatchPerGroup }) {
     if (lease === undefined) throw new Unavailable("the response is not a queue; check that the URL points to Tandem");
-    // Only an extension tells the worker that the queue's timeout has passed.
-    this.seconds = Math.max(Math.min(seconds("lease", lease), seconds("timeout", timeout)), secondsMin);
+    // The cluster grants no lease that is longer than the timeout.
+    this.useDuration(Math.max(Math.min(seconds("lease", lease), seconds("timeout", timeout)), secondsMin));
     // One request could lease several jobs of a group. The group is locked while any of them is leased, so requests
     // for one job each keep its order.
     this.perRequest = maxBatchPerGroup ? 1 : leasesMax;
+  }
+
+  /** @param {number} limit The seconds of all further leases and extensions. */
+  useDuration(limit) {
+    this.seconds = limit;
+    this.noteLease(limit);
+    this.standby?.useDuration(limit);
+  }
+
+  /** @param {number} asked The seconds that a request has asked for, which may have been sent before a change. */
+  noteLease(asked) {
+    this.shortest = Math.min(this.shortest, asked);
   }
 
   /**
@@ -168,7 +182,9 @@ export class Leases {
    * @returns {Promise<number>} the number of jobs
    */
   async deliver(response) {
+    const asked = this.seconds;
     const delivered = response.then((body) => {
+      this.noteLease(asked);
       const deliveries = body?.deliveries ?? [];
       for (const delivery of deliveries) this.accept(delivery);
       return deliveries.length;

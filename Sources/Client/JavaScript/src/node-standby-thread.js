@@ -18,7 +18,7 @@ class Keeper {
     this.cluster = new Cluster({ url: nodes, token }, { fetch: this.fetch, hasManyConnections: true });
     this.cluster.preferred = preferred;
     this.leases = new Leases(new Queue(this.cluster, name), () => {}, () => false);
-    this.leases.seconds = lease;
+    this.leases.useDuration(lease);
     /** @type {Map<string, import("./extender.js").Holder>} */
     this.runs = new Map();
     /** @type {Map<number, AbortController>} */
@@ -29,11 +29,12 @@ class Keeper {
   async run() {
     const stop = new AbortController();
     this.port.on("close", () => stop.abort());
-    this.port.on("message", (/** @type {any} */ { request, aborted, dropped }) => {
+    this.port.on("message", (/** @type {any} */ { request, aborted, dropped, seconds }) => {
       this.deadline = now() + this.limit;
       if (request) this.forward(request);
       if (aborted) this.requests.get(aborted)?.abort();
       if (dropped) this.runs.delete(dropped);
+      if (seconds) this.leases.useDuration(seconds);
     });
     // The application's changes to DNS and TLS do not apply in this thread, so it may be unable to connect.
     this.port.postMessage(await this.leases.queue.status().then(() => null, String));
@@ -42,6 +43,7 @@ class Keeper {
 
   /** @param {{id: number, url: string, init: {headers: Record<string, string>}}} request */
   async forward({ id, url, init }) {
+    const asked = this.leases.seconds;
     const abort = new AbortController();
     this.requests.set(id, abort);
     this.cluster.token = new Token(init.headers.Authorization?.slice("Bearer ".length));
@@ -55,6 +57,7 @@ class Keeper {
       const deliveries = (isJSON && JSON.parse(body).deliveries) || [];
       const leases = deliveries.map(({ lease }) => lease);
       for (const lease of leases) this.hold(lease);
+      this.leases.noteLease(asked);
       this.port.postMessage({ id, leases, response: { status, headers, body } });
     } catch (error) {
       const { message, code } = Object(error);

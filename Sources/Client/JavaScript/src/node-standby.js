@@ -98,6 +98,11 @@ export class Standby {
     this.port.postMessage({});
   }
 
+  /** @param {number} seconds */
+  useDuration(seconds) {
+    this.port.postMessage({ seconds });
+  }
+
   /** @param {string} lease */
   drop(lease) {
     this.port.postMessage({ dropped: lease });

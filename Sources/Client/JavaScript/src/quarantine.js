@@ -19,8 +19,6 @@ export class Quarantine {
   /** @param {import("./worker.js").Worker} worker */
   constructor(worker) {
     this.worker = worker;
-    /** The queue's setting. */
-    this.attempts = 0;
     /** Whether the worker leases one job at a time. */
     this.isActive = false;
     /** @type {Run | undefined} The latest suspect that has started. */
@@ -41,7 +39,8 @@ export class Quarantine {
    * @returns {Promise<Outcome | undefined>} the release of a suspect that can't start alone
    */
   async admit(run) {
-    const isLastRetry = this.attempts > 1 && run.job.attempt >= this.attempts;
+    const { attempts } = this.worker;
+    const isLastRetry = attempts > 1 && run.job.attempt >= attempts;
     // This always yields, so all jobs of a response begin their checks before any of them starts.
     const release = await (isLastRetry && this.worker.options.concurrency > 1 ? this.check(run) : undefined);
     while (!release && this.checks.size > 0) await Promise.all(this.checks);

@@ -14,10 +14,12 @@ import { after, now, sleep } from "./timers.js";
 const abandonAfter = 1;
 /** The same for a handler whose lease is lost. Until then, it keeps its slot, and the job's next run waits. */
 const abandonLostAfter = 7;
+const graceEnd = "the grace period ended before the job finished";
 
 /**
  * One run of the handler, from the lease until its outcome is reported. An attempt counts only if the handler failed,
- * so a lease that ends for another reason is released.
+ * so a lease that ends for another reason is released. The exception is a queue with one attempt, whose jobs must not
+ * start twice.
  */
 export class Run {
   /**
@@ -31,6 +33,8 @@ export class Run {
     this.lease = lease;
     /** @type {"running" | "succeeded" | "interrupted" | "lost" | "ended"} */
     this.state = "running";
+    /** Whether the handler was called. */
+    this.hasStarted = false;
     this.cancellation = new AbortController();
     const { id, scheduled, content, group, attributes = {} } = message;
     const { signal } = this.cancellation;
@@ -54,9 +58,13 @@ export class Run {
     return this.needsLease || this.state === "interrupted";
   }
 
+  get mayRestart() {
+    return !this.hasStarted || this.worker.attempts !== 1;
+  }
+
   /** Ends the grace period. */
   interrupt() {
-    const reason = new TandemError("the grace period ended; releasing the job");
+    const reason = new TandemError(this.mayRestart ? "the grace period ended; releasing the job" : graceEnd);
     if (this.state === "running") this.cancel("interrupted", reason);
     this.timerCancellations.push(after(abandonAfter, () => this.abandon(this.endCancelled())));
   }
@@ -110,6 +118,7 @@ export class Run {
     const cancelTimeout = timeout === undefined ? () => {} : after(timeout, () => this.timeOut(timeout));
     this.timerCancellations.push(cancelTimeout);
     worker.leases.standby?.renew();
+    this.hasStarted = true;
     try {
       const value = await worker.call(job);
       // A handler that returns after a cancellation may have stopped early.
@@ -126,10 +135,11 @@ export class Run {
     }
   }
 
-  /** @returns {Outcome | undefined} a release, unless the lease is lost or the run already has an outcome */
+  /** @returns {Outcome | undefined} nothing if the lease is lost, or the run already has an outcome */
   endCancelled() {
     const isUndecided = this.state === "running" || this.state === "interrupted";
-    return isUndecided ? this.end({ action: "release" }) : undefined;
+    if (!isUndecided) return undefined;
+    return this.end(this.mayRestart ? { action: "release" } : { action: "nack", reason: graceEnd });
   }
 
   /** @param {Outcome} outcome */

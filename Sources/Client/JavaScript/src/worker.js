@@ -10,8 +10,12 @@ import { check, checkOptions, seconds } from "./values.js";
 
 /** @typedef {import("../tandem-client").Job} Job */
 
-/** A long poll is short, because a stopping worker must await its response, or those leases would count as attempts. */
-const leaseWait = 1;
+/**
+ * A long poll is short, because a stopping worker must await its response, or those leases would count as attempts.
+ * The tenth makes up for the reads of the settings, so that an idle worker makes at most one request per second.
+ */
+const leaseWait = 1.1;
+const refreshInterval = 20;
 const lastResponseTimeout = 3;
 /** How long after the grace period a worker still tries to report its jobs. */
 const lastReportTimeout = 6;
@@ -55,6 +59,8 @@ export class Worker {
     this.failure = undefined;
     this.extension = new AbortController();
     this.isGraceOver = false;
+    /** The queue's setting. */
+    this.attempts = 0;
     /** Wakes the loop that waits for a free slot. */
     this.wake = () => {};
   }
@@ -69,6 +75,7 @@ export class Worker {
       cleanups.push(after(this.options.grace + lastReportTimeout, () => this.leases.close()));
       this.wake();
     });
+    this.followSettings();
     try {
       await this.leaseThroughOutages(lastRequest.signal);
     } finally {
@@ -118,9 +125,9 @@ export class Worker {
   async leaseUntilDone(lastRequest) {
     const { signal } = this.stop;
     const { concurrency, untilEmpty } = this.options;
-    const settings = await this.queue.status({ signal });
-    // Running jobs depend on the pace of their extensions, so the lease duration stays while there are any.
-    if (this.runs.size === 0) await this.configure(settings);
+    await this.readSettings();
+    // Running jobs depend on their extensions, so those continue while there are any.
+    if (this.runs.size === 0) await this.startExtensions();
     let wait = 0;
     while (!signal.aborted) {
       const { isActive, slots } = this.quarantine;
@@ -142,10 +149,23 @@ export class Worker {
     }
   }
 
-  /** @param {import("../tandem-client").QueueStatus} settings */
-  async configure(settings) {
+  async readSettings() {
+    const settings = await this.queue.status({ signal: this.stop.signal });
     this.leases.configure(settings);
-    this.quarantine.attempts = Number(settings.attempts);
+    this.attempts = Number(settings.attempts);
+  }
+
+  async followSettings() {
+    const { signal } = this.stop;
+    for (;;) {
+      await sleep(refreshInterval, signal);
+      if (signal.aborted) return;
+      // The requests for leases report an outage.
+      await this.readSettings().catch(() => {});
+    }
+  }
+
+  async startExtensions() {
     this.extension.abort();
     this.extension = new AbortController();
     extendLeases(this, this.extension.signal);

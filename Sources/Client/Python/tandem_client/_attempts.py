@@ -15,7 +15,7 @@ from datetime import datetime
 
 from ._calls import task_name
 from ._errors import TandemError
-from ._handlers import Handler, Job, Outcome, failure
+from ._handlers import RELEASE, Handler, Job, Outcome, failure
 from ._leases import Consumer
 from ._options import TaskOptions
 from ._transport import LAST_PAUSE, is_temporary, log
@@ -79,6 +79,13 @@ class Attempts:
         elif job._unstarted and not job._is_last_attempt and "dead" not in fields:
             fields["reason"] += f" ({job._unstarted} of {job.attempt} attempts did not start the task)"
         return replace(outcome, fields=fields)
+
+    def settle_stop(self, job: Job, outcome: Outcome) -> Outcome:
+        """A handler that the worker's stop has ended costs no attempt, unless it is the job's only one."""
+        if self.limit(job.message) == 1:
+            return outcome if outcome.action == "nack" else failure("the grace period ended before the job finished")
+        # A handler that asks for no retry has judged its job.
+        return outcome if "dead" in outcome.fields else RELEASE
 
     async def _read_unstarted(self, job: Job) -> int | None:
         """How many earlier attempts did not start the task. None if the server can't tell. Raises for an outage."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import contextvars
 import os
 import re
@@ -28,6 +29,7 @@ LEASES_MAX = 1000
 LEASE_MIN = 1.0
 _EXTENSION_TIMEOUT_MIN = 2.0
 _RECHECK_SECONDS = 10.0
+_REFRESH_SECONDS = 20.0
 # How long after a delivery an ack waits for those jobs. A second request would take longer.
 _GATHER_SECONDS = 0.002
 
@@ -90,11 +92,18 @@ class Consumer:
         if not isinstance(status, dict) or "lease" not in status:
             raise Intercepted(f"The response to {self.path} is not a queue. Check the URL and the proxy.")
         self.status = status
-        # The worker learns of the queue's timeout only when it extends a lease.
+        # The cluster grants no lease that is longer than the timeout.
         limit = min(seconds(status["lease"]), seconds(status.get("timeout") or status["lease"]))
         self.lease_seconds = max(limit, LEASE_MIN)
         # With maxBatchPerGroup, only requests for one message each keep a group in order.
         self.batch_max = LEASES_MAX if status.get("maxBatchPerGroup") is None else 1
+
+    async def follow_settings(self) -> None:
+        while True:
+            await asyncio.sleep(_REFRESH_SECONDS)
+            # The requests for leases report an outage.
+            with contextlib.suppress(TandemError):
+                await self.refresh()
 
     @property
     def has_recent_status(self) -> bool:
@@ -115,7 +124,7 @@ class Consumer:
         await self.refresh()
         return not any(self.status.get(name) for name in ("unread", "unreadIsLowerBound", "leased", "waiting"))
 
-    async def lease(self, count: int, wait: int) -> int:
+    async def lease(self, count: int, wait: float) -> int:
         return await self._track(self._lease(min(count, self.batch_max), wait))
 
     async def report(self, run: Run) -> None:
@@ -154,11 +163,12 @@ class Consumer:
         if self._combined_ack:
             self._combined_ack.cancel()
 
-    async def _lease(self, count: int, wait: int) -> int:
+    async def _lease(self, count: int, wait: float) -> int:
         body = {"max": count, "for": duration(self.lease_seconds)}
-        return await self._deliver(count, self._post(f"{self.path}/lease?wait={wait}s", body))
+        return await self._deliver(count, self._post(f"{self.path}/lease?wait={duration(wait)}", body))
 
     async def _deliver(self, count: int, request: Coroutine[Any, Any, Any]) -> int:
+        lease_seconds = self.lease_seconds
         self.requested += count
         try:
             response = await request
@@ -167,7 +177,7 @@ class Consumer:
         deliveries = response.get("deliveries", []) if isinstance(response, dict) else []
         if deliveries:
             self.delivered += len(deliveries)
-            is_ahead = self._accept(deliveries)
+            is_ahead = self._accept([{**delivery, "seconds": lease_seconds} for delivery in deliveries])
             self._awaited_acks = len(deliveries)
             self._gather_until = time.monotonic() + (HOLD_SECONDS if is_ahead else _GATHER_SECONDS)
         return len(deliveries)
@@ -321,25 +331,25 @@ class LeaseKeeper:
     def _extend_if_due(self) -> float:
         """Returns the seconds until the next check."""
         now = time.monotonic()
-        interval = self._consumer.lease_seconds / 3
+        lease_seconds = self._consumer.lease_seconds
         # The copy is atomic, whereas iterating would race with the event loop.
         runs = [run for run in dict(self._runs).values() if run.needs_lease and now < run.deadline]
+        interval = min([lease_seconds, *(run.lease_seconds for run in runs)]) / 3
         due = min((run.extended_at for run in runs), default=now) + interval
         if due > now:
             # The queue's lease may be shortened in the meantime.
             return min(due - now, LEASE_MIN / 2)
         try:
             for start in range(0, len(runs), LEASES_MAX):
-                self._extend({run.lease: run for run in runs[start : start + LEASES_MAX]})
+                self._extend({run.lease: run for run in runs[start : start + LEASES_MAX]}, lease_seconds)
         except TandemError as error:
             log.warning("Can't extend the leases of %s yet; retrying: %s", self._consumer.name, error)
             return min(interval / 3, LAST_PAUSE)
         for run in runs:
-            run.extended_at = now
+            run.extended_at, run.lease_seconds = now, lease_seconds
         return 0
 
-    def _extend(self, runs: dict[str, Run]) -> None:
-        lease_seconds = self._consumer.lease_seconds
+    def _extend(self, runs: dict[str, Run], lease_seconds: float) -> None:
         # A silent node must not use up the lease. The next request goes to another one.
         timeout = min(max(lease_seconds / 3, _EXTENSION_TIMEOUT_MIN), self._transport.timeout)
         path = f"{self._consumer.path}/extend"

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from ._handlers import RELEASE, Job, Outcome, failure
 from ._runners import Runner
+from ._values import JSON
 
 # How long a cancelled handler has before it is interrupted or abandoned, and an interrupted one before the kill.
 CLEANUP_SECONDS = 1.0
@@ -18,14 +19,15 @@ CLEANUP_SECONDS = 1.0
 class Run:
     task: asyncio.Task[None]
 
-    def __init__(self, job: Job, lease: str, previous: Run | None, runner: Runner) -> None:
-        self.job = job
-        self.lease = lease
+    def __init__(self, delivery: JSON, previous: Run | None, runner: Runner) -> None:
+        self.job = Job(delivery)
+        self.adopt(delivery)
         # An earlier run of the same message. Its handler may be a thread that has yet to notice the lost lease.
         self.previous = previous
         # False once the handler has failed or the ack is stored. Another delivery of the message is then a new run.
         self.needs_lease = True
         self.is_lost = False
+        self.has_started = False
         self.accepted_at = time.monotonic()
         self.extended_at = self.accepted_at
         # A handler that blocks the event loop also blocks its timeout. The lease is not extended after this time.
@@ -36,9 +38,14 @@ class Run:
         self._is_ending = False
         self._timers: list[asyncio.TimerHandle] = []
 
+    def adopt(self, delivery: JSON) -> None:
+        self.lease: str = delivery["lease"]
+        # What the latest request for this lease has asked for. The queue's setting may have changed since.
+        self.lease_seconds: float = delivery["seconds"]
+
     async def execute(self, timeout: float | None) -> Outcome:
         try:
-            execution = self._runner.run(self.job, lambda: self._start_timer(timeout))
+            execution = self._runner.run(self.job, lambda: self._note_start(timeout))
         except RuntimeError as error:
             # The process has reached its limit of threads.
             return replace(failure(f"the worker can't start the handler: {error}"), has_started=False)
@@ -70,7 +77,8 @@ class Run:
         self.job._cancel(f"timed out after {limit:g} s")
         self.cancel(may_abandon=True)
 
-    def _start_timer(self, timeout: float | None) -> None:
+    def _note_start(self, timeout: float | None) -> None:
+        self.has_started = True
         if timeout is not None:
             self.deadline = time.monotonic() + timeout + 3 * CLEANUP_SECONDS
             self._after(timeout, lambda: self.time_out(timeout))

@@ -1,6 +1,7 @@
 """Leases jobs for its free slots, and reports what their handlers did.
 
-An attempt counts only if the handler failed, so the worker releases a lease that it ends for another reason.
+An attempt counts only if the handler failed, so the worker releases a lease that it ends for another reason. The
+exception is a job with one attempt, which must not start twice.
 """
 
 from __future__ import annotations
@@ -14,10 +15,11 @@ from collections.abc import Sequence
 from ._attempts import Attempts
 from ._drift import warn_if_draining, warn_of_ineffective_options
 from ._errors import TandemError
-from ._handlers import RELEASE, Handler, Job, Outcome, failure
+from ._handlers import RELEASE, Handler, Outcome, failure
 from ._job_log import JobLog
 from ._leases import Consumer, LeaseKeeper, are_empty
 from ._lookahead import Lookahead, can_spare_attempt
+from ._output import is_output_closed
 from ._periodic import store_periodic_tasks
 from ._run import CLEANUP_SECONDS, Run
 from ._runners import WorkOptions
@@ -28,7 +30,8 @@ from ._transport import LAST_PAUSE, is_temporary, log
 from ._values import JSON, WithLongInteger, seconds, time_limit
 
 # A stopping worker must wait for its last long poll. Otherwise, the leases in the response would count as attempts.
-LEASE_WAIT = 1
+# The tenth makes up for the reads of the settings, so that an idle worker makes at most one request per second.
+LEASE_WAIT = 1.1
 LAST_RESPONSE_SECONDS = 3.0
 LAST_REPORT_SECONDS = 5.0
 STOP_CHECK_SECONDS = 0.1
@@ -65,6 +68,7 @@ class Worker:
         self._loss_checks: set[asyncio.Task[None]] = set()
         self._slot_freed = asyncio.Event()
         self._has_stopped = False
+        self._has_lost_output = False
 
     @property
     def delays_exit(self) -> bool:
@@ -87,6 +91,7 @@ class Worker:
         on_lost = functools.partial(notify, asyncio.get_running_loop(), self._lease_was_refused)
         keeper = LeaseKeeper(self._settings, self._consumer, self._runs, on_lost)
         leasing = asyncio.ensure_future(self._lease_through_outages())
+        following = asyncio.ensure_future(self._consumer.follow_settings())
         try:
             while not leasing.done() and not self._is_stopping:
                 await asyncio.wait([leasing], timeout=STOP_CHECK_SECONDS)
@@ -94,6 +99,7 @@ class Worker:
             try:
                 await self._shut_down(leasing)
             finally:
+                following.cancel()
                 keeper.close()
                 await self._runner.close()
         if not leasing.cancelled():
@@ -103,6 +109,8 @@ class Worker:
         # The signal that stops the worker can also end a child that is still starting.
         if self._runner.error and not self._stop.is_set():
             raise self._runner.error
+        if self._has_lost_output:
+            raise TandemError("The worker has stopped, because the reader of its output has ended.")
 
     async def close(self) -> None:
         """Call this after the team has ended, because each worker checks the others' queues on their connections."""
@@ -172,7 +180,7 @@ class Worker:
         await self._consumer.refresh()
         self._declaring = self._declaring or asyncio.ensure_future(self._declare_tasks())
         options = self._options
-        wait = 0
+        wait = 0.0
         while not self._is_stopping:
             if self._lookahead.releases:
                 await asyncio.wait(self._lookahead.releases)
@@ -251,9 +259,9 @@ class Worker:
             previous.cancel(may_abandon=True)
         elif previous and previous.needs_lease:
             # After an outage, the cluster may deliver a message that this worker is still handling.
-            previous.lease = delivery["lease"]
+            previous.adopt(delivery)
             return
-        run = self._runs[id] = Run(Job(delivery), delivery["lease"], previous, self._runner)
+        run = self._runs[id] = Run(delivery, previous, self._runner)
         self._unhandled.add(id)
         run.task = asyncio.ensure_future(self._supervise(id, run))
 
@@ -320,7 +328,16 @@ class Worker:
             return RELEASE
         timeout = time_limit(self._attempts.options(run.job.message).get("timeout")) or self._timeout
         outcome = refusal or await run.execute(timeout)
-        return outcome if outcome.has_started else await self._attempts.count_refusal(run.job, outcome)
+        if not outcome.has_started:
+            return await self._attempts.count_refusal(run.job, outcome)
+        if not run.has_started or run.is_lost or outcome.action == "ack":
+            return outcome
+        if outcome.action == "nack":
+            if not is_output_closed():
+                return outcome
+            self._has_lost_output = True
+            self.stop()
+        return self._attempts.settle_stop(run.job, outcome)
 
     def _pass_slot_on(self, id: int) -> None:
         self._unhandled.discard(id)
