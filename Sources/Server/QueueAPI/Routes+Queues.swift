@@ -91,7 +91,7 @@ extension Routes {
         return [
             Route(.get, "/consumers", needs: .receive, query: listing, consumers.list),
             Route(.put, path, needs: .receive, query: copies, consumers.set),
-            Route(.patch, path, needs: .receive, query: copies, consumers.set),
+            Route(.patch, path, needs: .receive, query: ["skip"] + copies, consumers.set),
             Route(.get, path, needs: .receive, consumers.show),
             Route(.delete, path, needs: .receive, query: copies, consumers.remove),
             Route(.get, path + "/open", needs: .receive, query: openParameters, consumers.listOpen),

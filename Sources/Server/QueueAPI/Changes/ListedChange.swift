@@ -10,6 +10,8 @@ struct ListedChange {
     let fields: JSONFields
     let position: Int
 
+    private static let skipping: String = "?skip=true"
+
     static func all(in body: JSONFields, limit: Int, isAtomic: Bool) throws -> [ListedChange] {
         let names = ["method", "path", "body", "expected"]
         guard let list = try body.objects("changes", names: names, limit: limit + 1), list.count <= limit else {
@@ -25,7 +27,12 @@ struct ListedChange {
                 guard ["PUT", "PATCH", "DELETE", last].contains(method) else {
                     throw Problem.invalidField("method", "must be PUT, PATCH, DELETE or \(last)")
                 }
-                let (route, name) = try Self.route(of: fields.requiredString("path"))
+                var path = try fields.requiredString("path")
+                // A preview counts the skipped jobs whether or not the request allows them.
+                if !isAtomic, method == "PATCH", path.hasPrefix("/consumers/"), path.hasSuffix(skipping) {
+                    path.removeLast(skipping.count)
+                }
+                let (route, name) = try Self.route(of: path)
                 return ListedChange(method: method, route: route, name: name, fields: fields, position: position)
             }
         }

@@ -15,6 +15,7 @@ struct ConsumerHandler: QueueRouteHandler {
     func set(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
         let isPatch = call.exchange.request.method == .patch
+        let maySkip = try call.query.allowsSkipping
         let fields = try messages.settingsFields(of: call)
         if fields["draining"] == .boolean(false) {
             throw .invalidField("draining", "needs POST /changes; or remove the queue that replaced this one")
@@ -57,7 +58,7 @@ struct ConsumerHandler: QueueRouteHandler {
                 }
             }
             guard body.mayChangeFilter else { return update(step, nil) }
-            step.runAsync { update(step, try await countSkipped(by: change, of: name, step)) }
+            step.runAsync { update(step, try await countSkipped(by: change, of: name, maySkip: maySkip, step)) }
         }
     }
 
@@ -111,12 +112,18 @@ struct ConsumerHandler: QueueRouteHandler {
     private func countSkipped(
         by change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
         of name: ExactText,
+        maySkip: Bool,
         _ step: ConsumerAttempt
     ) async throws -> Departures? {
         let snapshot = try await step.snapshotOnPrimary()
         let consumer = try step.caller.consumer(name, in: snapshot)
         let settings = try change(consumer.settings)
         guard settings.filter != consumer.settings.filter else { return nil }
+        if !maySkip {
+            try await FilterGuard(queue: consumer, snapshot: snapshot, step: step).requireNoSkippedJobs(
+                changingTo: settings
+            )
+        }
         return await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings)
     }
 
@@ -195,6 +202,16 @@ struct ConsumerHandler: QueueRouteHandler {
                 }
             }
             return response.holding(reservation)
+        }
+    }
+}
+
+extension Query {
+    fileprivate var allowsSkipping: Bool {
+        get throws(Problem) {
+            let word = try one("skip") ?? "false"
+            guard word == "true" || word == "false" else { throw Query.invalid("skip", word, "true or false") }
+            return word == "true"
         }
     }
 }
