@@ -70,6 +70,7 @@ struct JobFinder: Sendable {
         guard let (message, isLive) = try await step.reader.storedMessage(id) else {
             return try await findWithoutMessage(id)
         }
+        guard step.caller.mayView(job: message, of: consumer.name) else { throw missing(id) }
         // An open message stays after a change of the filter.
         let open = snapshot.openMessage(id, of: consumer.name)
         guard open != nil || isJob(message) else { throw missing(id) }

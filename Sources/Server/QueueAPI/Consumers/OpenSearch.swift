@@ -103,7 +103,7 @@ struct OpenSearch: Sendable {
     private var needsVisibleJob: Bool { returnsMessages || selection.needsReason }
 
     private func read(_ id: UInt64, _ step: ConsumerAttempt) async throws -> Message? {
-        if needsVisibleJob { return try await step.reader.visibleMessage(id) }
+        if needsVisibleJob { return try await step.reader.visibleJob(id, of: name) }
         return try await step.reader.messages([id])[0]
     }
 }

@@ -50,5 +50,7 @@ struct WorkerErrors {
         return attempt
     }
 
-    private func isReadable(job id: UInt64) async throws -> Bool { try await step.reader.visibleMessage(id) != nil }
+    private func isReadable(job id: UInt64) async throws -> Bool {
+        try await step.reader.visibleJob(id, of: consumer.name) != nil
+    }
 }

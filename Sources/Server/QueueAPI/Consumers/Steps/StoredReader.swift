@@ -2,6 +2,7 @@ package import TandemBroker
 package import TandemConsumers
 import TandemMessageQueries
 import TandemNodeRuntime
+import TandemSharedAPI
 import TandemThreads
 
 /// Reads stored messages, schedules and backlogs for a request.
@@ -35,12 +36,13 @@ package struct StoredReader: AttemptPart {
         return found
     }
 
-    /// Reads a message in order to show it. Nil if it is deleted, expired or beyond a limit.
-    func visibleMessage(_ id: UInt64) async throws -> Message? {
+    /// Reads a queue's job in order to show it. Nil if it is deleted, expired or beyond a limit, or if the caller may
+    /// not see it.
+    func visibleJob(_ id: UInt64, of queue: ExactText) async throws -> Message? {
         let result = try await awaiting { replica.message(id: id, completion: $0) }
         switch result {
         case .failure(.expired), .failure(.beyondLimit): return nil
-        default: return try result.get()
+        default: return try result.get().flatMap { caller.mayView(job: $0, of: queue) ? $0 : nil }
         }
     }
 
@@ -78,5 +80,12 @@ package struct StoredReader: AttemptPart {
         let place = try await awaiting { replica.place(before: start, through: snapshot.log.applied, completion: $0) }
         let recent = try await reader.count(reader.query(for: consumer, after: max(place.get(), consumer.after)))
         return (total, min(recent.count, total))
+    }
+}
+
+extension Caller {
+    /// The scopes for a queue's current filter may not cover the recipient of a job from before a change.
+    func mayView(job: Message, of queue: ExactText) -> Bool {
+        mayView(queue, with: MessageFilter(recipient: job.recipient))
     }
 }
