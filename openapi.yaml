@@ -1649,7 +1649,7 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Extend leases.
       description: |
-        The new duration starts now. The leases keep their values. The consumer's `timeout` can end them before `until`.
+        The new duration starts now, and is at most the consumer's `timeout`. The leases keep their values.
 
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/extend -d '{"leases":["3-019ab1f3c2580000"]}'
@@ -4328,7 +4328,9 @@ components:
           description: Lease a message only this long after it was stored, up to 12 hours.
         timeout:
           $ref: '#/components/schemas/Duration'
-          description: An attempt fails after this time, from `1s` to `365d`.
+          description: >-
+            An attempt fails after this time, from `1s` to `365d`. No lease or extension lasts longer. After it, the
+            worker's requests get 409, and the retry waits for the end of the lease.
         collapse:
           type: boolean
           description: >-

@@ -245,7 +245,7 @@ export interface EnqueueOptions extends MessageOptions, WriteOptions {
 export interface WorkOptions<C = any> {
   /** The maximum number of handlers that run at the same time. Default: 1. */
   concurrency?: number;
-  /** How long handlers may continue after the stop, before their jobs are released. Default: 20 seconds. */
+  /** How long handlers may continue after the stop, before they are cancelled. Default: 20 seconds. */
   grace?: Duration;
   /** After this time, the attempt fails, `job.signal` is aborted, and the slot is free. Default: no limit. */
   timeout?: Duration;
