@@ -4913,6 +4913,10 @@ components:
       required: [open, next, more]
       properties:
         open: { type: array, items: { $ref: '#/components/schemas/OpenMessage' } }
+        withoutReason:
+          type: integer
+          format: int64
+          description: With `reason`, the older dead letters that are not searched, because they have lost theirs.
         next: { type: string, format: uri-reference, description: The next page. }
         more: { type: boolean }
     Scheduled:

@@ -192,8 +192,10 @@ struct ConsumerHandler: QueueRouteHandler {
             }
             let reservation = try await step.reserve()
             let page = try await search.page(after: after, limit: limit, in: snapshot, step)
+            let unsearched = selection.unsearchableCount(of: name, in: snapshot)
             let found = page.found.compactMap { open, message in message.map { (open, $0) } }
             let response = call.page(after: "\(page.last)", more: page.more) { json in
+                if unsearched > 0 { json.add("withoutReason", unsearched) }
                 json.add("open", objects: found) { item, job in
                     let (open, message) = job
                     item.add(open, sent: message.timestamp, withReason: showsErrors)

@@ -37,6 +37,11 @@ struct FailureSelection: Sendable {
     var selectsAll: Bool { group == nil && reason == nil }
     var needsReason: Bool { reason != nil }
 
+    /// The dead letters that the search can't check, because they have lost their reason.
+    func unsearchableCount(of name: ExactText, in snapshot: ConsumerSnapshot) -> Int {
+        needsReason && (state ?? .dead) == .dead ? snapshot.deadWithoutReason(of: name) : 0
+    }
+
     func matches(group candidate: ExactText, reason text: String?) -> Bool {
         (group ?? candidate) == candidate && matches(reason: text)
     }

@@ -45,8 +45,7 @@ struct RedriveHandler: QueueRouteHandler {
         _ step: ConsumerAttempt
     ) async throws -> Response {
         let (count, copies) = try await selection.perform(on: consumer, step) { .redrive(ids: $0, discard: discard) }
-        let searchesDead = selection.needsReason && selection.state != .waiting
-        let unsearched = searchesDead ? try await step.staleSnapshot().deadWithoutReason(of: consumer.name) : 0
+        let unsearched = selection.unsearchableCount(of: consumer.name, in: try await step.staleSnapshot())
         let response = Response.object { json in
             json.add("count", count)
             if unsearched > 0 { json.add("withoutReason", unsearched) }
