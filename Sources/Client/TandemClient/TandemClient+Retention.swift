@@ -6,6 +6,13 @@ extension TandemClient {
         try await result(of: Call(.get, "/retention", isWrite: false))
     }
 
+    /// The policy to base a change on. A lagging node could return older, stricter limits, which would remove messages.
+    package func latestRetention() async throws(TandemError) -> MessageRetention {
+        var call = Call(.get, "/retention", isWrite: false)
+        call.query("consistency", "linearizable")
+        return try await result(of: call)
+    }
+
     /// Sets the retention policy. When any limit is exceeded, the cluster permanently deletes its oldest messages. The
     /// call works even if the disks are full. It replaces all limits, but only the options that are not nil.
     ///
@@ -32,10 +39,7 @@ extension TandemClient {
         whenFull: MessageRetention.WhenFull? = nil,
         keep: MessageRetention.Keep? = nil
     ) async throws(TandemError) -> MessageRetention {
-        // A lagging node could return older, stricter limits, which would remove messages.
-        var call = Call(.get, "/retention", isWrite: false)
-        call.query("consistency", "linearizable")
-        var retention: MessageRetention = try await result(of: call)
+        var retention = try await latestRetention()
         retention.erasure = erasure
         retention.whenFull = whenFull
         retention.keep = keep

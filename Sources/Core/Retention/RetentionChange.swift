@@ -6,6 +6,8 @@ import TandemRaft
 package enum RetentionChange: Sendable {
     /// Replaces the policy's limits, and the options that are not nil.
     case policy(RetentionPolicy, RetentionOptions = RetentionOptions())
+    /// Like `policy`, with limits that depend on the current ones. The closure runs in a turn, so it must be quick.
+    case updatePolicy(RetentionOptions, @Sendable (RetentionPolicy) -> RetentionPolicy)
     /// Creates or replaces the rule with this name.
     case setRule(RetentionRule)
     /// Like `setRule`, with a rule that depends on the current one. The closure runs in a turn, so it must be quick.

@@ -131,7 +131,7 @@ class Twins:
         ballast = self.administer("POST", "/messages?sender=ballast&recipient=ballast", "x" * 1_000_000).json()["id"]
         self.administer("PUT", "/retention", {"maxMessages": 1})
         self.wait_for("the policy", "/status", lambda status: status.json()["firstId"] == ballast)
-        self.administer("PUT", "/retention", {})
+        self.administer("PUT", "/retention", {"maxMessages": None})
 
     def ask(self, request, token):
         """Returns the response of each node."""

@@ -274,6 +274,10 @@ package final class FakeReplica: QueueReplica {
                     state.retentions.append(policy)
                     state.status.retention = policy
                     state.status.compaction.apply(options)
+                case .updatePolicy(let options, let update):
+                    state.status.retention = update(state.status.retention)
+                    state.retentions.append(state.status.retention)
+                    state.status.compaction.apply(options)
                 case .setRule(let rule): state.status.compaction.set(rule, at: 0)
                 case .updateRule(let name, let update):
                     do {

@@ -13,7 +13,7 @@ import XCTest
 final class RetentionTests: APITestCase {
     private func set(_ body: String) async throws -> Reply { try await ask(.put, "/retention", Self.json, body) }
 
-    func testOmittedRetentionLimitMeansUnlimited() async throws {
+    func testOmittedLimitStaysAndNullRemovesIt() async throws {
         let cases: [(String, RetentionPolicy, String)] = [
             (
                 #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20971520}"#,
@@ -21,14 +21,14 @@ final class RetentionTests: APITestCase {
                 #"{"maxAge":"7d","maxBytes":20971520,"maxMessages":1000000}"#
             ),
             (
-                #"{"maxAge":"90s","maxBytes":null}"#, RetentionPolicy(maxAge: 90_000),
-                #"{"maxAge":"90s","maxBytes":null,"maxMessages":null}"#
+                #"{"maxAge":"90s","maxBytes":null}"#, RetentionPolicy(maxAge: 90_000, maxMessages: 1_000_000),
+                #"{"maxAge":"90s","maxBytes":null,"maxMessages":1000000}"#
             ),
             (
-                #"{"maxMessages":1e3}"#, RetentionPolicy(maxMessages: 1000),
+                #"{"maxAge":null,"maxMessages":1e3}"#, RetentionPolicy(maxMessages: 1000),
                 #"{"maxAge":null,"maxBytes":null,"maxMessages":1000}"#
             ),
-            ("{}", RetentionPolicy(), #"{"maxAge":null,"maxBytes":null,"maxMessages":null}"#),
+            (#"{"maxMessages":null}"#, RetentionPolicy(), #"{"maxAge":null,"maxBytes":null,"maxMessages":null}"#),
         ]
         for (body, policy, answer) in cases {
             let reply = try await set(body)
@@ -44,7 +44,7 @@ final class RetentionTests: APITestCase {
         let limits: String = #""maxAge":null,"maxBytes":null,"maxMessages":null"#
         let all: String = #"{"eraseWithin":"1d","keep":"log",\#(limits),"whenFull":"refuse"}"#
         let steps: [(body: String, answer: String)] = [
-            (#"{"eraseWithin":"24h","whenFull":"refuse","keep":"log"}"#, all), ("{}", all),
+            (#"{"eraseWithin":"24h","whenFull":"refuse","keep":"log"}"#, all), (#"{"maxAge":null}"#, all),
             (#"{"eraseWithin":null,"whenFull":null,"keep":null}"#, #"{\#(limits),"whenFull":"refuse"}"#), (all, all),
             (#"{"whenFull":"drop","keep":"messages"}"#, #"{"eraseWithin":"1d",\#(limits),"whenFull":"drop"}"#),
         ]

@@ -8,7 +8,7 @@ import XCTest
 final class QueueMappingTests: XCTestCase {
     private func settings(_ json: String, changing base: ConsumerSettings? = nil) throws -> ConsumerSettings {
         let fields = try JSONFields(body: Array(json.utf8), names: SettingsPatch.fieldNames, example: "{}")
-        return try ConsumerSettings(fields, of: "jobs", changing: base, retriesForever: true)
+        return try ConsumerSettings(fields, of: "jobs", current: base, isPatch: base != nil, retriesForever: true)
     }
 
     func testSettingsThatNATSCannotGuaranteeAreRejectedByName() {

@@ -13,11 +13,14 @@ extension ConsumerSettings {
     /// Applies the body of a `PUT` or a `PATCH`, and rejects what NATS can't guarantee.
     ///
     /// - Parameters:
-    ///   - base: the settings that a `PATCH` changes; nil for a `PUT`.
+    ///   - current: the settings that a `PATCH` changes or a `PUT` replaces.
     ///   - retriesForever: whether attempts are unlimited if the body has neither `attempts` nor `deadTo`.
-    init(_ body: JSONFields, of name: ExactText, changing base: ConsumerSettings?, retriesForever: Bool) throws(Problem)
+    init(_ body: JSONFields, of name: ExactText, current: ConsumerSettings?, isPatch: Bool, retriesForever: Bool)
+        throws(Problem)
     {
+        let base = isPatch ? current : nil
         self = try SettingsPatch(body).applied(to: base ?? ConsumerSettings())
+        if !isPatch, let current { OmittedFlags(in: body).restore(in: &self, from: current) }
         // NATS counts messages that wait for a retry as leased, so a low default would let failing jobs stop a queue.
         if body["maxLeased"] == nil, base == nil || body.mentions("maxLeased") { maxLeased = ConsumerLimits.openMax }
         let hasDefaultAttempts = base == nil && deadTo == nil && body["attempts"] == nil

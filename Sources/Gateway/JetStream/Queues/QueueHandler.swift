@@ -81,12 +81,18 @@ final class QueueHandler: Sendable {
         let start = try messages.settingsFields(of: call).initialPosition()
         try serve(call) { [self] () throws(Problem) in
             let current = try await directory.current(name)
-            let base = isPatch ? try usable(current, by: call.caller).settings : nil
+            let base = isPatch ? try usable(current, by: call.caller).settings : current?.settings
             // Released programs expect unlimited attempts from a plain `PUT`. Every client's `create` is conditional.
             let isConditional = call.exchange.request.header(.ifNoneMatch) == "*"
             let retriesForever = !isConditional && (current?.settings.attempts ?? 0) == 0
             let fields = try messages.settingsFields(of: call)
-            let settings = try ConsumerSettings(fields, of: name, changing: base, retriesForever: retriesForever)
+            let settings = try ConsumerSettings(
+                fields,
+                of: name,
+                current: base,
+                isPatch: isPatch,
+                retriesForever: retriesForever
+            )
             let old = current?.settings.withoutDefaultDeadTo(of: name)
             let new = settings.withoutDefaultDeadTo(of: name)
             if !isPatch { try call.checkPreconditions(of: name, from: old, to: new) }

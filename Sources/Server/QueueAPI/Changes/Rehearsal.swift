@@ -68,11 +68,10 @@ final class Rehearsal {
             let redrive = try RedriveRequest(change.body(RedriveRequest.names))
             notices += redrive.notices(for: consumer, in: before.consumers)
         case "PUT /retention":
-            let fields = try change.body(ResourceKind.policy.fieldNames)
-            after.policy = try RetentionPolicy(fields, bytesMin: RetentionPolicy.bytesMin)
-            let options = try RetentionOptions(fields)
-            after.options.apply(options)
-            directives.append(.configure(after.policy, options))
+            let patch = try PolicyPatch(change.body(ResourceKind.policy.fieldNames))
+            after.policy = patch.applied(to: after.policy)
+            after.options.apply(patch.options)
+            directives.append(.configure(after.policy, patch.options))
         case "PUT /retention/rules/NAME", "PATCH /retention/rules/NAME": try setRule(change)
         case "DELETE /retention/rules/NAME":
             after.rules.remove(try existingRule(name).name)
@@ -94,9 +93,10 @@ final class Rehearsal {
 
     private func setRule(_ change: ListedChange) throws {
         let fields = try change.body(RulePatch.fieldNames, ignoring: RulePatch.readOnlyNames)
-        let rule = try RulePatch(name: change.name, fields).applied(
-            to: change.isPatch ? existingRule(change.name) : nil
-        )
+        let patch = try RulePatch(name: change.name, fields)
+        let rule =
+            try change.isPatch
+            ? patch.applied(to: existingRule(change.name)) : patch.replacing(after.rules[change.name])
         if let refusal = after.rules.refusal(of: rule) { throw Problem(refusal, of: rule) }
         after.rules.set(rule)
         directives.append(.setRule(rule))

@@ -13,6 +13,7 @@ struct SettingsChange: Sendable {
     private let caller: Caller
     private let push: PushPatch?
     private let patch: SettingsPatch
+    private let omitted: OmittedFlags
 
     init(_ body: JSONFields, of name: ExactText, isPatch: Bool, by caller: Caller, pushOrigins: Set<PushOrigin>)
         throws(Problem)
@@ -22,6 +23,7 @@ struct SettingsChange: Sendable {
         push = try body.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
             .map { fields throws(Problem) in try PushPatch(fields, isPatch: isPatch, origins: pushOrigins) }
         patch = try SettingsPatch(body)
+        omitted = OmittedFlags(in: body)
         // Generated clients send null for each field that their caller has not set.
         if isPatch, SettingsPatch.recipientNames.allSatisfy({ body.mentions($0) && body[$0] == nil }) {
             let cause = "is null together with recipients and recipientPrefix, so the queue would get every message"
@@ -44,6 +46,8 @@ struct SettingsChange: Sendable {
             settings = current
         }
         if let push { settings.setPush(try push.applied(to: settings.push, keepingCredentialsOf: current?.push)) }
-        return patch.applied(to: settings)
+        settings = patch.applied(to: settings)
+        if !isPatch, let current { omitted.restore(in: &settings, from: current) }
+        return settings
     }
 }

@@ -4,7 +4,7 @@ import TandemConsumers
 import TandemCron
 import TandemSharedAPI
 
-/// The body of `PUT` or `PATCH /recurring/NAME`. A nil value keeps the current one, which only `PATCH` can do.
+/// The body of `PUT` or `PATCH /recurring/NAME`. A nil value keeps the current one.
 struct RecurringBody: Sendable {
     /// What a request makes of a recurring message.
     struct Plan: Hashable, Sendable {
@@ -50,7 +50,9 @@ struct RecurringBody: Sendable {
         let isUTC = givenZone.map { $0.uppercased() == ZoneRules.utcName } ?? isSet("timeZone")
         zone = isUTC ? ZoneRules.utcName : givenZone
         draft = isSet("message") ? try Self.draft(in: fields, limits: limits) : nil
-        isPaused = isSet("paused") ? try fields.flag("paused") : nil
+        // A `PUT` ends a pause only if it says so.
+        let setsPause = isPatch ? fields.mentions("paused") : fields["paused"] != nil
+        isPaused = setsPause ? try fields.flag("paused") : nil
     }
 
     /// Decides the request, if the caller may make it. The result depends only on the arguments.

@@ -15,12 +15,40 @@ extension RetentionPolicy {
             maxBytes: try fields.bytes("maxBytes", atLeast: bytesMin)
         )
     }
+
+    /// Takes the limits with these names from `values`.
+    fileprivate func replacing(_ names: [String], from values: RetentionPolicy) -> RetentionPolicy {
+        RetentionPolicy(
+            maxAge: names.contains("maxAge") ? values.maxAge : maxAge,
+            maxMessages: names.contains("maxMessages") ? values.maxMessages : maxMessages,
+            maxBytes: names.contains("maxBytes") ? values.maxBytes : maxBytes
+        )
+    }
+}
+
+/// The body of `PUT /retention`. An omitted setting stays.
+struct PolicyPatch: Sendable {
+    let options: RetentionOptions
+    private let limits: RetentionPolicy
+    private let given: [String]
+
+    init(_ fields: JSONFields) throws(Problem) {
+        given = fields.names
+        guard !given.isEmpty else {
+            let removal = #"{"maxAge":null,"maxMessages":null,"maxBytes":null}"#
+            throw Problem(.invalidBody, "The body names no setting. To remove all limits, send \(removal).")
+        }
+        limits = try RetentionPolicy(fields, bytesMin: RetentionPolicy.bytesMin)
+        options = try RetentionOptions(fields)
+    }
+
+    func applied(to current: RetentionPolicy) -> RetentionPolicy { current.replacing(given, from: limits) }
 }
 
 extension RetentionOptions {
     static let fieldNames: [String] = ["eraseWithin", "whenFull", "keep"]
 
-    /// A missing field changes nothing, because released clients don't know it. Null restores the default.
+    /// A missing field changes nothing. Null restores the default.
     init(_ fields: JSONFields) throws(Problem) {
         let time = try fields.milliseconds("eraseWithin", atLeast: Self.eraseWithinMin)
         let whenFull: MessageRetention.WhenFull? = try fields.choice("whenFull")
@@ -43,6 +71,7 @@ struct RulePatch: Sendable {
     private var values: RetentionRule
     private let given: [String]
     private let hasScope: Bool
+    private let setsPause: Bool
 
     init(name: ExactText, _ fields: JSONFields) throws(Problem) {
         if let rule = Draft.partyViolation(name.text) { throw .invalidField("name", "in the path \(rule)") }
@@ -52,6 +81,7 @@ struct RulePatch: Sendable {
             throw .invalidField("recipientPrefix", "can't be combined with recipient; give only one of them")
         }
         given = fields.names
+        setsPause = fields["paused"] != nil
         hasScope = recipient != nil || prefix != nil
         values = RetentionRule(name: name, recipient: recipient ?? prefix ?? "", isPrefix: prefix != nil)
         values.untilHandled = try fields.flag("untilHandled")
@@ -61,14 +91,19 @@ struct RulePatch: Sendable {
         values.whenFull = action.map { $0 == .refuse ? .refuse : .drop }
     }
 
+    /// The result of a `PUT`, which ends a pause only if it says so.
+    func replacing(_ current: RetentionRule?) throws(Problem) -> RetentionRule {
+        var rule = try applied(to: nil)
+        if !setsPause, let current { rule.isPaused = current.isPaused }
+        return rule
+    }
+
     /// - Parameter base: has the omitted settings. With nil, they get their defaults.
     func applied(to base: RetentionRule?) throws(Problem) -> RetentionRule {
         var rule = values
         if let base {
             if !given.contains("untilHandled") { rule.untilHandled = base.untilHandled }
-            if !given.contains("maxAge") { rule.limits.maxAge = base.limits.maxAge }
-            if !given.contains("maxMessages") { rule.limits.maxMessages = base.limits.maxMessages }
-            if !given.contains("maxBytes") { rule.limits.maxBytes = base.limits.maxBytes }
+            rule.limits = base.limits.replacing(given, from: values.limits)
             if !given.contains("whenFull") { rule.whenFull = base.whenFull }
             if !given.contains("paused") { rule.isPaused = base.isPaused }
         }

@@ -29,13 +29,18 @@ struct RetentionHandler: QueueRouteHandler {
             RetentionPolicy.fieldNames + RetentionOptions.fieldNames,
             example: #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
         )
-        let policy = try RetentionPolicy(fields, bytesMin: RetentionPolicy.bytesMin)
-        let options = try RetentionOptions(fields)
-        perform(.policy(policy, options), for: call) {
+        let patch = try PolicyPatch(fields)
+        let decided = Mutex(RetentionPolicy())
+        let change = RetentionChange.updatePolicy(patch.options) { current in
+            let policy = patch.applied(to: current)
+            decided.withLock { $0 = policy }
+            return policy
+        }
+        perform(change, for: call) {
             // Use the new policy, because this node may not have applied the committed change yet.
             var status = replica.status
-            status.retention = policy
-            return .json(MessageRetention(status, after: options))
+            status.retention = decided.withLock { $0 }
+            return .json(MessageRetention(status, after: patch.options))
         }
     }
 
@@ -74,7 +79,7 @@ struct RetentionHandler: QueueRouteHandler {
         let change = RetentionChange.updateRule(call.ruleName) { current in
             if isPatch, current == nil { throw RetentionRule.missing }
             try RetentionRule.checkPreconditions(of: call, on: current)
-            let rule = try patch.applied(to: isPatch ? current : nil)
+            let rule = try isPatch ? patch.applied(to: current) : patch.replacing(current)
             decided.rule.withLock { $0 = rule }
             return rule
         }
