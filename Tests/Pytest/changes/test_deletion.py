@@ -296,7 +296,7 @@ def test_a_token_deletes_only_what_it_could_send(sandbox: Sandbox) -> None:
         token = secret.token("new", "app", *options)
         return int(node.request("DELETE", f"/messages?participant={name}", auth=("", token)).status_code)
 
-    assert attempt("shop-ann", "--scope", "send:shop-ann") == 403
+    assert attempt("shop-ann", "--scope", "send:shop-ann", "--to-any") == 403
     assert attempt("bank", "--scope", "send", "--prefix", "shop-") == 403
     assert attempt("shop-ann", "--scope", "send", "--to", "shop-room") == 200
     assert stored(node) == pairs[1:]
