@@ -67,7 +67,7 @@ final class QueueContext: Sendable {
         isRepeatable: Bool = false,
         render: @escaping @Sendable (Value) -> Response
     ) throws(Problem) {
-        let request = operation.on(try call.consumerName(), by: call.caller)
+        let request = operation.on(try call.consumerName(), visible: call.caller.usableConsumers)
         try begin(call, isRepeatable: isRepeatable) { $0.respond(to: request, render: render) }
     }
 }

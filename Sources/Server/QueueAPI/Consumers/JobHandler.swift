@@ -115,7 +115,7 @@ extension QueueContext {
         let name = try call.consumerName()
         try serve(call) { step in
             let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
-            let done = try await step.commit(operation(current).on(name, by: call.caller))
+            let done = try await step.commit(operation(current).on(name, visible: call.caller.usableConsumers))
             return .object { $0.add("count", done.value) }.stored(copies: done.copies)
         }
     }

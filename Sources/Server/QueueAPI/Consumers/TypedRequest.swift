@@ -81,11 +81,6 @@ package struct TypedOperation<Value: Sendable>: Sendable {
         TypedRequest(untyped: .consumer(name, untyped, visible: visible), extract: extract)
     }
 
-    /// The request that performs this operation on a consumer, if the caller's scopes still allow it by then.
-    func on(_ name: ExactText, by caller: Caller) -> TypedRequest<Value> {
-        on(name, visible: caller.usableConsumers(for: untyped, on: name))
-    }
-
     static func ignoringResult(of operation: ConsumerOperation) -> Self where Value == Void {
         Self(untyped: operation) { _ in () }
     }

@@ -70,13 +70,9 @@ extension Caller {
         return { mayConsume($0.filter) && ($0.push == nil || has(.admin)) }
     }
 
-    /// Like `usableConsumers`, but it also selects the consumer for an operation that its `work` scope permits.
-    package func usableConsumers(for operation: ConsumerOperation, on name: ExactText)
-        -> (@Sendable (ConsumerSettings) -> Bool)?
-    {
-        guard let isUsable = usableConsumers else { return nil }
-        guard operation.isWork else { return isUsable }
-        return { isUsable($0) || ($0.push == nil && isWorker(of: name, with: $0.filter)) }
+    /// Replaces `usableConsumers` for a request that the consumer's `work` scope permits.
+    package func workableConsumers(named name: ExactText) -> @Sendable (ConsumerSettings) -> Bool {
+        { $0.push == nil && isWorker(of: name, with: $0.filter) }
     }
 
     /// Selects the filters whose messages the caller may receive; nil for all filters.

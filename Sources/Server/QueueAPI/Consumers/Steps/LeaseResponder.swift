@@ -32,7 +32,7 @@ package struct LeaseResponder: AttemptPart {
         guard !hangUp.isCancelled else { return }
         let remainingWait = max(.zero, pending.begun + wait - .now)
         let operation = TypedOperation.lease(max: count, duration: duration, wait: remainingWait, worker: worker)
-        step.perform(operation.on(name, by: caller)) { deliveries, copies in
+        step.perform(operation.on(name, visible: caller.usableConsumers)) { deliveries, copies in
             guard !deliveries.isEmpty else { return step.respond { render([]).stored(copies: copies) } }
             let attachLeases = tracking(deliveries, of: name, mayDeliverAgain: mayDeliverAgain)
             deliver(deliveries) { deliveries in
@@ -125,7 +125,7 @@ package struct LeaseResponder: AttemptPart {
         otherwise: @escaping @Sendable () -> Void
     ) {
         let operation = TypedOperation.extend(leases.map(\.lease), duration: duration)
-        step.perform(operation.on(name, by: caller)) { until, _ in
+        step.perform(operation.on(name, visible: caller.usableConsumers)) { until, _ in
             let extended = leases.map { (lease: $0.lease, attempt: $0.attempt, until: until) }
             step.runAsync { deliver(try await readAgain(extended, bytesMax: .max), render: render) }
         } otherwise: { _ in

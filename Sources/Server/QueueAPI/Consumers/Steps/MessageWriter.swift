@@ -57,7 +57,7 @@ package struct MessageWriter: AttemptPart {
             let change: TypedRequest<Keyed<[ScheduledDraft]>>
             if let ack {
                 let operation = TypedOperation.ack(ack.handled, scheduling: timed)
-                change = operation.on(ack.consumer, by: caller)
+                change = operation.on(ack.consumer, visible: caller.usableConsumers)
             } else {
                 change = .schedule(timed)
             }
@@ -106,7 +106,7 @@ package struct MessageWriter: AttemptPart {
         // A second task is rejected, so don't charge for it.
         let isRunning = snapshot.moveTasks(of: consumer.name).first?.status == .running
         if caller.isLimited, !isRunning { try await chargeCopies(of: consumer, in: snapshot) }
-        let start = TypedOperation.startMove(confined).on(consumer.name, by: caller)
+        let start = TypedOperation.startMove(confined).on(consumer.name, visible: caller.usableConsumers)
         return try await step.commit(start).value
     }
 
