@@ -204,6 +204,8 @@ struct EffectJudge {
         let new = exposure(of: message, envelope, difference.after, after, onceHandled: false)
         defer { addToNewer(message, old, new) }
         let isExcess = subtractFromExcess(message, new)
+        let beginsToRelease = new.terms.rule?.removesHandled == true && old.terms.rule?.removesHandled != true
+        if beginsToRelease, new.isCleaned { return !exceeds(message, old, newer?.before) }
         guard !old.isCleaned, !exceeds(message, old, newer?.before) else { return false }
         if isExcess { return true }
         if losesRule || isAbandoned {

@@ -3,6 +3,8 @@ import TandemConsumers
 
 /// The part of a `ScanPlan` that finds the messages which a retention limit would newly remove.
 struct LimitPlan {
+    private static let queuesMax: Int = 20_000
+
     private(set) var scans: [ScanPlan.Scan] = []
 
     private let before: Setup
@@ -34,13 +36,25 @@ struct LimitPlan {
         for rule in before.rules.sorted where difference.withdraws(rule) {
             scans.append(.stored(rule.filter, after: 0, through: .max))
         }
+        lazy var queues = difference.after.consumers.consumers(prefix: "", limit: Self.queuesMax)
         for rule in after.rules.sorted where rule != before.rules[rule.name] {
             let old = before.rules[rule.name].flatMap { difference.withdraws($0) ? nil : $0 }
+            if rule.removesHandled, old?.removesHandled != true { addHandled(rule.filter, by: queues) }
             addLimits(of: rule) { [before] isKept in old.map { before.limits(of: $0, isKept: isKept) } }
             guard rule.untilHandled, rule.limitsSize else { continue }
             let oldQuota = old.flatMap { $0.untilHandled && $0.isQuota ? $0.limits : nil }
             addYielding(rule.filter, under: rule.limits.tightened(from: oldQuota ?? RetentionPolicy()))
         }
+    }
+
+    /// No message is handled before a queue with `keep` has reached it, so a backlog need not be read.
+    private mutating func addHandled(_ filter: MessageFilter, by queues: [Consumer]) {
+        let snapshot = after.consumers
+        let readers = queues.filter { queue in
+            queue.settings.keep && (!queue.periods.isEmpty || queue.settings.filter.intersection(filter) != nil)
+        }
+        let last = queues.count < Self.queuesMax ? readers.map { snapshot.lanes(of: $0).frontier }.max() : .max
+        if let last { scans.append(.stored(filter, after: 0, through: last)) }
     }
 
     private mutating func addPolicy() {

@@ -188,7 +188,10 @@ struct SetupNotices {
             let isCleaned =
                 settings.removeHandled != nil || setup.consumers.state.hasUnconditionalCleanup(for: recipient)
             guard rule != nil || !isCleaned else { continue }
-            if let rule, settings.removeHandled != nil, !rule.untilHandled { risks.insert(.uncleaned(rule: rule.name)) }
+            // A rule with an age limit keeps a history on purpose, which `untilHandled` would delete.
+            if let rule, settings.removeHandled != nil, !rule.untilHandled, rule.limits.maxAge == nil {
+                risks.insert(.uncleaned(rule: rule.name))
+            }
             let limits = setup.limits(of: rule, isKept: settings.keep, isExpendable: rule?.untilHandled == true)
             guard !limits.isUnlimited else { continue }
             let holdsLog = rule == nil && setup.options.keepsPerMessage == false
