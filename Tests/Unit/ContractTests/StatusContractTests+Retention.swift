@@ -16,7 +16,7 @@ extension StatusContractTests {
         func reads(_ target: String) -> [String: Way] { readWays(target).filter { $0.key != "500" } }
         switch operation.name {
         case "GET /retention": return reads("/retention?consistency=linearizable")
-        case "PUT /retention": return directiveWays(.put, "/retention", "{}")
+        case "PUT /retention": return directiveWays(.put, "/retention", #"{"maxAge":null}"#)
         case "GET /retention/rules": return reads(operation.path).merging(["200": Self.withRule(operation.path)]) { $1 }
         case "GET /retention/rules/{name}":
             return reads(Self.rulePath).merging([
