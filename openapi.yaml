@@ -106,7 +106,7 @@ paths:
 
         **With `sender` and `recipient` in the URL**, any UTF-8 text is the content, byte for byte, whatever its media
         type. Two types are special: with `application/x-ndjson`, each non-blank line is the content of one message, and
-        `text/plain` loses a leading byte order mark. Encode binary data as base64.
+        `text/plain` loses a leading byte order mark. A `charset` of UTF-16 or UTF-32 gets 415. Encode binary data as base64.
 
         **Without them**, the body can also be an HTML form (`application/x-www-form-urlencoded` or
         `multipart/form-data`) with the fields of `Draft`. A JSON body may have the default type of `curl -d` or `fetch`.
@@ -3997,8 +3997,8 @@ components:
       example: http://127.0.0.1:12345
     Link:
       description: |
-        Pagination links (RFC 8288). The `next` link equals `next` in the body. A JSON page omits this header if `more` is
-        false, or if the request's URL and headers leave no space for it. Without space, an NDJSON page fails with 431.
+        Pagination links (RFC 8288). The `next` link equals `next` in the body. A JSON page omits that link if `more` is
+        false, and the header if the request's URL and headers leave no space for it. Without space, an NDJSON page fails with 431.
       schema: { type: string }
       example: </messages?recipient=bob&after=1043>; rel="next"
     Consistency:

@@ -175,7 +175,7 @@ extension StatusProblemName {
                 title: "All connections are in use",
                 meaning: "This node has refused a connection in the last minute, because it was at its limit. Each "
                     + "stream and each long poll holds a connection. A low open file limit reduces the limit of "
-                    + "`--connections-max`, which the node logs when it starts. So does a container's memory limit.",
+                    + "`--connections-max`, which the node logs when it starts. A memory limit reduces its default.",
                 remedy: "Raise `--connections-max`, the open file limit (`ulimit -n`, or `LimitNOFILE` under "
                     + "systemd) and any memory limit, or find the client that leaks connections."
             )
