@@ -4,11 +4,11 @@ import json
 import re
 
 import pytest
-from jetstream import Nats
+from jetstream import Nats, Queue
 from nats_faults import STREAM, Relay
 from test_absence import delete, send
 
-REQUEST = re.compile(rf"PUB \$JS\.API\.STREAM\.MSG\.GET\.{STREAM} [^\r]*\r\n(\{{[^\r]*)\r\n")
+REQUEST = re.compile(rf"PUB \$JS\.API\.(?:STREAM\.MSG|DIRECT)\.GET\.{STREAM} [^\r]*\r\n(\{{[^\r]*)\r\n")
 
 
 class RecordingRelay(Relay):
@@ -22,7 +22,7 @@ class RecordingRelay(Relay):
         super().forward(data, target)
 
     def take_requests(self):
-        """The bodies of the gets that the leader was sent since the previous call."""
+        """The bodies of the gets that NATS was sent since the previous call."""
         sent, self.sent = self.sent, bytearray()
         return [json.loads(body) for body in REQUEST.findall(sent.decode(errors="replace"))]
 
@@ -45,8 +45,7 @@ def test_idle_polls_read_no_history_again_while_messages_come_and_go(sandbox, is
     writer = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
     names = [f"idle{number}" for number in range(3)]
     position = max(send(writer, name, "old") for name in names)
-    for _ in range(20):
-        send(writer, "carol", "x" * 900_000 if is_far else "other")
+    Queue([writer], "carol").send_many(["other"] * (300 if is_far else 20))
     end = send(writer, "carol", "other")
 
     def mailbox_requests():
@@ -54,7 +53,7 @@ def test_idle_polls_read_no_history_again_while_messages_come_and_go(sandbox, is
         assert [contents(gateway, name, position) for name in names] == [[]] * len(names)
         return [each for each in relay.take_requests() if "tandem.0.aWRsZ" in str(each)]
 
-    assert sum("last_by_subj" in each for each in mailbox_requests()) == (len(names) if is_far else 0)
+    assert sum("multi_last" in each for each in mailbox_requests()) == (len(names) if is_far else 0)
     assert mailbox_requests() == []
     for _ in range(3):
         delete(servers, send(writer, "carol", "deleted"))
