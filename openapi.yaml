@@ -788,8 +788,8 @@ paths:
       summary: Create or replace a recurring message.
       description: |
         Each planned time stores exactly one message, which has the field `recurring`. Times that are missed during an
-        outage become one message. Repeating the request with the same timetable keeps the planned times. The response
-        of `GET` is a valid body.
+        outage become one message. Repeating the request with the same timetable keeps the planned times. A pause
+        stays unless `paused` is false. The response of `GET` is a valid body.
 
         Scope: `send:SENDER` for the new message, and for the one that it replaces. The recurring message stops if the
         token is revoked, but not when it expires.
@@ -1251,8 +1251,9 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Create a consumer, or replace its settings.
       description: |
-        Omitted settings get their defaults. Only `PATCH` can change the filter, and `after` applies only on creation, so
-        a worker can repeat this request at every start. With `If-None-Match: *`, it never changes an existing consumer.
+        Omitted settings get their defaults, except `paused` and `keep`, which stay. Only `PATCH` can change the filter,
+        and `after` applies only on creation. A worker that repeats this request at every start should add
+        `If-None-Match: *`, so that it never changes an existing consumer.
         The response of `GET` is a valid body: its counts and name are ignored, and so is an id in its `after`.
 
         A new queue continues the removed queue of the same name, or else of the same recipients if they have no other
@@ -2429,15 +2430,16 @@ paths:
       operationId: setRetention
       tags: [administration]
       security: [{ bearer: [] }, {}]
-      summary: Replace the retention policy.
+      summary: Change the retention policy.
       description: |
         Scope: `admin`.
 
         The limits cover the recipients without a rule. When any is exceeded, every node deletes the oldest messages.
-        They disappear from reads within about two seconds, and disk space is freed one log segment at a time. An
-        omitted or null limit means no limit. The request also works on full disks, so you can use it to free space.
+        They disappear from reads within about two seconds, and disk space is freed one log segment at a time. The
+        request also works on full disks, so you can use it to free space.
 
-        `eraseWithin`, `whenFull` and `keep` stay unchanged if they are omitted, and null restores their defaults.
+        Omitted settings stay unchanged. Null removes a limit, or restores the default of `eraseWithin`, `whenFull` or
+        `keep`. An empty object gets 422.
 
         ```
         curl -i -X PUT http://127.0.0.1:12345/retention -H 'Content-Type: application/json' \
@@ -2518,8 +2520,8 @@ paths:
         for readers within 5 seconds. Loosening them can bring back messages that compaction has not reached. A
         rule without limits keeps messages indefinitely.
 
-        Omitted settings get their defaults. The response of `GET` is a valid body: its name is ignored. A cluster can
-        have 10,000 rules, and no two with the same `recipient` or `recipientPrefix`.
+        Omitted settings get their defaults, but a pause stays. The response of `GET` is a valid body: its name is
+        ignored. A cluster can have 10,000 rules, and no two with the same `recipient` or `recipientPrefix`.
 
         ```
         curl -i -X PUT http://127.0.0.1:12345/retention/rules/jobs \
@@ -2671,7 +2673,7 @@ paths:
 
         ```
         curl -s http://127.0.0.1:12345/preview \
-             -d '{"changes":[{"method":"PUT","path":"/retention","body":{}}]}'
+             -d '{"changes":[{"method":"PUT","path":"/retention","body":{"eraseWithin":null}}]}'
         ```
       parameters:
         - name: wait
@@ -2727,7 +2729,7 @@ paths:
 
         ```
         curl -s http://127.0.0.1:12345/changes \
-             -d '{"changes":[{"method":"PUT","path":"/retention","body":{}}]}'
+             -d '{"changes":[{"method":"PUT","path":"/retention","body":{"eraseWithin":null}}]}'
         ```
       parameters:
         - $ref: '#/components/parameters/copies'
@@ -2736,7 +2738,7 @@ paths:
         content:
           application/json:
             schema: { $ref: '#/components/schemas/ChangesRequest' }
-            example: { changes: [{ method: PUT, path: /retention, body: {} }] }
+            example: { changes: [{ method: PUT, path: /retention, body: { eraseWithin: null } }] }
       responses:
         '200':
           description: All changes are committed.
@@ -5590,6 +5592,7 @@ components:
         keep: { type: string, x-extensible-enum: [messages, log], description: Present only if `log` is in effect. }
     RetentionUpdate:
       type: object
+      description: It needs at least one field.
       additionalProperties: false
       properties:
         maxAge:
@@ -5623,7 +5626,7 @@ components:
             its first unhandled message on. With `log`, `maxBytes` drops unhandled messages, whatever `whenFull` is.
     RetentionRuleSettings:
       type: object
-      description: A rule has exactly one of `recipient` and `recipientPrefix`. A null field has its default.
+      description: A rule has exactly one of `recipient` and `recipientPrefix`. Null is the default, but only `PATCH` ends a pause with it.
       additionalProperties: false
       properties:
         name: { description: Ignored. }
