@@ -3,6 +3,7 @@
 import http.server
 import os
 import queue
+import re
 import shutil
 import ssl
 import subprocess
@@ -157,3 +158,4 @@ def test_every_library_has_its_license():
     assert {"gnutls", "libcurl", "libmicrohttpd", "openssl"} <= set(packages)
     for package in packages:
         assert any(file.is_file() and file.stat().st_size for file in (licenses / package).rglob("*")), package
+    assert re.search(r"contains GNU libunistring \d", (licenses.parent / "README.libunistring").read_text())
