@@ -16,7 +16,9 @@ info:
     **Three routes cover most uses:** `POST /messages`, `GET /messages` and `GET /status`. Any node accepts any request.
     The manual's page "HTTP API" (`docs/reference/http.md`) explains them, and the conventions of all routes.
 
-    **A 201 means that the message is on disk** on the number of nodes in the `Durability` header.
+    **A 201 means that the message is on disk** on the number of nodes in the `Durability` header. A gateway reports
+    `Durability: replicated` instead: a majority of the partition's NATS servers has the message. It is on their disks
+    only if they run with `sync_interval: always`.
 
     **Errors** use `application/problem+json` (RFC 9457). `type` links to an explanation on the same node. After a 503,
     nothing was stored. After a 504, the outcome is unknown, so retry with the same `Idempotency-Key`.
@@ -94,6 +96,7 @@ paths:
         Returns 201 once the message is on disk on a majority of the voters, and on at least `copies` and `--min-copies`
         of them. A pair with a witness writes to both voters. If one is unavailable for longer than `--degrade-after`,
         the other continues alone, and `Durability` reports `copies=1`. Add `copies=2` to get 503 instead.
+        A gateway returns 201 once a majority of the partition's NATS servers has the message, even if only in memory.
 
         ```
         curl -i http://127.0.0.1:12345/messages -H 'Content-Type: application/json' \
