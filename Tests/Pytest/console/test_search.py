@@ -164,6 +164,13 @@ def test_an_empty_period_says_why(page, node):
         expect(page.get_by_text(cause)).to_be_visible()
 
 
+def test_a_name_can_start_with_a_space_or_a_plus_sign(page, node):
+    for name, written in (" 1", "%201"), ("+1", "%2B1"):
+        node.call("POST", "/messages", {"sender": "alice", "recipient": name, "content": f"for {written}"})
+        page.goto(f"{node.url}/#messages?recipient={written}")
+        expect(previews(page)).to_have_text([f"for {written}"])
+
+
 def test_the_rate_limit_slows_a_search_and_is_no_error(page, secret):
     node = secret.cluster()[0]
     node.send("the needle")

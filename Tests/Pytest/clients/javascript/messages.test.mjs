@@ -15,7 +15,7 @@ function setEnvironment(t, variables) {
 }
 
 test("texts stay texts, and JSON values stay values, across pages", bounded, async () => {
-  const recipient = `${uniqueName()} &+/é`;
+  const recipient = ` ${uniqueName()} &+/é`;
   const contents = ["42", '{"a":1}', "a\n\nb\u2028😀", 0, false, [], { a: [null] }];
   const sent = await tandem.sendBatch(contents.map((content) => ({ sender: "alice", recipient, content })));
   assert.deepEqual(sent.map(({ content }) => content), contents);
