@@ -5,7 +5,7 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from jobs import JSON, PENDING, Consumer, Message, covers, overlaps, require
+from jobs import JSON, PENDING, Consumer, Message, covers, require
 from session import parse_message
 from workers import Workers, ids
 
@@ -184,15 +184,8 @@ class Driver(Workers):
         for consumer in self.pick():
             started = ids(consumer.having("acked", "leased", "waiting", "dead"))
             after = self.random.choice([self.position(), self.random.choice([1, *started]) - 1])
-            position = self.call("GET", f"/consumers/{consumer.name}")["after"]
-            if not self.request_seek(consumer, after):
-                continue
-            consumer.rewind(position, after)
-            draining = [each for each in self.model.consumers.values() if each.is_draining]
-            if after < position and any(overlaps(each.settings, consumer.settings) for each in draining):
-                consumer.may_have_hidden_period = True
-            self.model.seek(consumer, after, self.kept_by_seek(consumer, position, after))
-            self.reconfigured()
+            if self.seek_to(consumer, after, self.random.choice([None, None, True, False])):
+                self.reconfigured()
 
     def ack_through(self) -> None:
         for consumer in self.pick_pulling():

@@ -71,6 +71,14 @@ class Model:
     def copies_of(self, message: Message) -> list[Message]:
         return [copy for copy in self.copies[message.id] if copy.is_stored]
 
+    def skip(self, consumer: Consumer, last: int) -> None:
+        for job in consumer.having(*PENDING):
+            if job.message.id <= last:
+                job.state = "skipped"
+        for job in consumer.having("moved"):
+            # A seek beyond all that the queue has read forgets the moves.
+            job.doubts.add("acked")
+
     def seek(self, consumer: Consumer, after: int, kept: Collection[Job] = ()) -> None:
         """`kept` are the unhandled jobs that a seek back leaves as they are."""
         self.doubt_heirs(consumer)

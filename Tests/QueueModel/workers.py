@@ -5,7 +5,7 @@ import queue
 import time
 from random import Random
 
-from jobs import JSON, PENDING, Consumer, Job, require, seconds
+from jobs import JSON, PENDING, Consumer, Job, overlaps, require, seconds
 from session import Session
 
 
@@ -107,31 +107,43 @@ class Workers(Session):
             self.settle(consumer, [job for job in jobs if job not in failing], "ack")
         require(False, "progress", f"{consumer.name} does not get {ids(owed)} while {ids(failing)} keep failing")
 
-    def request_seek(self, consumer: Consumer, after: int) -> bool:
-        """Returns False if the seek is refused, which it may be only if it repeats no job, and might drop one."""
-        self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after}, also=422)
+    def seek_to(self, consumer: Consumer, after: int, skip: bool | None) -> bool:
+        """Returns False if the seek is refused."""
+        position = self.call("GET", f"/consumers/{consumer.name}")["after"]
+        if not self.request_seek(consumer, position, after, skip):
+            return False
+        if skip:
+            self.model.skip(consumer, after)
+            return True
+        consumer.rewind(position, after)
+        draining = [each for each in self.model.consumers.values() if each.is_draining]
+        if after < position and any(overlaps(each.settings, consumer.settings) for each in draining):
+            consumer.may_have_hidden_period = True
+        self.model.seek(consumer, after, self.kept_by_seek(consumer, position, after, skip))
+        return True
+
+    def request_seek(self, consumer: Consumer, position: int, after: int, skip: bool | None) -> bool:
+        """Returns False if the seek is refused, which it may be only without `skip`, and among unhandled jobs."""
+        self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after, "skip": skip}, also=422)
         if self.status != 422:
             return True
-        may_drop = any(job.state in PENDING or job.doubts for id, job in consumer.jobs.items() if id <= after)
-        started = [job.message for job in consumer.having("leased", "waiting", "dead") if not job.doubts]
-        repeats = any(each.id > after and not self.model.may_have_expired(each) for each in started)
-        require(may_drop and not repeats, "seek", f"the seek of {consumer.name} to {after} is refused")
+        job = consumer.jobs.get(after)
+        may_be_open = job is not None and (job.state in PENDING or bool(job.doubts))
+        is_unclear = skip is None and (after > position or may_be_open)
+        require(is_unclear, "seek", f"the seek of {consumer.name} to {after} is refused")
         return False
 
-    def kept_by_seek(self, consumer: Consumer, position: int, after: int) -> list[Job]:
+    def kept_by_seek(self, consumer: Consumer, position: int, after: int, skip: bool | None) -> list[Job]:
         """Called after a seek from `position`. A seek back keeps the earlier jobs, unless it goes to the beginning."""
         report = self.call("GET", f"/consumers/{consumer.name}")
         has_kept = report["after"] < after or any(report[state] for state in PENDING - {"unread"})
         earlier = [job for job in consumer.having(*PENDING) if job.message.id <= after]
         opened = [job for job in consumer.having("leased", "waiting", "dead") if job.message.id > after]
-        # Tolerance: a seek that repeats only handled jobs of a faster group may count as backward or forward, because
-        # the model does not know whether a cleanup has removed them.
-        is_backward = after > 0 and (after <= position or bool(opened))
+        is_backward = after > 0 and (skip is False or after <= position or bool(opened))
         owed = [job for job in earlier if not job.doubts]
-        later = [each for each in self.model.stored() if each.id > after]
-        jobs = [consumer.jobs.get(each.id) for each in later if each.id in consumer.jobs or consumer.matches(each)]
-        may_repeat = bool(consumer.former) or any(not job or job.state != "unread" or job.doubts for job in jobs)
-        require(may_repeat or not (has_kept and owed), "seek", f"the seek of {consumer.name} does not skip {ids(owed)}")
+        # Tolerance: a seek may keep only open jobs without `skip`, because the position may have just passed its ID.
+        unread = ids([job for job in owed if job.state == "unread"])
+        require(skip is False or not (has_kept and unread), "seek", f"the seek of {consumer.name} keeps {unread}")
         require(has_kept or not (is_backward and owed), "loss", f"the seek of {consumer.name} drops {ids(owed)}")
         require(not has_kept or 0 < after <= self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
         # The seek passes the removed messages of the current filter, and with them some jobs of a former one.

@@ -1,8 +1,8 @@
-"""A seek that repeats a job keeps the earlier ones, and any other skips them or is refused. The preview agrees."""
+"""A seek skips or replays jobs as `skip` says, and is refused if it could mean either. The preview agrees."""
 
 import pytest
 from harness import Node
-from test_changes import JSON, queue, send, work
+from test_changes import JSON, outcome, queue, send, work
 from test_removed import create, lease
 from test_safe_defaults import refusal_of
 
@@ -16,15 +16,15 @@ KINDS: dict[str, tuple[JSON, JSON]] = {
 SEEK = "/consumers/jobs/seek"
 
 
-def preview_of(after: int) -> JSON:
-    return {"changes": [{"method": "POST", "path": SEEK, "body": {"after": after}}]}
+def preview_of(body: JSON) -> JSON:
+    return {"changes": [{"method": "POST", "path": SEEK, "body": body}]}
 
 
-def seek(node: Node, after: int) -> JSON:
+def seek(node: Node, after: int | str, **fields: bool) -> JSON:
     """Returns the preview, after checking that it has warned of exactly the jobs that the seek skips."""
     before = node.get("/consumers/jobs").json()["totals"]["skipped"]
-    preview: JSON = node.call("POST", "/preview", preview_of(after)).json()
-    node.call("POST", SEEK, {"after": after})
+    preview: JSON = node.call("POST", "/preview", preview_of({"after": after} | fields)).json()
+    node.call("POST", SEEK, {"after": after} | fields)
     assert node.get("/consumers/jobs").json()["totals"]["skipped"] - before == preview["undelivered"]
     return preview
 
@@ -35,8 +35,9 @@ def assert_refused(node: Node, after: int) -> None:
         return [report[field] for field in ("unread", "leased", "waiting", "dead", "totals")]
 
     before = state()
-    assert node.request("POST", "/preview", json=preview_of(after)).status_code == 422
-    assert "ack with through" in refusal_of(node, "queue", "seek", "jobs", str(after))
+    assert node.request("POST", "/preview", json=preview_of({"after": after})).status_code == 422
+    refusal = refusal_of(node, "queue", "seek", "jobs", str(after))
+    assert "--skip" in refusal and "--no-skip" in refusal
     assert state() == before
 
 
@@ -49,71 +50,89 @@ def finish(node: Node, delivery: JSON, ending: str = "ack", **fields: object) ->
     node.call("POST", f"/consumers/jobs/{ending}", {"leases": [delivery["lease"]]} | fields)
 
 
+def test_replays_a_poison_job_and_a_bulk_among_groups(node: Node) -> None:
+    create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
+    poison, *backlog = send(node, "jobs", 3, group="slow")
+    finish(node, take(node), "nack", delay="1h")
+    bulk = send(node, "jobs", 1000, group="tenant")
+    [between] = send(node, "jobs", 1, group="quick")
+    bulk += send(node, "jobs", 1000, group="tenant") + send(node, "jobs", 1000, group="tenant")
+    running, quick = lease(node, "jobs")
+    assert [running["message"]["id"], quick["message"]["id"]] == [bulk[0], between]
+    finish(node, quick)
+    [last] = send(node, "jobs", 1, group="quick")
+    assert work(node, "jobs") == [last]
+
+    # A replay of the last job drops none, even if it is sent twice.
+    assert_refused(node, last - 1)
+    assert seek(node, last - 1, skip=False)["repeated"] == 1
+    queue(node, "seek", "jobs", str(last - 1), "--no-skip")
+    assert work(node, "jobs") == [last]
+    assert node.get("/consumers/jobs").json()["totals"]["skipped"] == 0
+
+    # Only the poison job goes.
+    assert_refused(node, poison)
+    queue(node, "seek", "jobs", str(poison), "--skip")
+    assert work(node, "jobs") == backlog
+
+    # The bulk goes, and the later job does not run again.
+    [later] = send(node, "jobs", 1, group="tenant")
+    assert_refused(node, bulk[-1])
+    preview = seek(node, bulk[-1], skip=True)
+    assert (preview["undelivered"], preview["repeated"]) == (3000, 0)
+    node.restart()
+    assert work(node, "jobs") == [later]
+    assert {outcome(node, "jobs", id) for id in (poison, bulk[0], bulk[1], bulk[-1])} == {"skipped"}
+    assert {outcome(node, "jobs", id) for id in (*backlog, between, last)} == {"acked"}
+
+
 @pytest.mark.parametrize("is_busy", [False, True])
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_seek_goes_back_if_it_repeats_a_job_and_forward_otherwise(node: Node, kind: str, is_busy: bool) -> None:
+def test_a_seek_back_keeps_earlier_jobs_and_a_skip_drops_them(node: Node, kind: str, is_busy: bool) -> None:
     settings, fields = KINDS[kind]
     create(node, "jobs", recipient="jobs", lease="1h", **settings)
-    dead, handled, *backlog = send(node, "jobs", 8, **fields)
+    dead, first, handled, *backlog = send(node, "jobs", 9, **fields)
     finish(node, take(node), "nack", dead=True)
-    finish(node, take(node))
+    for _ in first, handled:
+        finish(node, take(node))
     if is_busy:
         take(node)
 
-    assert seek(node, dead)["undelivered"] == 0
     assert_refused(node, dead)
+    for _ in range(2):
+        assert seek(node, first)["undelivered"] == 0
     assert node.get("/consumers/jobs").json()["dead"] == 1
     repeated = take(node)
     assert repeated["message"]["id"] == handled
     if not is_busy:
         finish(node, repeated)
 
-    assert seek(node, backlog[2])["undelivered"] == 4 + is_busy
+    assert seek(node, backlog[2], skip=True)["undelivered"] == 4 + is_busy
+    assert {outcome(node, "jobs", id) for id in (dead, *backlog[:3])} == {"skipped"}
     finish(node, take(node))
-    assert seek(node, backlog[-1])["undelivered"] == 2
+    for position in backlog[-1], "latest":
+        assert seek(node, position, skip=False)["undelivered"] == 0
+    assert seek(node, "latest")["undelivered"] == 2
     assert work(node, "jobs") == []
 
 
-def test_a_seek_back_over_a_slow_group_says_that_it_keeps_its_backlog(node: Node) -> None:
-    create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
-    _, *backlog = send(node, "jobs", 3, group="slow")
-    [running] = lease(node, "jobs")
-    quick = send(node, "jobs", 1, group="quick")
-    assert work(node, "jobs") == quick
-    assert [each["name"] for each in seek(node, backlog[-1])["notices"]] == ["backlog-kept"]
-    assert_refused(node, backlog[-1])
-    finish(node, running)
-    assert work(node, "jobs") == backlog + quick
-
-
-@pytest.mark.parametrize("is_ordered", [False, True])
-def test_a_repeated_seek_back_drops_nothing_after_the_queue_has_read_ahead(node: Node, is_ordered: bool) -> None:
-    create(node, "jobs", recipient="jobs", ordered=is_ordered, lease="1h")
-    backlog = send(node, "jobs", 6, group="slow")
-    [quick] = send(node, "jobs", 1, group="quick")
-    handled: list[int] = []
-    while quick not in handled:
-        deliveries = node.call("POST", "/consumers/jobs/lease", {"max": 2}).json()["deliveries"]
-        for delivery in deliveries:
-            finish(node, delivery)
-            handled.append(delivery["message"]["id"])
-    assert seek(node, quick - 1)["undelivered"] == 0
-    running = take(node)
-    assert running["message"]["id"] in backlog
-    assert_refused(node, quick - 1)
-    finish(node, running)
-    assert {*handled, running["message"]["id"], *work(node, "jobs")} == {*backlog, quick}
+def test_a_seek_beyond_all_that_the_queue_has_read_skips(node: Node) -> None:
+    create(node, "jobs", recipient="jobs", lease="1h")
+    jobs = send(node, "jobs", 4)
+    take(node)
+    assert seek(node, jobs[1])["undelivered"] == 2
+    assert work(node, "jobs") == jobs[2:]
 
 
 def test_a_seek_skips_into_a_backlog_of_several_groups(node: Node) -> None:
     create(node, "jobs", recipient="jobs", ordered=True)
     jobs = [send(node, "jobs", 1, group=group)[0] for group in "abababab"]
     finish(node, take(node))
-    assert seek(node, jobs[3])["undelivered"] == 3
+    assert seek(node, jobs[3], skip=True)["undelivered"] == 3
     assert sorted(work(node, "jobs")) == jobs[4:]
 
 
-def test_a_seek_back_to_a_job_that_is_gone_drops_nothing(node: Node) -> None:
+def test_a_replay_of_a_job_that_is_gone_drops_nothing(node: Node) -> None:
     create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
     send(node, "jobs", 3, group="slow")
     lease(node, "jobs")
@@ -121,13 +140,4 @@ def test_a_seek_back_to_a_job_that_is_gone_drops_nothing(node: Node) -> None:
     assert work(node, "jobs") == [gone]
     node.call("DELETE", f"/messages/{gone}")
     assert_refused(node, gone - 1)
-
-
-def test_a_seek_to_the_job_that_blocks_its_group_names_a_remedy(node: Node) -> None:
-    create(node, "jobs", recipient="jobs", ordered=True)
-    blocking, *backlog = send(node, "jobs", 3, group="g")
-    finish(node, take(node), "nack", delay="1h")
-    assert_refused(node, blocking)
-    node.call("POST", "/consumers/jobs/ack", {"through": blocking})
-    assert work(node, "jobs") == backlog
-    queue(node, "seek", "jobs", str(backlog[-1]))
+    assert seek(node, gone - 1, skip=False)["undelivered"] == 0

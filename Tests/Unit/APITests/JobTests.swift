@@ -127,7 +127,7 @@ final class JobTests: APITestCase {
         replica.update { $0.consumers.outcomes = [.success(.done, copies: 2)] }
         let reply = try await ask(.post, "/consumers/jobs/seek", Self.json, #"{"after":"latest"}"#)
         XCTAssertEqual(reply.status, 204)
-        return if case .seek(_, _, let unread, _, _)? = lastOperation { unread.skipped } else { nil }
+        return if case .seek(_, _, let unread, _, _, _)? = lastOperation { unread.skipped } else { nil }
     }
 
     func testSeekCountsAnyNumberOfMessagesAndSucceedsIfItCannotCount() async throws {

@@ -111,7 +111,12 @@ final class ScanPlanTests: XCTestCase {
     private func operation(on name: ExactText, _ current: ConsumerSettings?) -> (ConsumerOperation, resets: Bool) {
         let position: UInt64 = pick(0, 0, 9, 18)
         if current != nil, pick(true, false) {
-            let reset: ConsumerOperation = pick(.remove, .seek(.after(position)), .seek(.after(18)))
+            let skip = pick(true, false)
+            let reset: ConsumerOperation = pick(
+                .remove,
+                .seek(.after(position), skip: skip),
+                .seek(.after(18), skip: skip)
+            )
             steps.append("\(name.text): \(reset)")
             return (reset, true)
         }

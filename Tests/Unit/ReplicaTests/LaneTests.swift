@@ -247,7 +247,7 @@ final class LaneTests: LaneTestCase {
         XCTAssertEqual(try lease(from: queue), "a1 b1")
         try queue.run(.ackThrough(ids[1]))
         XCTAssertEqual(try lease(from: queue), "a3")
-        try queue.run(.seek(.after(ids[0])))
+        try queue.run(.seek(.after(ids[0]), skip: false))
         XCTAssertEqual(try lease(from: queue), "a2 b1")
     }
 

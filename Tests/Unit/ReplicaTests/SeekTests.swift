@@ -4,7 +4,7 @@ import XCTest
 
 @testable import TandemReplica
 
-/// A seek back replays the later jobs, and keeps the earlier ones.
+/// A seek replays the later jobs or skips the earlier ones, and leaves the others as they are.
 final class SeekTests: LaneTestCase {
     private func counts(_ queue: ConsumerFixture) throws -> [Int] {
         let counts = try XCTUnwrap(queue.consumer?.counts)
@@ -24,7 +24,7 @@ final class SeekTests: LaneTestCase {
     func testEarlierLeasesRetriesAndDeadLettersStay() throws {
         let queue = try ConsumerFixture { $0.keep = true }
         let ids = try fill(queue)
-        try queue.run(.seek(.after(ids[2])))
+        try queue.run(.seek(.after(ids[2]), skip: false))
         XCTAssertEqual(try counts(queue), [1, 1, 1])
         XCTAssertEqual(try lease(from: queue), "-4 -5")
         XCTAssertEqual(try queue.run(.ack(held("-1"))), .success(.done))
@@ -37,7 +37,7 @@ final class SeekTests: LaneTestCase {
     func testASeekToTheCurrentPositionKeepsTheOpenJobs() throws {
         let queue = try ConsumerFixture { $0.keep = true }
         let ids = try fill(queue)
-        try queue.run(.seek(.after(ids[4])))
+        try queue.run(.seek(.after(ids[4]), skip: false))
         XCTAssertEqual(try counts(queue), [1, 1, 2])
         for _ in 1...2 {
             try queue.run(.seek(.after(ids[3])))
@@ -63,7 +63,7 @@ final class SeekTests: LaneTestCase {
         let ids = try send("a1 a2 b1 c1 c2", to: queue)
         XCTAssertEqual(try lease(from: queue), "a1 b1 c1")
         try queue.run(.ack(held("b1")))
-        try queue.run(.seek(.after(ids[1]), unread: Departures(skipped: 1)))
+        try queue.run(.seek(.after(ids[1]), skip: false, unread: Departures(skipped: 1)))
         XCTAssertEqual(try lease(from: queue), "b1 c1")
         try queue.run(.ack(held("a1 c1")))
         XCTAssertEqual(try lease(from: queue).split(separator: " ").sorted(), ["a2", "c2"])
@@ -74,9 +74,30 @@ final class SeekTests: LaneTestCase {
         let queue = try ConsumerFixture { ($0.ordered, $0.keep) = (true, true) }
         let ids = try send("a1 a2 a3", to: queue)
         XCTAssertEqual(try lease(from: queue), "a1")
-        try queue.run(.seek(.after(ids[1]), isIntoBacklog: true, unread: Departures(skipped: 1)))
+        try queue.run(.seek(.after(ids[1]), skip: true, unread: Departures(skipped: 1)))
         XCTAssertEqual(try lease(from: queue), "a3")
         XCTAssertEqual(queue.replica.core.consumers.snapshot.departures(of: "q"), Departures(skipped: 2))
+        // The caller has not listed the unread job, which must not appear as acknowledged.
+        XCTAssertEqual(try queue.outcomes([ids[0], ids[1]]), [.skipped, .unknown])
+    }
+
+    func testASkipLeavesTheLaterJobsAsTheyAre() throws {
+        let queue = try ConsumerFixture { $0.keep = true }
+        let ids = try fill(queue)
+        try queue.run(.seek(.after(ids[1]), skip: true))
+        XCTAssertEqual(try counts(queue), [0, 0, 2])
+        XCTAssertEqual(try lease(from: queue), "")
+        XCTAssertEqual(try queue.outcomes([0, 1, 3].map { ids[$0] }), [.skipped, .skipped, .acked])
+    }
+
+    func testAReplayNeverMovesForward() throws {
+        let queue = try ConsumerFixture { $0.keep = true }
+        let ids = try fill(queue) + send("-6", to: queue)
+        for position in [ConsumerOperation.Position.after(ids[5]), .latest] {
+            try queue.run(.seek(position, skip: false))
+            XCTAssertEqual(try counts(queue), [1, 1, 2])
+        }
+        XCTAssertEqual(try lease(from: queue), "-6")
     }
 
     func testOnlyTheOutcomesOfReplayedJobsChange() throws {

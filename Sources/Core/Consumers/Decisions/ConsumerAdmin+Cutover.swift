@@ -137,7 +137,8 @@ extension ConsumerAdmin {
         let forgotten = periods.count > ConsumerLimits.periodsMax ? periods.removeFirst().through : 0
         guard canAddPeriod(to: consumer) else {
             let cause = "has changed \(ConsumerLimits.periodsMax) times since the queue's oldest unhandled job"
-            throw .invalid(field: "recipient", rule: "\(cause); finish its jobs, or seek past message \(forgotten)")
+            let remedy = "finish its jobs, or drop them with tandem queue seek NAME \(forgotten) --skip"
+            throw .invalid(field: "recipient", rule: "\(cause); \(remedy)")
         }
         try context.requireStateSpace()
         setPeriods(Periods(periods, then: .active), of: consumer.name, unknownThrough: forgotten)

@@ -1,34 +1,72 @@
 import TandemBroker
 import TandemCollections
 
-// A seek back replays the jobs after its target, and leaves the earlier ones as they are. The change `seek` would drop
-// those too, and no format has one that does not. So the primary writes each of the other effects separately.
+// A seek either skips the jobs up to its target, or replays the later ones. The change `seek` does both, and no format
+// has one that does only one. So the primary writes the effects separately, unless the other side has no job to lose.
 extension ConsumerAdmin {
     /// Bounds the record of a seek back, which lists the later open messages and cursors.
     private static let seekBytesMax: Int = 2 << 20
     /// A longer range of exits is not written again, so its outcomes and the earlier ones become unknown.
     private static let rewrittenRangeMax: UInt64 = 100
 
-    /// Moves the position at a client's request.
+    /// Whether a seek without `skip` skips jobs.
     ///
-    /// - Parameter hiddenThrough: the replay begins after this id, because a limit hides its jobs up to there.
-    func seek(
+    /// - Throws: if the position does not tell.
+    func skipsByDefault(_ consumer: Consumer, to position: ConsumerOperation.Position) throws(ConsumerError) -> Bool {
+        guard case .after(let id) = position, id <= context.state.lastPassed(by: consumer) else { return true }
+        if id <= context.unreadAfter(consumer), context.state.open[consumer.name]?[id] == nil { return false }
+        let sentences = [
+            "is needed, because \(id) is among the queue's unhandled jobs",
+            "To drop the jobs up to it, set skip to true, or add --skip",
+            "To keep them and replay the later ones, set skip to false, or add --no-skip",
+        ]
+        throw .invalid(field: "skip", rule: sentences.joined(separator: ". "))
+    }
+
+    /// Drops the unhandled jobs up to a position.
+    func skip(
         _ consumer: Consumer,
-        to position: ConsumerOperation.Position,
-        _ isIntoBacklog: Bool,
-        hiddenThrough: UInt64,
+        through position: ConsumerOperation.Position,
         unread: Departures,
+        _ listed: UnreadJobs,
         _ basis: ConsumerSnapshot?
     ) throws(ConsumerError) {
+        let name = consumer.name
         let target = try resolve(position, for: consumer.settings)
-        let start = max(target, hiddenThrough)
-        // The state does not show whether a job before the frontier has run. Unless the caller knows, all stay.
-        let isBackward =
-            if case .after(let id) = position { 0 < id && id <= context.frontier(of: consumer) } else { false }
-        guard isBackward, !isIntoBacklog, context.state.retentionHold(of: consumer.name) < target else {
-            return seek(consumer.name, after: start, unread: unread, basis)
+        // A job may have been leased since the caller listed it.
+        let unreadIDs = listed.jobs.filter { $0.id > context.state.unreadAfter(consumer, in: $0.lane) }.map(\.id)
+        guard position != .latest, target <= context.state.lastPassed(by: consumer) else {
+            context.recordExit(of: unreadIDs, from: name, as: .skipped)
+            return seek(name, after: target, unread: unread, basis)
         }
-        try replay(consumer, after: start, keepingThrough: target)
+        guard context.state.retentionHold(of: name) < target else { return }
+        let skipped = (unreadIDs + (context.state.open[name]?.ids(in: 1...target) ?? [])).sorted()
+        context.recordExit(of: skipped.suffix(UnreadJobs.countMax), from: name, as: .skipped)
+        // Any other job that the ack passes would appear as acknowledged.
+        if skipped.count > UnreadJobs.countMax || max(listed.through, context.unreadAfter(consumer)) < target {
+            setPeriods(consumer.periods, of: name, unknownThrough: target)
+        }
+        countSkipped(of: name, through: target, unread: unread, basis)
+        try acknowledge(through: target, from: nil, lost: Departures(), of: consumer)
+    }
+
+    /// Makes the jobs after a position unread.
+    ///
+    /// - Parameter hidden: the replay begins after `through`, because a limit hides its jobs up to there.
+    func replay(
+        _ consumer: Consumer,
+        after position: ConsumerOperation.Position,
+        hidden: (through: UInt64, replays: [UInt64])
+    ) throws(ConsumerError) {
+        let target = try resolve(position, for: consumer.settings)
+        guard case .after(let id) = position, id <= context.state.lastPassed(by: consumer) else { return }
+        let start = max(target, hidden.through)
+        if id > 0, context.state.retentionHold(of: consumer.name) < target {
+            try replay(consumer, after: start, keepingThrough: target)
+        } else {
+            seek(consumer.name, after: start, unread: Departures(), nil)
+        }
+        recordHiddenReplays(hidden.replays, of: consumer.name)
     }
 
     private func replay(_ consumer: Consumer, after start: UInt64, keepingThrough kept: UInt64) throws(ConsumerError) {

@@ -198,13 +198,17 @@ final class ConsumerAdmin: DispatcherPart {
 
     /// - Parameter basis: the state in which the caller has counted `unread`.
     func seek(_ name: ExactText, after id: UInt64, unread: Departures, _ basis: ConsumerSnapshot?) {
-        var passed = unread
         // Later open messages become unread again.
-        if id > 0 { passed.skipped += UInt64(countOpen(of: name, in: 1...id, exceptUnreadIn: basis)) }
-        context.count(passed, for: name)
+        countSkipped(of: name, through: id, unread: unread, basis)
         context.beginHistory(of: name)
         if let consumer = context[name] { reopenPeriods(of: consumer, after: id) }
         reset(name, by: .seek(name, after: id))
+    }
+
+    func countSkipped(of name: ExactText, through id: UInt64, unread: Departures, _ basis: ConsumerSnapshot?) {
+        var passed = unread
+        if id > 0 { passed.skipped += UInt64(countOpen(of: name, in: 1...id, exceptUnreadIn: basis)) }
+        context.count(passed, for: name)
     }
 
     func recordHiddenReplays(_ ids: [UInt64], of name: ExactText) {

@@ -318,11 +318,16 @@ package final class ConsumerDispatcher {
             }
         case .remove: try admin.allowingTakeovers(from: consumer) { admin.removeRemembering(consumer) }
         case .retire: admin.retire(consumer)
-        case .seek(.latest, _, let unread, _, let basis) where early.isPending(consumer.after):
+        case .seek(.latest, let skip, let unread, _, _, let basis)
+        where skip != false && early.isPending(consumer.after):
             admin.seek(name, after: consumer.after, unread: unread, basis)
-        case .seek(let position, let isIntoBacklog, let unread, let hidden, let basis):
-            try admin.seek(consumer, to: position, isIntoBacklog, hiddenThrough: hidden.through, unread: unread, basis)
-            admin.recordHiddenReplays(hidden.replays, of: name)
+        case .seek(let position, let skip, let unread, let listed, let hidden, let basis):
+            let skips = if let skip { skip } else { try admin.skipsByDefault(consumer, to: position) }
+            if skips {
+                try admin.skip(consumer, through: position, unread: unread, listed, basis)
+            } else {
+                try admin.replay(consumer, after: position, hidden: hidden)
+            }
         case .purge(let numbers, let unread, let basis):
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
             admin.seek(name, after: context.lastIndex, unread: unread, basis)

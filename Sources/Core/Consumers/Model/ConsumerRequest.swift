@@ -65,14 +65,14 @@ package enum ConsumerOperation: Sendable {
     case remove
     /// Removes the consumer for good. Its `removeHandled` then removes all messages that were stored until now.
     case retire
-    /// Moves the position and drops all open messages, except that a seek back to an id other than 0 keeps the earlier
-    /// jobs. The caller counts the `unread` messages that this passes. It also finds the last of the hidden jobs with
-    /// which a replay would begin, and the `HiddenReplays` after that. With `isIntoBacklog`, it has found that the seek
-    /// goes forward, although the queue has read ahead to the id.
+    /// With `skip`, drops the unhandled jobs up to the position. Otherwise, replays the later ones. If `skip` is nil,
+    /// the position decides. For a skip, the caller counts the `unread` messages that it passes. For a replay, it finds
+    /// the last of the hidden jobs with which that would begin, and the `HiddenReplays` after it.
     indirect case seek(
         Position,
-        isIntoBacklog: Bool = false,
+        skip: Bool? = nil,
         unread: Departures = Departures(),
+        listed: UnreadJobs = UnreadJobs(),
         hidden: (through: UInt64, replays: [UInt64]) = (0, []),
         countedIn: ConsumerSnapshot? = nil
     )
@@ -146,6 +146,17 @@ package enum ConsumerOperation: Sendable {
         case .redrive(let ids, _): try Limits.require(ids?.count ?? 1, in: batch, "ids", of: "items")
         }
     }
+}
+
+/// The unread jobs that a seek skips among handled ones. The state can't list them, but lookups need their outcomes.
+package struct UnreadJobs: Sendable {
+    package static let countMax: Int = 100_000
+
+    package var jobs: [(id: UInt64, lane: LaneKey)] = []
+    /// The list is complete up to this id.
+    package var through: UInt64 = 0
+
+    package init() {}
 }
 
 /// The result of a successful request. Handlers read it through `TypedRequest`, which knows the case of each request.

@@ -30,9 +30,7 @@ package struct ChangeList: Sendable {
     private let resources: Set<Resource>
     private let retentionIndex: UInt64
 
-    package init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt)
-        async throws
-    {
+    package init(_ body: JSONFields, isAtomic: Bool, _ snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) throws {
         let status = step.replica.status
         let limit = isAtomic ? SetupTransaction.changesMax : Self.previewedMax
         let changes = try ListedChange.all(in: body, limit: limit, isAtomic: isAtomic)
@@ -40,7 +38,7 @@ package struct ChangeList: Sendable {
             isAtomic
             ? try Self.verify(changes, Expectation(snapshot: snapshot, status: status, caller: step.caller)) : []
         let rehearsal = Rehearsal(from: Setup(snapshot, status), isAtomic: isAtomic, step)
-        difference = try await rehearsal.run(changes.filter { $0.method != "GET" })
+        difference = try rehearsal.run(changes.filter { $0.method != "GET" })
         notices = rehearsal.notices
         requests = rehearsal.requests
         directives = rehearsal.directives

@@ -34,10 +34,10 @@ final class Rehearsal {
     private var snapshot: ConsumerSnapshot { ConsumerSnapshot(dispatcher.state, log: before.consumers.log) }
 
     /// - Throws: the problem of the first request that would be refused, with its `position`.
-    func run(_ changes: [ListedChange]) async throws -> SetupDifference {
+    func run(_ changes: [ListedChange]) throws -> SetupDifference {
         for change in changes {
             do {
-                try await apply(change)
+                try apply(change)
             } catch var problem as Problem {
                 problem.members.position = change.position
                 throw problem
@@ -56,13 +56,15 @@ final class Rehearsal {
         return SetupDifference(before: before, after: after, queues: queues)
     }
 
-    private func apply(_ change: ListedChange) async throws {
+    private func apply(_ change: ListedChange) throws {
         let name = change.name
         try caller.requireAccess(to: change)
         switch "\(change.method) \(change.route)" {
         case "PUT /consumers/NAME", "PATCH /consumers/NAME": try setConsumer(change)
         case "DELETE /consumers/NAME": try reset(name, by: .remove)
-        case "POST /consumers/NAME/seek": try await seek(name, to: change.body(["after"]).seekPosition())
+        case "POST /consumers/NAME/seek":
+            let (position, skip) = try change.body(JSONFields.seekNames).seek()
+            try reset(name, by: .seek(position, skip: skip))
         case "POST /consumers/NAME/redrive":
             let consumer = try caller.consumer(name, in: before.consumers)
             let redrive = try RedriveRequest(change.body(RedriveRequest.names))
@@ -137,12 +139,6 @@ final class Rehearsal {
         // The request's own check does not see the earlier requests of the list.
         guard let earlier, let new = snapshot[listed.name]?.settings else { return }
         try caller.requireShare(for: listed.name, from: earlier[listed.name]?.settings, to: new, in: earlier)
-    }
-
-    private func seek(_ name: ExactText, to position: ConsumerOperation.Position) async throws {
-        let direction = try await SeekDirection(of: name, to: position, in: snapshot, step)
-        try reset(name, by: .seek(position, isIntoBacklog: direction == .intoBacklog))
-        notices += direction.notices(for: name)
     }
 
     private func reset(_ name: ExactText, by operation: ConsumerOperation) throws {

@@ -117,8 +117,8 @@ struct WorkHandler: QueueRouteHandler {
     }
 
     func seek(_ call: RoutedRequest) throws(Problem) {
-        let fields = try messages.fields(of: call, ["after"], example: #"{"after":0}"#)
-        let position = try fields.seekPosition()
+        let fields = try messages.fields(of: call, JSONFields.seekNames, example: #"{"after":0}"#)
+        let (position, skip) = try fields.seek()
         let name = try call.consumerName()
         let last: UInt64 = if case .after(let id) = position { id } else { .max }
         try queues.serve(call) { step in
@@ -128,16 +128,22 @@ struct WorkHandler: QueueRouteHandler {
                 let handled = snapshot.state.retentionHold(of: name)
                 try call.caller.requireEarlierFilters(of: consumer, after: max(last, handled))
             }
-            let direction = try await SeekDirection(of: name, to: position, in: snapshot, step)
-            let unread = await step.skipped.countSkipped(of: name, in: snapshot, through: last)
+            let unread =
+                skip == false ? Departures() : await step.skipped.countSkipped(of: name, in: snapshot, through: last)
+            var listed = UnreadJobs()
             var hidden: (UInt64, [UInt64]) = (0, [])
-            if position != .latest, let consumer = snapshot[name] {
-                hidden = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
+            if let consumer = try? call.caller.consumer(name, in: snapshot) {
+                if skip == true {
+                    listed = await step.skipped.listUnread(of: consumer, in: snapshot, through: last)
+                } else if position != .latest {
+                    hidden = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
+                }
             }
             let seek = ConsumerOperation.seek(
                 position,
-                isIntoBacklog: direction == .intoBacklog,
+                skip: skip,
                 unread: unread,
+                listed: listed,
                 hidden: hidden,
                 countedIn: snapshot
             )

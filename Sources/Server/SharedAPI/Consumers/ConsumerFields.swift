@@ -145,11 +145,13 @@ extension JSONFields {
         }
     }
 
-    package func seekPosition() throws(Problem) -> ConsumerOperation.Position {
+    package static let seekNames = ["after", "skip"]
+
+    package func seek() throws(Problem) -> (position: ConsumerOperation.Position, skip: Bool?) {
         guard let position = try position("after") else {
             throw .invalidField("after", "is missing; it must be a message id or \"latest\"")
         }
-        return position
+        return (position, self["skip"] == nil ? nil : try flag("skip"))
     }
 
     /// Where a new consumer starts. In a copied response of `GET`, an id is the progress of another consumer, perhaps

@@ -126,6 +126,7 @@ struct ConsumerChecker {
         case .forgetKeys(let name, let id): forgetKeys(through: id, of: name)
         case .seek(let name, let id):
             consumers[name] = consumers[name].map { ConsumerModel(settings: $0.settings, after: id) }
+        case .ackThrough(let name, let id) where name != ConsumerWorkload.mailbox: consumers[name]?.skip(through: id)
         case .ackThrough(let name, let id):
             let from = consumers[name]?.after ?? 0
             let hasResult = justify { $0.content == ConsumerHistory.result(from: from, through: id) }

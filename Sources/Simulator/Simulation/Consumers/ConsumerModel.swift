@@ -69,6 +69,13 @@ struct ConsumerModel {
         for id in retries { (open[id], attempts[id]) = (nil, nil) }
     }
 
+    mutating func skip(through target: UInt64) {
+        after = max(after, target)
+        open = open.filter { $0.key > target }
+        attempts = attempts.filter { $0.key > target }
+        inherited = inherited.filter { $0.key > target }
+    }
+
     mutating func seekBack(to target: UInt64) {
         cursors = cursors.filter { $0.value < target }
         after = min(target, max(after, cursors.values.min() ?? target))

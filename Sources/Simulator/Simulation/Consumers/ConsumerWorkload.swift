@@ -34,7 +34,7 @@ final class ConsumerWorkload {
     private let recurring: RecurringWorkload
     private(set) var history = ConsumerHistory()
 
-    private static let mailbox: ExactText = "mailbox"
+    static let mailbox: ExactText = "mailbox"
     private static let busyQueues: [ExactText] = ["jobs", "jobs", "some", "routed", fifoQueue]
     /// An ordered queue with batches, whose messages are sent with `sendOnce`.
     private static let fifoQueue: ExactText = "fifo"
@@ -159,9 +159,9 @@ final class ConsumerWorkload {
             let isReadable = message?.id == recent && world.prevailing.removedAt[recent] == nil
             let readAt = UInt64(world.prevailing.applied.count)
             return Attempt(request: .deleteMessage(recent, isReadable ? message?.envelope : nil, readAt: readAt))
-        case 7:
-            let removal = recent.isMultiple(of: 2) ? ConsumerOperation.remove : .retire
-            return Attempt(request: .consumer(name, random.hits(permille: 200) ? removal : .seek(.after(recent))))
+        case 7 where random.hits(permille: 200):
+            return Attempt(request: .consumer(name, recent.isMultiple(of: 2) ? .remove : .retire))
+        case 7: return Attempt(request: .consumer(name, .seek(.after(recent), skip: random.pick([nil, true, false]))))
         case 8..<13 where seen > position:
             let (send, key) = results([ConsumerHistory.result(from: position, through: seen)])
             return Attempt(request: .consumer(Self.mailbox, .ackThrough(seen, from: position, send: send)), key: key)

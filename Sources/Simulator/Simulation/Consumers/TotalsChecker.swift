@@ -68,8 +68,9 @@ struct TotalsChecker {
     private func restartedConsumer(_ change: ConsumerChange) -> ExactText? {
         switch change {
         case .define(let new): snapshot[new.name]?.settings.filter == new.settings.filter ? nil : new.name
-        // An ack through 0 begins a seek back.
-        case .seek(let name, _), .ackThrough(let name, 0), .remove(let name), .removed(let name, _, .hide): name
+        // Only the mailbox's reader acknowledges with `through`. In a queue, that is a part of a seek.
+        case .ackThrough(let name, _): name == ConsumerWorkload.mailbox ? nil : name
+        case .seek(let name, _), .remove(let name), .removed(let name, _, .hide): name
         case .noteWorkers(let name): snapshot[name]?.isWatched == true ? nil : name
         case .removed(_, _, .copyPosition(let successor)), .removed(_, _, .moveOpen(let successor)): successor
         default: nil

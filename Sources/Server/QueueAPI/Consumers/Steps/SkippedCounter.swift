@@ -31,6 +31,22 @@ package struct SkippedCounter: AttemptPart {
         return await count(consumer, in: snapshot, through: last, except: settings?.filter).departures
     }
 
+    /// Lists the unread jobs up to an id that lie before the frontier. Like a count, it may end early.
+    func listUnread(of consumer: Consumer, in snapshot: ConsumerSnapshot, through last: UInt64) async -> UnreadJobs {
+        let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 2
+        let end = min(last, snapshot.lanes(of: consumer).frontier, snapshot.log.applied)
+        var list = UnreadJobs()
+        list.through = snapshot.position(of: consumer)
+        while list.through < end, list.jobs.count < UnreadJobs.countMax, .now < deadline {
+            var query = MessageQuery(consumer.filter, after: list.through, through: end, limit: ConsumerLimits.batchMax)
+            query.bytesMax = CandidateRead.bytesMax
+            guard let page = try? await replica.page(query) else { break }
+            list.jobs += page.messages.filter { snapshot.isUnread($0, by: consumer) }.map { ($0.id, $0.lane) }
+            list.through = page.more ? page.scannedThrough : end
+        }
+        return list
+    }
+
     private func count(
         _ consumer: Consumer,
         in snapshot: ConsumerSnapshot,

@@ -16,7 +16,7 @@ struct ChangesHandler: QueueRouteHandler {
         step.respondAsync {
             let snapshot = try await step.snapshotOnPrimary()
             let body = try messages.fields(of: call, ["changes"], example: ChangeList.example)
-            let list = try await ChangeList(body, isAtomic: true, snapshot, step)
+            let list = try ChangeList(body, isAtomic: true, snapshot, step)
             let plan = try await CutoverPlan(list, step)
             let transaction = try await plan.rehearsedTransaction()
             let done = try await step.commit(.setup(transaction)) { error in

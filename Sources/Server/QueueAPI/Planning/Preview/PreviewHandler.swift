@@ -31,7 +31,7 @@ struct PreviewHandler: QueueRouteHandler {
         let snapshot = try await step.snapshotOnPrimary()
         let body = try messages.fields(of: call, ["changes", "atomic"], example: ChangeList.example)
         let isAtomic = try body.flag("atomic")
-        let list = try await ChangeList(body, isAtomic: isAtomic, snapshot, step)
+        let list = try ChangeList(body, isAtomic: isAtomic, snapshot, step)
         return (list, isAtomic ? try await CutoverPlan(list, step) : nil)
     }
 }
