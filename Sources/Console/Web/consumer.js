@@ -52,8 +52,7 @@ export function safeDefaults() {
  * Nodes stop counting unread messages at 100,000.
  * @param {Consumer} consumer
  */
-export const backlogText = ({ backlog, unread, unreadIsLowerBound }) =>
-  count(backlog) + (unread >= 100000 || unreadIsLowerBound ? "+" : "")
+export const backlogText = ({ backlog, unreadIsLowerBound }) => count(backlog) + (unreadIsLowerBound ? "+" : "")
 
 /** @param {Consumer} consumer */
 export const oldestText = ({ backlog, backlogAgeSeconds, unreadIsLowerBound }) =>

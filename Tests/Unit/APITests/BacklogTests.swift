@@ -91,6 +91,16 @@ final class BacklogTests: APITestCase {
         XCTAssertTrue(overview.contains(#""attention":["stalled"]"#), overview)
     }
 
+    func testCountThatReachesItsLimitIsMarked() async throws {
+        create("jobs", jobs: 1) { $0.keep = true }
+        replica.update { state in
+            state.status.appliedIndex = 300_000
+            state.countsEveryID = true
+        }
+        let text = try await ask(.get, "/consumers/jobs").text
+        XCTAssertTrue(text.contains(#""unread":100000,"unreadIsLowerBound":true,"backlog":100000"#), text)
+    }
+
     func testALongAttemptNeedsAttentionUnlessItHasATimeout() async throws {
         let start = time(0)
         let stamp = HybridTimestamp(millisecondsSinceEpoch: start.millisecondsSinceEpoch)

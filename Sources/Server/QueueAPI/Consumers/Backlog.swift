@@ -10,7 +10,7 @@ package struct Backlog: Sendable {
     var consumer: Consumer
     /// The messages that were never leased, counted up to `unreadMax`.
     package var unread = 0
-    /// Whether the count of unread messages ran out of time.
+    /// Whether the count of unread messages ran out of time, or reached `unreadMax`.
     package var isLowerBound = false
     /// How long the oldest message has been available: since it was stored, or since its retry became due. If the
     /// search for it ran out of time, the first message that was not checked stands in for it.
@@ -86,7 +86,7 @@ package struct BacklogReader: Sendable {
 
     private func countExpired(besides backlog: Backlog) async throws -> UInt64 {
         let consumer = backlog.consumer
-        guard consumer.isWatched, !backlog.isLowerBound, backlog.unread < Backlog.unreadMax else { return 0 }
+        guard consumer.isWatched, !backlog.isLowerBound else { return 0 }
         let stored = try await countUnread(of: consumer) { $0.includingExpired }.backlog.unread
         guard stored > backlog.unread else { return 0 }
         return snapshot.departures(of: consumer.name).expired + UInt64(stored - backlog.unread)
@@ -113,7 +113,7 @@ package struct BacklogReader: Sendable {
         let sampled = counts.suffix(sample.count).reduce(0) { $0 + $1.count }
         var backlog = Backlog(consumer: consumer)
         backlog.unread = min(exact + sampled * others.count / max(sample.count, 1), Backlog.unreadMax)
-        backlog.isLowerBound = counts.contains { $0.stoppedAt != nil }
+        backlog.isLowerBound = backlog.unread == Backlog.unreadMax || counts.contains { $0.stoppedAt != nil }
         return (backlog, Self.queryForOldest(among: queries, counts))
     }
 
