@@ -1329,7 +1329,7 @@ paths:
 
         The filter can change in place. One of `recipient`, `recipients` and `recipientPrefix` replaces the other two,
         and `match` is replaced as a whole. Open messages stay, and nothing that was handled is repeated. Unread
-        messages that only the old filter matches count as `skipped`. A body with `null` for all three of those fields
+        messages that only the old filter matches count as `skipped`, which may need `skip`. A body with `null` for all three of those fields
         gets 422.
 
         Scope: as for `PUT`. A new filter needs the scopes that creating the consumer would need.
@@ -1340,6 +1340,12 @@ paths:
       parameters:
         - $ref: '#/components/parameters/consumerName'
         - $ref: '#/components/parameters/copies'
+        - name: skip
+          in: query
+          description: >-
+            Allows a new filter to skip jobs. Without it, a queue with `removeHandled` gets 422 if the change's preview
+            has `undelivered` above 0, or if the preview is incomplete and the filter narrows.
+          schema: { type: boolean }
       requestBody:
         required: true
         content:
@@ -1835,7 +1841,8 @@ paths:
       summary: List leased, waiting and dead messages.
       description: |
         A page can be short or empty although `more` is true. `reason` finds only messages that still have their reason,
-        which includes the latest 1,000 dead letters. Jobs that a retention rule hides are omitted.
+        which includes the latest 1,000 dead letters. Jobs that a retention rule hides are omitted, and so are those of an
+        earlier filter whose recipient the token may not read.
 
         Scope: a worker's error needs `read` without a name, `work` for the consumer, or `receive` for its recipients or
         its `deadTo`. Other tokens get a `reason` of `null`, and 403 for a search by reason.
@@ -5713,7 +5720,8 @@ components:
           type: string
           description: |
             `/consumers/NAME`, `/consumers/NAME/seek`, `/consumers/NAME/redrive`, `/retention`,
-            `/retention/rules/NAME`, `/hooks/NAME` or `/recurring/NAME`, with a percent-encoded name.
+            `/retention/rules/NAME`, `/hooks/NAME` or `/recurring/NAME`, with a percent-encoded name. Unless the list is
+            atomic, a consumer's `PATCH` may have `?skip=true`.
         body: { type: object, x-nullable: true, additionalProperties: true, description: Required except for `DELETE` and `GET`. }
         expected:
           type: [object, 'null']

@@ -166,7 +166,7 @@ class Changes(Takeovers):
             return
         self.await_background()
         loss = loss_of(consumer)
-        self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
+        self.call("PATCH", f"/consumers/{consumer.name}?skip=true", {"sender": None, "match": None} | fields)
         for job in self.model.change_filter(consumer, settings):
             if self.job_state(consumer, job)["state"] != "unread":
                 job.doubts |= {job.state} - PENDING

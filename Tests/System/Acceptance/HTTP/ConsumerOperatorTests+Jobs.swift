@@ -156,7 +156,7 @@ extension ConsumerOperatorTests {
         XCTAssertEqual("\(expired.state) \(expired.message)", "done absent")
         try await assertTotals("unread 5, expired 1, deleted 1, discarded 1, skipped 0")
 
-        try await node.expect(200, "PATCH \(path)", #"{"match":{"tier":"gold"}}"#)
+        try await node.expect(200, "PATCH \(path)?skip=true", #"{"match":{"tier":"gold"}}"#)
         try await assertTotals("unread 4, expired 1, deleted 1, discarded 1, skipped 1")
         // A seek back to repeat the group's job would have left the same state.
         try await node.expect(422, "POST \(path)/seek", #"{"after":\#(ids[3])}"#)
