@@ -18,6 +18,7 @@ extension ConsumerSettings {
     init(_ body: JSONFields, of name: ExactText, current: ConsumerSettings?, isPatch: Bool, retriesForever: Bool)
         throws(Problem)
     {
+        if isPatch { try body.refuseNullsForUnsetFields() }
         let base = isPatch ? current : nil
         self = try SettingsPatch(body).applied(to: base ?? ConsumerSettings())
         if !isPatch, let current { OmittedFlags(in: body).restore(in: &self, from: current) }

@@ -12,7 +12,7 @@ extension JetStreamLog {
         return [
             Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], handler.list),
             Route(.put, path, needs: .receive, query: copies, handler.set),
-            Route(.patch, path, needs: .receive, query: copies, handler.set),
+            Route(.patch, path, needs: .receive, query: ["skip"] + copies, handler.set),
             Route(.get, path, needs: .receive, handler.show),
             Route(.get, path + "/recipients", needs: .receive, handler.showRecipients),
             Route(.delete, path, needs: .receive, query: copies, handler.remove),

@@ -24,11 +24,7 @@ struct SettingsChange: Sendable {
             .map { fields throws(Problem) in try PushPatch(fields, isPatch: isPatch, origins: pushOrigins) }
         patch = try SettingsPatch(body)
         omitted = OmittedFlags(in: body)
-        // Generated clients send null for each field that their caller has not set.
-        if isPatch, SettingsPatch.recipientNames.allSatisfy({ body.mentions($0) && body[$0] == nil }) {
-            let cause = "is null together with recipients and recipientPrefix, so the queue would get every message"
-            throw .invalidField("recipient", "\(cause); omit the three, or set only the queue's own one to null")
-        }
+        if isPatch { try body.refuseNullsForUnsetFields() }
         start = isPatch ? .after(0) : try body.initialPosition()
         mayContinueRemovedQueue = !isPatch && start == .after(0) && body["removeHandled"] != nil
         self.name = name

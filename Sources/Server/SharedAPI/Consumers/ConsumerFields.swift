@@ -131,6 +131,15 @@ extension JSONFields {
         return names.map { Set($0).sorted() }
     }
 
+    /// Generated clients send null for each field that their caller has not set, which a `PATCH` would reset. A
+    /// consumer has only one of the recipient fields, so no other client needs a null for two of them.
+    package func refuseNullsForUnsetFields() throws(Problem) {
+        let nulls = SettingsPatch.recipientNames.filter { mentions($0) && self[$0] == nil }
+        guard nulls.count > 1 else { return }
+        let cause = "is null together with \(nulls[1]), and each null resets a setting"
+        throw .invalidField(nulls[0], "\(cause); omit the fields that should stay, and the unused recipient fields")
+    }
+
     package func bytes(_ name: String, atLeast least: UInt64) throws(Problem) -> UInt64? {
         try value(name, "a number of bytes, or a size such as \"64MiB\" or \"1GiB\", of at least \(least) bytes") {
             value in
