@@ -63,9 +63,11 @@ package struct SkippedJobs {
         let sentences = [
             "is needed, because the new queue \(name.text) would continue \(removed), which had a wider filter",
             "It then \(skipped.summary)",
-            "To run them all, create it with after set to 1, or add --after 1 to tandem queue create",
-            "To split the removed queue instead, create it again with its former settings",
+            "To split the removed queue without repeating a job, create it again with its former settings",
             "Then apply a file that has the new queues, and lists that one under removed",
+            "To run all stored jobs instead, create the new queue with after set to 1, or add --after 1 to "
+                + "tandem queue create",
+            "That repeats the jobs that the removed queue has handled",
         ]
         throw Problem.invalidField("after", sentences.joined(separator: ". "))
     }
