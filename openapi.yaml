@@ -1703,14 +1703,14 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Move the position, forwards or backwards.
       description: |
-        The jobs after the ID become unread. A seek that repeats a job goes back, and keeps the earlier unhandled jobs.
-        Any other goes forward. If it would drop jobs, it gets 422 if it may repeat an earlier seek back, or if a job to
-        repeat may have been removed. The first applies to the current position, and if a group or priority has unread
-        jobs only after the ID. To drop the jobs, ack with `through`.
+        With `skip: true`, it drops the unhandled jobs up to the ID, and leaves the later ones as they are. In a queue,
+        the dropped jobs count as `skipped`. Counting may use half of the request timeout, and is too low if it needs more.
 
-        A seek forward or to 0 drops all leases, retries and dead letters. In a queue, the messages that it passes count as
-        `skipped`. Counting may use half of the request timeout, and is too low if it needs more. If a retention rule can
-        drop the queue's jobs, a seek back stops at the oldest job that is still readable.
+        With `skip: false`, the jobs after the ID become unread, and the earlier ones stay as they are. If a retention rule
+        can drop the queue's jobs, the replay begins at the oldest job that is still readable.
+
+        Without `skip`, a seek to `latest` or beyond all that the queue has read skips. A seek to an ID at or before the
+        position replays, unless that job is leased, waiting or dead. Any other seek gets 422.
 
         Stop a mailbox's reader first, or let it acknowledge with `from`. Otherwise, its next ack can undo the seek.
 
@@ -4560,8 +4560,8 @@ components:
         unreadIsLowerBound:
           type: boolean
           description: >-
-            Present if the node ran out of time to count. `unread` and `backlog` may then be too low, and
-            `backlogAgeSeconds` too high.
+            Present if the count reached 100,000, or ran out of time. `unread` and `backlog` may then be too low. In
+            the second case, `backlogAgeSeconds` may be too high.
         backlog:
           type: integer
           format: int64
@@ -4818,6 +4818,10 @@ components:
       required: [after]
       properties:
         after: { $ref: '#/components/schemas/Position' }
+        skip:
+          type: boolean
+          x-nullable: true
+          description: True drops the unhandled jobs up to `after`, and false replays the later ones.
     RedriveRequest:
       type: object
       additionalProperties: false
@@ -5788,7 +5792,7 @@ components:
                   dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
                   already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
                   resumed, incomplete-rollback, stored-messages, unserved-recipient, sqs-queue, workers-polling,
-                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog, backlog-kept]
+                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog]
               detail: { type: string }
               consumer: { $ref: '#/components/schemas/Party' }
         lastMessage:

@@ -158,9 +158,9 @@ extension ConsumerOperatorTests {
 
         try await node.expect(200, "PATCH \(path)?skip=true", #"{"match":{"tier":"gold"}}"#)
         try await assertTotals("unread 4, expired 1, deleted 1, discarded 1, skipped 1")
-        // A seek back to repeat the group's job would have left the same state.
+        // The queue has read ahead, so the seek must say that it skips.
         try await node.expect(422, "POST \(path)/seek", #"{"after":\#(ids[3])}"#)
-        try await node.expect(204, "POST \(path)/seek", #"{"after":\#(ids[5])}"#)
+        try await node.expect(204, "POST \(path)/seek", #"{"after":\#(ids[5]),"skip":true}"#)
         try await assertTotals("unread 1, expired 1, deleted 1, discarded 1, skipped 4")
         try await node.expect(200, "PATCH \(path)", #"{"match":null,"recipients":["\#(party)","\#(party)-more"]}"#)
         try await node.expect(200, "PATCH \(path)", #"{"sender":"shop"}"#)
