@@ -1329,7 +1329,7 @@ paths:
 
         The filter can change in place. One of `recipient`, `recipients` and `recipientPrefix` replaces the other two,
         and `match` is replaced as a whole. Open messages stay, and nothing that was handled is repeated. Unread
-        messages that only the old filter matches count as `skipped`, which may need `skip`. A body with `null` for all three of those fields
+        messages that only the old filter matches count as `skipped`, which may need `skip`. A body with `null` for two of those three fields
         gets 422.
 
         Scope: as for `PUT`. A new filter needs the scopes that creating the consumer would need.
