@@ -29,7 +29,8 @@ package struct PlannedWrite: Sendable {
 
 /// Examines each write of a client before it is sent. An error cancels the write.
 package protocol WriteCheck: Sendable {
-    func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError)
+    /// Returns whether a user has confirmed that the write may skip jobs.
+    func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError) -> Bool
 }
 
 extension TandemClient {

@@ -104,8 +104,10 @@ public final class TandemClient: Sendable {
         guard !nodes.listed.isEmpty else {
             throw TandemError(.rejected, "the client has no URL; pass that of a node, such as http://127.0.0.1:12345")
         }
+        var call = call
         if let writeCheck, call.isWrite {
-            try await writeCheck.check(PlannedWrite(call.method, call.target, body: call.body), using: self)
+            let write = PlannedWrite(call.method, call.target, body: call.body)
+            if try await writeCheck.check(write, using: self), call.skipsIfConfirmed { call.query("skip", true) }
         }
         let deadline = ContinuousClock.now + (call.timeout ?? configuration.timeout) + call.wait
         var plan = CallPlan(call, nodes: call.isAboutNode ? nodes.listedInOrder : nodes.inOrder)

@@ -27,6 +27,8 @@ struct Call: Hashable, Sendable {
     var isIdempotent = false
     /// Whether a `PUT` must fail if the resource exists.
     var onlyCreates = false
+    /// Whether the call needs `skip=true` to skip jobs, which a user's confirmation then adds.
+    var skipsIfConfirmed = false
     /// Whether the call leases messages.
     var namesWorker = false
     /// How long the node may hold the request as a long poll, in addition to the timeouts.

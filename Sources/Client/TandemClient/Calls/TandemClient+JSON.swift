@@ -9,9 +9,11 @@ extension TandemClient {
         _ method: HTTPRequest.Method,
         _ path: String,
         name: String? = nil,
+        query: KeyValuePairs<String, String> = [:],
         body: [UInt8] = []
     ) async throws(TandemError) -> [UInt8] {
         var call = Call(method, name.map { "\(path)/\($0.asPathSegment)" } ?? path, isWrite: method != .get)
+        for (name, value) in query { call.query(name, value) }
         call.body = body
         call.isIdempotent = true
         return try await perform(call).body

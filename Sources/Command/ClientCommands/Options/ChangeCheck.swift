@@ -13,24 +13,25 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
     @Flag(help: "On a terminal, don't ask before a change that loses or repeats jobs.")
     var yes = false
 
-    func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError) {
+    func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError) -> Bool {
         let preview: SetupPreview?
         do throws(TandemError) {
             preview = try await SetupPreview.ifAvailable(of: [write], using: client)
         } catch {
             // The write itself will be refused too, and its caller knows what to do then.
             guard error.code == .rejected else { throw error }
-            return
+            return false
         }
         preview?.writeWarnings()
         if write.isRemoval, let preview, preview.undelivered > 0 {
             let remedy = "To drop them, use tandem queue purge while the queue exists."
             StandardError.write("The jobs return if a worker creates the queue again. \(remedy)")
         }
-        guard !yes, StandardInput.isInteractive, preview.map(Self.needsConsent) ?? write.isRemoval else { return }
+        guard !yes, StandardInput.isInteractive, preview.map(Self.needsConsent) ?? write.isRemoval else { return false }
         guard (try? StandardInput.confirms("Continue?")) == true else {
             throw TandemError(.rejected, "the change was not confirmed, so it was not made")
         }
+        return preview.map { $0.undelivered > 0 || $0.isLowerBound } ?? false
     }
 
     private static func needsConsent(_ preview: SetupPreview) -> Bool {

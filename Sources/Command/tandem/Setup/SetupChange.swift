@@ -74,6 +74,10 @@ struct SetupChange {
             let isNeeded = field == "maxLeased" || (field == "push" && (sendsSecrets || sendsHeaders))
             if !isNeeded { request[field] = nil }
         }
+        // The server refuses a null for more than one of these.
+        for field in SettingsPatch.recipientNames where current[field] == nil && request[field]?.isNull == true {
+            request[field] = nil
+        }
         for field in Self.mergedNames {
             guard let old = current[field], let new = request[field] else { continue }
             request[field] = Self.replacing(old, with: new)

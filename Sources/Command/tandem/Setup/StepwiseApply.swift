@@ -29,7 +29,9 @@ struct StepwiseApply {
     }
 
     func run() async throws {
+        let skipping = try queuesThatMaySkip()
         for (index, step) in plan.separateSteps.enumerated() {
+            let maySkip = step.kind == .consumer && step.method == .patch && skipping.contains(ExactText(step.name))
             let failure: CommandFailure
             do {
                 // Jobs may have arrived during the other changes.
@@ -38,6 +40,7 @@ struct StepwiseApply {
                     step.method,
                     step.kind.path,
                     name: step.pathName,
+                    query: maySkip ? ["skip": "true"] : [:],
                     body: step.body?.json ?? []
                 )
                 continue
@@ -51,16 +54,26 @@ struct StepwiseApply {
             throw index == 0 ? failure : CommandFailure(status: .uncertain, message: "\(failure.message)\n\(advice)")
         }
     }
+
+    /// A single request does not show that a new queue takes over the jobs, but the preview of the whole plan has.
+    private func queuesThatMaySkip() throws -> Set<ExactText> {
+        let routes = try plan.changedRoutes()
+        return safety.isForced ? Set(routes.map(\.name)) : Moves(routes).sources
+    }
 }
 
 extension SetupPlan {
+    fileprivate func changedRoutes() throws -> [Moves.Route] {
+        try changes.filter(\.changesFilter).map {
+            try (ExactText($0.entry.name), $0.current?.queueFilter(), $0.entry.settings.queueFilter())
+        }
+    }
+
     /// Whether an existing queue gains messages from another one. It may already be past some of them, unlike a new
     /// queue, which starts at the oldest.
     func needsCutover() throws -> Bool {
         if changes.contains(where: { $0.current?.isDraining == true }) { return true }
-        let changed: [Moves.Route] = try changes.filter { $0.changesFilter && $0.current != nil }.map {
-            try (ExactText($0.entry.name), $0.current?.queueFilter(), $0.entry.settings.queueFilter())
-        }
+        let changed = try changedRoutes().filter { $0.old != nil }
         let removed: [Moves.Route] = try removals.filter(\.removesQueue).map {
             try (ExactText($0.name), $0.current?.queueFilter(), nil)
         }
