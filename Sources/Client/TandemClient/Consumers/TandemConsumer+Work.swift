@@ -8,7 +8,7 @@ extension TandemConsumer {
         public var concurrency: Int
         /// Returns once the consumer has no unread, leased or waiting message, instead of waiting for new ones.
         public var untilEmpty: Bool
-        /// How long running handlers may continue after the worker stops, before they are cancelled and released.
+        /// How long running handlers may continue after the worker stops, before they are cancelled.
         public var gracePeriod: Duration
         /// Receives the errors that don't stop the worker: failed handlers, released and lost leases, and outages.
         public var onError: @Sendable (any Error, Delivery?) -> Void
@@ -75,13 +75,21 @@ extension TandemConsumer {
         }
     }
 
+    /// A handler throws this error if the worker's stop has ended it. It counts only if the queue has one attempt.
+    package struct Interruption: Error {
+        let reason: String
+
+        package init(_ reason: String) { self.reason = reason }
+    }
+
     /// Handles messages until the task is cancelled, through failovers and outages. With the package trait
     /// `ServiceLifecycle`, it also stops when its `ServiceGroup` shuts down.
     ///
     /// The worker extends each lease while its handler runs. It acks if the handler returns, nacks if it throws, and
     /// cancels it if the lease is lost. If the worker stops before the handler finishes, it releases the message, and
-    /// the attempt does not count. A handler can run more than once for the same message. On an ordered consumer,
-    /// the messages of one group are handled one after another.
+    /// the attempt does not count. If the consumer has only one attempt, the message becomes a dead letter instead.
+    /// A handler can run more than once for the same message. On an ordered consumer, the messages of one group are
+    /// handled one after another.
     ///
     /// A cancelled handler's job is never acknowledged. If that handler does not end within 7 seconds, the worker
     /// continues without it, for up to `concurrency` such handlers.

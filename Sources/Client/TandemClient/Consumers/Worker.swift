@@ -4,6 +4,7 @@
 /// during an ack share the next one.
 ///
 /// An attempt counts only if the handler failed, so the worker releases every lease that it ends for another reason.
+/// The exception is a queue with one attempt, whose jobs must not start twice.
 actor Worker {
     typealias Delivery = TandemConsumer.Delivery
     typealias Failure = TandemConsumer.Failure
@@ -29,15 +30,13 @@ actor Worker {
     /// The latest combined ack, and its deliveries until it is sent.
     private var combinedAck: Task<Result<Void, TandemError>, Never>?
     private var unsentAcks: [Delivery] = []
-    /// An explicit duration for all leases, so that renewals do not depend on the local clock.
-    private var duration: Duration = Worker.leaseMin
-    /// Set if one request could lease several messages of a group that must stay in order. The cluster locks a group
-    /// while any of its messages is leased, so requests for one message each keep the order.
-    private var leasesSingly = false
+    private var settings = WorkerSettings()
+    /// Set after a read of the settings. A longer poll makes up for it, so that an idle worker makes no more requests.
+    private var pollsLonger = false
     private let freedSlots = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     private nonisolated let end = AsyncStream<Void>.makeStream()
-    /// Nil until the worker has reached the cluster.
-    private var renewal: Task<Void, Never>?
+    /// Renew the leases, and follow the settings. Empty until the worker has reached the cluster.
+    private var upkeep: [Task<Void, Never>] = []
     /// The cancelled handlers that still run, but have lost their slots.
     private var abandonedCount = 0
     private var quarantine = Quarantine()
@@ -45,8 +44,6 @@ actor Worker {
     private var isGracePeriodOver = false
 
     private static let leasesMax = 1000
-    /// The minimum lease duration. A shorter lease could not be renewed in time.
-    private static let leaseMin = Duration.seconds(1)
     /// The long-poll time. It is short because a stopping worker must wait for the response. Otherwise, the leases in
     /// that response would count as attempts.
     private static let leaseWait = Duration.seconds(1)
@@ -81,7 +78,7 @@ actor Worker {
         while let supervisor = jobs.values.first?.supervisor { await supervisor.value }
         responseTimer.cancel()
         graceTimer.cancel()
-        renewal?.cancel()
+        for task in upkeep { task.cancel() }
         if let failure { throw failure }
     }
 
@@ -100,7 +97,7 @@ actor Worker {
                 break
             } catch {
                 // At the start, a foreign response more likely means that the URL is wrong.
-                let isOutage = error.code == .unavailable || (error.mayBeFromProxy && renewal != nil)
+                let isOutage = error.code == .unavailable || (error.mayBeFromProxy && !upkeep.isEmpty)
                 guard isOutage else { return error.code == .cancelled ? nil : error }
                 options.onError(error, nil)
                 try? await Task.sleep(for: CallPlan.lastPause)
@@ -111,25 +108,33 @@ actor Worker {
         return nil
     }
 
-    private func leaseUntilDone() async throws(TandemError) {
-        let settings = try await consumer.status().settings
-        // The worker learns of a timeout only from an extension.
-        let wanted = max([settings.lease, settings.timeout].compactMap { $0 }.min() ?? .zero, Self.leaseMin)
-        if renewal == nil || wanted != duration {
-            duration = wanted
-            renewal?.cancel()
-            renewal = executor.start { await self.renewLeases(for: wanted) }
+    private func readSettings() async throws(TandemError) {
+        let latest = try await consumer.status().settings
+        settings.adopt(latest)
+        if options.jobsShareProcess, options.concurrency > 1 { quarantine.attempts = latest.attempts ?? 0 }
+    }
+
+    private func followSettings() async {
+        while await executor.sleep(for: WorkerSettings.refreshInterval) {
+            // The requests for leases report an outage.
+            try? await readSettings()
+            pollsLonger = true
         }
-        leasesSingly = settings.maxBatchPerGroup != nil
-        if options.jobsShareProcess, options.concurrency > 1 { quarantine.attempts = settings.attempts ?? 0 }
+    }
+
+    private func leaseUntilDone() async throws(TandemError) {
+        try await readSettings()
+        if upkeep.isEmpty {
+            upkeep = [executor.start { await self.renewLeases() }, executor.start { await self.followSettings() }]
+        }
         var wait = Duration.zero
         while !Task.isCancelled {
             let isAlone = quarantine.isActive
-            if quarantine.waits(for: jobs.values, lease: duration) || (isAlone && !acks.isEmpty) {
+            if quarantine.waits(for: jobs.values, lease: settings.lease) || (isAlone && !acks.isEmpty) {
                 _ = await executor.sleep(for: CallPlan.firstPause)
                 continue
             }
-            let free = min(options.concurrency - jobs.count, leasesSingly || isAlone ? 1 : Self.leasesMax)
+            let free = min(options.concurrency - jobs.count, settings.leasesSingly || isAlone ? 1 : Self.leasesMax)
             guard free > 0 else {
                 for await _ in freedSlots.stream { break }
                 continue
@@ -137,7 +142,8 @@ actor Worker {
             let request = executor.start { [wait] in await self.lease(max: free, wait: wait, isAlone: isAlone) }
             leaseRequest = request
             let count = try await request.value.get()
-            wait = options.untilEmpty && count > 0 ? .zero : Self.leaseWait
+            wait = options.untilEmpty && count > 0 ? .zero : Self.leaseWait * (pollsLonger ? 2 : 1)
+            pollsLonger = false
             if options.untilEmpty, count == 0 {
                 let status = try await consumer.status()
                 if status.unread == 0, status.unreadIsLowerBound != true, status.leased + status.waiting == 0 { return }
@@ -147,15 +153,16 @@ actor Worker {
 
     private func lease(max: Int, wait: Duration, isAlone: Bool) async -> Result<Int, TandemError> {
         do throws(TandemError) {
+            let duration = settings.lease
             let deliveries = try await consumer.lease(max: max, for: duration, wait: wait)
-            await admit(deliveries, isAlone: isAlone)
+            await admit(deliveries, leasedFor: duration, isAlone: isAlone)
             return .success(deliveries.count)
         } catch {
             return .failure(error)
         }
     }
 
-    private func admit(_ deliveries: [Delivery], isAlone: Bool) async {
+    private func admit(_ deliveries: [Delivery], leasedFor duration: Duration, isAlone: Bool) async {
         let lastRetries = deliveries.filter { quarantine.isLastRetry($0) && jobs[$0.message.id]?.needsLease != true }
         let leases = lastRetries.isEmpty ? [] : await Quarantine.suspects(among: lastRetries, of: consumer)
         let suspects = lastRetries.filter { leases.contains($0.lease) }
@@ -168,6 +175,7 @@ actor Worker {
         let releases = release == nil ? [] : suspects.compactMap { jobs[$0.message.id]?.supervisor }
         for supervisor in releases { await supervisor.value }
         for delivery in deliveries where !leases.contains(delivery.lease) { accept(delivery) }
+        settings.noteLease(for: duration)
     }
 
     private func accept(_ delivery: Delivery, release: Release? = nil) {
@@ -186,9 +194,7 @@ actor Worker {
         let job = Job(delivery, executor: executor) { [self, handler] in
             await previous?.value
             if let release { throw release }
-            guard await !isStopping else { throw Release("the worker stopped before the job started") }
-            // The lease may have ended while the previous handler was stopping.
-            try Task.checkCancellation()
+            try await noteStart(of: id)
             return try await handler(delivery)
         }
         jobs[id] = job
@@ -201,11 +207,17 @@ actor Worker {
 
     // MARK: Running jobs
 
+    private func noteStart(of id: UInt64) throws {
+        guard !isStopping else { throw Release("the worker stopped before the job started") }
+        // The lease may have ended while the previous handler was stopping.
+        try Task.checkCancellation()
+        jobs[id]?.hasStarted = true
+    }
+
     /// Extends all leases together, through outages.
-    private func renewLeases(for duration: Duration) async {
-        var pause = Duration.zero
-        while await executor.sleep(for: pause) {
-            pause = duration / 3
+    private func renewLeases() async {
+        while await executor.sleep(for: settings.pauseBeforeRenewal) {
+            guard let duration = settings.beginRenewalIfDue() else { continue }
             var remaining = jobs.values.filter { $0.needsLease || $0.state == .interrupted }.map(\.delivery)
             while !remaining.isEmpty, !Task.isCancelled {
                 var batch = Array(remaining.prefix(Self.leasesMax))
@@ -217,7 +229,7 @@ actor Worker {
                     if batch.contains(where: { lost.contains($0.lease) }) {
                         batch.removeAll { !lost.contains($0.lease) }
                     }
-                    if !error.isLeaseLost { pause = min(pause, CallPlan.lastPause) }
+                    if !error.isLeaseLost { settings.renewalFailed() }
                     for delivery in batch { Task { await handleFailedExtension(of: delivery, error) } }
                 }
                 let settled = Set(batch.map(\.lease))
@@ -269,7 +281,7 @@ actor Worker {
             return .ack(results)
         } catch {
             guard job.state != .leaseLost else { return nil }
-            let cause = job.state == .interrupted ? Release("the grace period ended before the job finished") : error
+            let cause = job.cause(ofEndWith: error, hasOneAttempt: settings.hasOneAttempt)
             job.state = .ended
             options.onError(cause, job.delivery)
             if let release = cause as? Release { return .release(release) }
@@ -283,7 +295,7 @@ actor Worker {
     private func report(_ first: Outcome?, of job: Job) async {
         var next = first
         // A failed job must not hold its slot until a full disk has space, because other jobs may free that space.
-        let patienceEnd = ContinuousClock.now + duration + Self.lastResponseTimeout
+        let patienceEnd = ContinuousClock.now + settings.lease + Self.lastResponseTimeout
         while let outcome = next {
             let delivery = job.delivery
             do throws(TandemError) {
@@ -311,7 +323,8 @@ actor Worker {
     private func send(_ outcome: Outcome, for delivery: Delivery) async throws(TandemError) {
         switch outcome {
         // A combined ack leases as many messages as it acknowledges.
-        case .ack(let results) where results.isEmpty && !leasesSingly: try await acknowledgeWithOthers(delivery)
+        case .ack(let results) where results.isEmpty && !settings.leasesSingly:
+            try await acknowledgeWithOthers(delivery)
         case .ack(let results):
             guard case .failure(let error) = await acknowledge([delivery], sending: results) else { return }
             guard options.sendsJobResults, error.problem?.name == "not-on-this-engine" else { throw error }
@@ -369,9 +382,9 @@ actor Worker {
                 try await consumer.ack(deliveries, sending: results, key: key)
                 return .success(0)
             }
-            let count = deliveries.count
+            let (count, duration) = (deliveries.count, settings.lease)
             let next = try await consumer.ackAndLease(deliveries, sending: results, key: key, max: count, for: duration)
-            await admit(next, isAlone: false)
+            await admit(next, leasedFor: duration, isAlone: false)
             return .success(next.count)
         } catch {
             return .failure(error)

@@ -35,6 +35,8 @@ final class WorkerJob {
     /// The latest lease of the message.
     var delivery: TandemConsumer.Delivery
     var state = State.running
+    /// Whether the application's handler was called.
+    var hasStarted = false
     let accepted = ContinuousClock.now
     /// See `Quarantine`.
     var isSuspect = false
@@ -67,6 +69,14 @@ final class WorkerJob {
 
     /// Whether the job still needs its lease. If not, another delivery of the message is a retry.
     var needsLease: Bool { state == .running || state == .succeeded }
+
+    /// The error that decides how the lease ends, after the handler has thrown this one.
+    func cause(ofEndWith error: any Error, hasOneAttempt: Bool) -> any Error {
+        let graceEnd = "the grace period ended before the job finished"
+        let interruption = state == .interrupted ? graceEnd : (error as? TandemConsumer.Interruption)?.reason
+        guard let interruption else { return error }
+        return hasStarted && hasOneAttempt ? TandemConsumer.Failure(interruption) : TandemConsumer.Release(interruption)
+    }
 
     func cancel(as reason: State) {
         // A job that has lost its lease is cancelled again when the worker stops.

@@ -72,7 +72,8 @@ public struct TandemWorker: Sendable {
     }
 
     /// Runs jobs until the task is cancelled, or its `ServiceGroup` shuts down. Running jobs then have the grace period
-    /// to finish. After that, they return to the queue, and their attempts don't count.
+    /// to finish. After that, they return to the queue, and their attempts don't count. If the queue has
+    /// only one attempt, they become dead letters.
     ///
     /// - Throws: If leasing fails permanently, for example because the queue was removed or the token revoked.
     public func run() async throws(TandemError) {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Dispatch
+import Glibc
 import Synchronization
 import TandemClient
 import TandemCommandSupport
@@ -54,6 +55,8 @@ struct Work: AsyncParsableCommand {
     func run() async throws {
         let job = try JobProcess(command, hidesCredentials: hideCredentials)
         try JobProcess.startSupervision()
+        // The worker must outlive the reader of its output, to return its jobs.
+        signal(SIGPIPE, SIG_IGN)
         var options = TandemConsumer.WorkOptions(concurrency: jobs, untilEmpty: untilEmpty, gracePeriod: grace) {
             Self.report($0, of: $1)
         }
@@ -83,6 +86,10 @@ struct Work: AsyncParsableCommand {
 
     /// Runs the command, and decides whether its end counts as a failed attempt.
     private func handle(_ delivery: TandemConsumer.Delivery, with job: JobProcess, stop: Stop) async throws {
+        if ClosedOutput.hasEndedPipeline {
+            stop.request(failure: ClosedOutput.failure)
+            throw TandemConsumer.Release("the output is closed")
+        }
         do {
             try await job.run(delivery)
         } catch let failure as CommandFailure {
@@ -90,6 +97,7 @@ struct Work: AsyncParsableCommand {
             stop.request(failure: failure)
             throw TandemConsumer.Release("the command can't start")
         } catch let exit as JobProcess.Exit {
+            if ClosedOutput.explainsFailure { stop.request(failure: ClosedOutput.failure) }
             // systemd signals the worker and its commands together. Wait briefly, in case the command reacted first.
             if exit.isByStopSignal, !stop.isRequested { try await Task.sleep(for: .seconds(1)) }
             // A command that asks for no retry has judged its message, even if the worker is stopping.
@@ -98,7 +106,7 @@ struct Work: AsyncParsableCommand {
             guard stop.isRequested, !isDead else {
                 throw TandemConsumer.Failure(exit.reason, detail: detail, dead: isDead)
             }
-            throw TandemConsumer.Release("the command ended while the worker was stopping (\(exit))")
+            throw TandemConsumer.Interruption("the command ended while the worker was stopping (\(exit))")
         }
     }
 

@@ -27,10 +27,14 @@ final class InterruptedSend: Sendable {
 
     func refused() { lines.withLock { ($0.inFlight, $0.hasRefused) = (nil, true) } }
 
-    /// Terminates the process with the signal's default action.
-    func end(by stop: StopSignals.Stop) -> Never {
+    func report() {
         // Start a new line on a terminal, because the progress indicator may occupy the current one.
         StandardError.write((isatty(STDERR_FILENO) == 1 ? "\n" : "") + lines.withLock { $0.report })
+    }
+
+    /// Terminates the process with the signal's default action.
+    func end(by stop: StopSignals.Stop) -> Never {
+        report()
         signal(stop.number, SIG_DFL)
         kill(getpid(), stop.number)
         // The signal arrives on another thread. It does not terminate PID 1 in a container, so exit explicitly.

@@ -10,11 +10,13 @@ package enum StandardOutput {
 
     /// Writes a line. If the pipe is closed, as with `| head`, the process exits with SIGPIPE.
     ///
+    /// - Parameter beforeExit: called before that exit, if the process ignores SIGPIPE.
     /// - Throws: `CommandFailure` if the line can't be written.
-    package static func print(_ text: String) throws {
+    package static func print(_ text: String, beforeExit: () -> Void = {}) throws {
         do throws(Failure) {
             try write(text + "\n")
         } catch {
+            if error.code == EPIPE { beforeExit() }
             throw commandFailure(for: error)
         }
     }
@@ -33,7 +35,7 @@ package enum StandardOutput {
                 written += count
             } else if errno == EAGAIN {
                 // Wait until it is writable. Another process that shares the terminal or pipe made it non-blocking.
-                _ = happened(POLLOUT, within: -1)
+                _ = happened(POLLOUT, on: descriptor, within: -1)
             } else if errno != EINTR {
                 throw Failure(code: errno)
             }
@@ -48,7 +50,11 @@ package enum StandardOutput {
     }
 
     /// Whether the reader has gone: the other end of the pipe or the terminal is closed.
-    package static var isAbandoned: Bool { happened(0, within: 0) & (POLLERR | POLLHUP) != 0 }
+    package static var isAbandoned: Bool { isAbandoned(STDOUT_FILENO) }
+
+    package static func isAbandoned(_ descriptor: Int32) -> Bool {
+        happened(0, on: descriptor, within: 0) & (POLLERR | POLLHUP) != 0
+    }
 
     /// Terminates the process with SIGPIPE.
     package static func endAbandoned() -> Never {
@@ -58,9 +64,9 @@ package enum StandardOutput {
         exit(128 + SIGPIPE)
     }
 
-    private static func happened(_ events: Int32, within milliseconds: Int32) -> Int32 {
-        var descriptor = pollfd(fd: STDOUT_FILENO, events: Int16(events), revents: 0)
-        return poll(&descriptor, 1, milliseconds) > 0 ? Int32(descriptor.revents) : 0
+    private static func happened(_ events: Int32, on descriptor: Int32, within milliseconds: Int32) -> Int32 {
+        var request = pollfd(fd: descriptor, events: Int16(events), revents: 0)
+        return poll(&request, 1, milliseconds) > 0 ? Int32(request.revents) : 0
     }
 
     private static func commandFailure(for failure: Failure) -> CommandFailure {

@@ -28,6 +28,7 @@ final class WorkCommandTests: CommandTestCase {
     func testJobIsReleasedWhenTheGracePeriodEnds() throws {
         try expect(
             """
+            t queue set $PARTY --attempts 2 >log
             start --grace 0s -- sh -c 'echo $$ >ids; sleep 60'
             kill $worker; wait $worker; said; retry
             """,
@@ -38,6 +39,7 @@ final class WorkCommandTests: CommandTestCase {
     func testSignalToBothTheWorkerAndItsCommandReleasesTheJob() throws {
         try expect(
             """
+            t queue set $PARTY --attempts 2 >log
             start -- sh -c 'echo $$ >ids; exec sleep 60'
             kill $(cat ids); await gone $(cat ids); kill $worker; wait $worker; said
             start -- sh -c 'trap "sleep 0.5; exit 1" TERM; echo $$ >ids; sleep 60 & wait'
@@ -47,6 +49,17 @@ final class WorkCommandTests: CommandTestCase {
                 "the command ended while the worker was stopping (terminated by signal 15); releasing the message",
                 "the command ended while the worker was stopping (exit status 1); releasing the message", "1",
             ]
+        )
+    }
+
+    func testJobWithOneAttemptFailsIfItsCommandEndsWhileTheWorkerStops() throws {
+        try expect(
+            """
+            start -- sh -c 'echo $$ >ids; exec sleep 60'
+            kill $worker $(cat ids); wait $worker
+            t queue dead $PARTY | grep -o '(attempt.*'
+            """,
+            prints: ["(attempt 1: the command ended while the worker was stopping (terminated by signal 15))"]
         )
     }
 
@@ -102,6 +115,7 @@ final class WorkCommandTests: CommandTestCase {
     func testSecondSignalKillsTheCommandAndReleasesTheJob() throws {
         try expect(
             """
+            t queue set $PARTY --attempts 2 >log
             start --grace 1h -- sh -c 'trap "" TERM; sleep 60 & echo $$ $! >ids; wait'
             stop() { kill $worker 2>log || true; gone $worker; }
             await stop; wait $worker || echo "status $?"

@@ -64,7 +64,7 @@ final class WorkerOutageTests: ChaosTestCase {
     private func sendJob(to cluster: ThrowawayCluster, lease: Duration) async throws -> (TandemConsumer, id: UInt64) {
         let client = cluster.client()
         let jobs = client.consumer("jobs")
-        try await jobs.set(.init(recipient: "jobs", lease: lease, attempts: 1))
+        try await jobs.set(.init(recipient: "jobs", lease: lease, attempts: 2))
         return (jobs, try await client.send(from: "a", to: "jobs", content: "long").id)
     }
 
