@@ -9,7 +9,7 @@ marker=/etc/tandem-cluster/formed
 # The Service routes only to ready pods, so a response means that the cluster exists.
 has_ready_voter() { tandem member list --url "$service" --timeout 3s >/dev/null; }
 
-# The ConfigMap outlasts the volumes. The chart renders it empty, so no upgrade or rollback resets it.
+# The ConfigMap outlasts the volumes. The chart renders it empty, so a usual upgrade or rollback does not reset it.
 record_cluster() {
     until has_ready_voter 2>/dev/null; do sleep 1; done
     until printf 'Authorization: Bearer %s' "$(cat "$account/token")" |
@@ -22,8 +22,16 @@ record_cluster() {
     done
 }
 
+# `helm upgrade --force-replace` and `kubectl replace` erase the record, and restart no pod.
+keep_cluster_recorded() {
+    while true; do
+        [ -e "$marker" ] || record_cluster
+        sleep 10
+    done
+}
+
 trap 'exit 0' TERM
-if [ -n "$voters" ] && [ ! -e "$marker" ]; then record_cluster & fi
+if [ -n "$voters" ]; then keep_cluster_recorded & fi
 
 # If the cluster exists, a pod with an empty volume replaces its former self, and a pod with data ignores these options.
 # Deciding this here keeps the pod template unchanged after a volume is lost: a rollout would restart a healthy voter

@@ -4,6 +4,7 @@ A pod gets its user, its volumes, a read-only root and a new IP address. A Servi
 """
 
 import base64
+import contextlib
 import itertools
 import os
 import re
@@ -99,6 +100,15 @@ class Pod:
         data = self.api.call("GET", f"{CORE}/configmaps/{name}").get("data", {})
         return {key: text.encode() for key, text in data.items()}
 
+    def update_config_maps(self) -> None:
+        """The kubelet applies the changes of a ConfigMap to running pods."""
+        for volume in self.spec["volumes"]:
+            if "configMap" in volume:
+                keys = self.config_map(volume["configMap"]["name"])
+                for file in self.volume(volume["name"]).iterdir():
+                    if file.name not in keys:
+                        file.unlink()
+
     def passes(self, probe):
         target = self.container[probe]["httpGet"]
         try:
@@ -120,6 +130,9 @@ class Pod:
         # bwrap does not forward signals.
         os.kill(int(self.api.sandbox.run("pgrep", f"--parent={self.process.pid}")), signal.SIGTERM)
         assert self.process.wait(TIMEOUT) == 0 or self.is_copy
+        # A container's other processes end with its first one.
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
 
 
 def undo(sandbox, command):
@@ -172,6 +185,7 @@ class PodRunner:
             elif name not in self.pods:
                 self.pods[name] = Pod(self.api, manifest, next(self.numbers))
             else:
+                self.pods[name].update_config_maps()
                 self.pods[name].report_status()
 
     def update_names(self):

@@ -65,7 +65,8 @@ def test_pods_wait_after_the_loss_of_all_volumes(sandbox: Sandbox, way: str) -> 
     for index in range(3):
         api.add_volume(f"volume-{index}")
         api.add_machine(f"machine-{index}")
-    manifest = sandbox.run("helm", "template", "tandem", CHART, f"--namespace={NAMESPACE}", *release.values)
+    template = ["helm", "template", "tandem", CHART, f"--namespace={NAMESPACE}", *release.values]
+    manifest = sandbox.run(*template)
     apply = ["kubectl", api.option, "apply", f"--filename={sandbox.write('manifest.yaml', manifest)}"]
     install = [*helm, "install", "tandem", CHART, *release.values]
     if way == "repaired install":
@@ -76,6 +77,10 @@ def test_pods_wait_after_the_loss_of_all_volumes(sandbox: Sandbox, way: str) -> 
         sandbox.run(*(apply if way == "template" else install))
     release.runner.run_until("the cluster", lambda: release.has_members(VOTERS))
     release.write_until("the record of the cluster", release.is_recorded)
+    if way == "template":
+        empty = sandbox.write("bootstrap.yaml", sandbox.run(*template, "--show-only=templates/bootstrap.yaml"))
+        api.kubectl("replace", f"--filename={empty}")
+        release.write_until("a new record of the cluster", release.is_recorded)
     back_up(release)
 
     replace_all_volumes(release, "new")
