@@ -24,8 +24,10 @@ package enum ClientCommands {
         case is ConsumerCommand.Create.Type:
             ConsumerOptions.commandLineOnly(in: arguments).union(ConsumerCommand.Create.commandLineOnly)
         case is ConsumerCommand.Cancel.Type: ["state", "group"]
-        case is ConsumerCommand.Dead.Type, is ConsumerCommand.Jobs.Type, is ConsumerCommand.Redrive.Type:
+        case is ConsumerCommand.Dead.Type, is ConsumerCommand.Jobs.Type:
             Set(ConsumerCommand.SearchOptions.commandLineOnly)
+        case is ConsumerCommand.Redrive.Type:
+            Set(ConsumerCommand.SearchOptions.commandLineOnly + ConsumerCommand.Redrive.commandLineOnly)
         // TANDEM_CHECK belongs to restore, and must not change the exit status that a released script sees.
         case is Status.Type: ["check"]
         // Only a person may declare a node lost, and only for one run.

@@ -20,6 +20,8 @@ export class APIError extends Error {
     this.type = type
     /** In seconds, or 0 if the response names no time. */
     this.retryAfter = 0
+    /** The field of the request that the problem is about, if any. */
+    this.field = ""
   }
 }
 
@@ -78,6 +80,7 @@ export async function request(path, { node = client.node, body, method, headers 
     ? JSON.parse(text)
     : { title: `HTTP ${response.status}`, detail: "A proxy responded instead of the node. Check the proxy's log." }
   const error = new APIError(response.status, problem.title, problem.detail, problem.type)
+  error.field = problem.field ?? ""
   error.retryAfter = Number(response.headers.get("Retry-After")) || 0
   if (error.status === 401 && node === client.node && sentToken === token) client.onUnauthorized?.(error)
   throw error

@@ -1,5 +1,5 @@
 // The messages of a queue in one state, with their failed attempts and their commands.
-import { json } from "./api.js"
+import { APIError, json } from "./api.js"
 import { consumerPath, mayChange } from "./consumer.js"
 import { h } from "./dom.js"
 import { count, plural, time } from "./format.js"
@@ -7,7 +7,7 @@ import { findJob, loadPage } from "./job-search.js"
 import { messageRow } from "./message.js"
 import { approve } from "./preview.js"
 import { mayFor } from "./session.js"
-import { badge, button, confirmAndPerform, empty, excerpt, perform, when } from "./widgets.js"
+import { ask, badge, button, confirmAndPerform, empty, excerpt, perform, when } from "./widgets.js"
 
 /**
  * @typedef {import("./consumer.js").Consumer} Consumer
@@ -153,7 +153,13 @@ function redrive({ view, consumer, state, search }, options) {
     const path = `${consumerPath(consumer.name)}/redrive`
     const body = { ...options, ...!options.ids && search, moved: state === "moved" || undefined }
     if (state === "dead") await approve({ method: "POST", path, body })
-    const result = await json(path, { body: JSON.stringify(body) })
+    const result = await json(path, { body: JSON.stringify(body) }).catch(async (error) => {
+      if (!(error instanceof APIError) || error.field !== "toAll") throw error
+      if (!await ask({ title: "Run them in other queues too?", detail: error.message, verb: "Send to all" })) {
+        throw new APIError(0, "Cancelled", "Nothing was changed.")
+      }
+      return json(path, { body: JSON.stringify({ ...body, toAll: true }) })
+    })
     return `${plural(result.count, "message")} ${options.discard ? "discarded" : "queued for redelivery"}.`
   })
 }
@@ -178,7 +184,7 @@ function bulkCommands(list) {
     : plural(list.consumer.dead, "dead letter")
   const redriveAll = () => confirmAndPerform({
     title: `Redrive ${what}?`,
-    detail: isMoved ? "Each is sent to its original recipient again, and reaches every queue of that recipient."
+    detail: isMoved ? "Each is sent to its original recipient again, as a new message."
       : `The queue ${list.consumer.name} delivers them again, starting with the first attempt.`,
     verb: "Redrive",
   }, redrive(list, {}))

@@ -148,13 +148,22 @@ extension TandemConsumer {
     }
 
     /// Sends the dead letters that this consumer moved to `deadTo` back to their original recipients, as new messages.
-    /// With `discard`, deletes them instead.
+    /// With `discard`, deletes them instead. The cluster refuses to send one that another queue would run too.
     ///
     /// `ids` has the IDs of the copies in `deadTo`; nil for all.
     /// - Returns: The number of dead letters affected.
     @discardableResult
     public func redriveMoved(ids: [UInt64]? = nil, discard: Bool = false) async throws(TandemError) -> Int {
         try await redrive(ids: ids, matching: Search(), discard: discard, moved: true)
+    }
+
+    /// Like `redriveMoved(ids:discard:)` for the dead letters that match a search. With `toAll`, it also sends those
+    /// that other queues would run too.
+    @discardableResult
+    public func redriveMoved(ids: [UInt64]? = nil, matching search: Search = Search(), toAll: Bool)
+        async throws(TandemError) -> Int
+    {
+        try await redriveResult(ids: ids, matching: search, discard: false, moved: true, toAll: toAll).count
     }
 
     /// Like `redrive(ids:discard:)`, or with `moved` like `redriveMoved(ids:discard:)`, but only for the dead letters
@@ -184,7 +193,7 @@ extension TandemConsumer {
         package var withoutReason: Int?
     }
 
-    package func redriveResult(ids: [UInt64]?, matching search: Search, discard: Bool, moved: Bool)
+    package func redriveResult(ids: [UInt64]?, matching search: Search, discard: Bool, moved: Bool, toAll: Bool = false)
         async throws(TandemError) -> RedriveResult
     {
         struct Body: Encodable {
@@ -194,6 +203,7 @@ extension TandemConsumer {
             var reason: String?
             var discard: Bool
             var moved: Bool
+            var toAll: Bool?
         }
         if ids == [] { return RedriveResult() }
         let body = Body(
@@ -202,7 +212,9 @@ extension TandemConsumer {
             group: search.group,
             reason: search.reason,
             discard: discard,
-            moved: moved
+            moved: moved,
+            // Nodes of 0.16.0 reject the field.
+            toAll: toAll ? true : nil
         )
         return try await client.result(of: write(.post, "/redrive", body, isIdempotent: false))
     }

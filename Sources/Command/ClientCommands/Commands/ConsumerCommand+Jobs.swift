@@ -193,6 +193,9 @@ extension ConsumerCommand {
             abstract: "Retry dead letters or waiting jobs, and print their number."
         )
 
+        /// No variable may make other queues repeat jobs.
+        static let commandLineOnly: [String] = ["to-all"]
+
         @OptionGroup var target: Target
 
         @Argument(help: "The messages to retry. If omitted, all dead letters that match the options.")
@@ -206,6 +209,9 @@ extension ConsumerCommand {
         @Flag(help: "Act on the copies that --dead-to has moved. The ids are those of the copies.")
         var moved: Bool = false
 
+        @Flag(help: "With --moved, send the copies even if other queues would run them too.")
+        var toAll: Bool = false
+
         @OptionGroup var check: ChangeCheck
 
         func validate() throws { try selection.requireValues() }
@@ -216,7 +222,8 @@ extension ConsumerCommand {
                     ids: ids.isEmpty ? nil : ids,
                     matching: selection.search,
                     discard: discard,
-                    moved: moved
+                    moved: moved,
+                    toAll: toAll
                 )
                 try StandardOutput.print("\(result.count)")
                 if let left = result.withoutReason, left > 0 {
