@@ -133,7 +133,7 @@ final class BodyFormatTests: APITestCase {
 
     func testErrorsNameTheCauseAndTheRemedy() async throws {
         try await post(named, "image/png", [0x89, 0x50, 0x4E, 0x47], expecting: 422, saying: "base64")
-        try await post(named, nil, [0x68, 0, 0x69, 0], expecting: 422, saying: "as UTF-8")
+        try await post(named, nil, [0xFF, 0xFE, 0x68, 0], expecting: 422, saying: "as UTF-8")
         try await post("/messages", MediaType.form, "backup done".utf8, expecting: 415, saying: "?sender=")
         for (body, status, words) in [
             (#"{"content":null}"#, 422, "another JSON value"), (#"{"status":"firing"}"#, 422, "?sender="),
