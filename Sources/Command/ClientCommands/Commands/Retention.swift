@@ -24,6 +24,24 @@ struct Retention: AsyncParsableCommand {
         return lines.joined(separator: "\n")
     }
 
+    /// The policy is already known or changed, so a failure is only a warning.
+    ///
+    /// - Parameter rules: nil to read them.
+    static func printShortCleanups(
+        under policy: MessageRetention,
+        rules: [MessageRetention.Rule]? = nil,
+        using client: TandemClient
+    ) async throws {
+        guard policy.maxAge != nil else { return }
+        do {
+            let all = if let rules { rules } else { try await Rule.all(of: client) }
+            let cleanups = try await ShortCleanups(under: policy, rules: all, reading: client)
+            if let text = cleanups.text { try StandardOutput.print(text) }
+        } catch let error as TandemError {
+            StandardError.write("The queues that remove messages sooner are not shown: \(error.message)")
+        }
+    }
+
     static func text(ofLimit bytes: UInt64) -> String { ByteCount(bytes: Int(clamping: bytes)).text }
 
     /// The limits of the policy or of a rule.
@@ -78,20 +96,22 @@ extension Retention {
 
         func run() async throws {
             try await cluster.withClient { client in
-                let report = Report(policy: try await client.retention(), rules: try await rules(of: client))
+                let (policy, rules) = (try await client.retention(), try await rules(of: client))
+                let report = Report(policy: policy, rules: rules ?? [])
                 if json { return try StandardOutput.print(try JSONLine.text(of: report)) }
-                try StandardOutput.print(Retention.text(of: report.policy))
+                try StandardOutput.print(Retention.text(of: policy))
+                if let rules { try await Retention.printShortCleanups(under: policy, rules: rules, using: client) }
                 if !report.rules.isEmpty { try StandardOutput.print("\n" + Rule.table(of: report.rules)) }
             }
         }
 
         /// Unlike the policy, rules need a primary and the scope `admin`, so a failure is only a warning.
-        private func rules(of client: TandemClient) async throws -> [MessageRetention.Rule] {
+        private func rules(of client: TandemClient) async throws -> [MessageRetention.Rule]? {
             do {
                 return try await Rule.all(of: client)
             } catch let error as TandemError {
                 StandardError.write("The rules are not shown: \(error.message)")
-                return []
+                return nil
             }
         }
     }
@@ -106,7 +126,8 @@ extension Retention {
                 The limits cover the recipients without a rule. When any is exceeded, every node permanently deletes \
                 the oldest messages. If you give a limit, the omitted limits are removed. If you give only options, \
                 the limits stay. Omitted options always stay. The command also works when disks are full, so you can \
-                use it to free space. It names the queues whose unhandled messages the limits can remove.
+                use it to free space. It names the queues whose unhandled messages the limits can remove, and \
+                those that remove handled messages before --max-age.
                 """
         )
 
@@ -151,6 +172,7 @@ extension Retention {
             try await cluster.withClient(look: "tandem retention show", check: check) { client in
                 let policy = try await change(with: client)
                 try StandardOutput.print(Retention.text(of: policy))
+                try await Retention.printShortCleanups(under: policy, using: client)
             }
         }
 
