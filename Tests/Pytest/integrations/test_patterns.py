@@ -1,4 +1,4 @@
-"""The recipes of docs/use/patterns.md."""
+"""The recipes of docs/use/patterns.md. changes/test_event_log.py runs the event log."""
 
 import datetime
 import json
@@ -39,14 +39,6 @@ class Shell:
 @pytest.fixture
 def shell(sandbox, node):
     return Shell(sandbox, node)
-
-
-def test_fan_out_gives_each_service_its_kinds(shell):
-    shell.run("Fan-out", 0)
-    shell.set_handler('echo "$(cat)"')
-    events = ["order 17 placed", "order 17 paid", "order 9 refunded"]
-    for service, expected in {"billing": events[1:], "shipping": events[1:2], "audit": events}.items():
-        assert shell.run("Fan-out", 1, {"billing": f"{service} --until-empty"}).splitlines() == expected
 
 
 def test_failing_job_delays_only_its_customer(shell):
