@@ -1,5 +1,5 @@
 // The dialogs that create a queue and edit its settings.
-import { request, withQuery } from "./api.js"
+import { APIError, json, request, withQuery } from "./api.js"
 import { consumerPath, mayKeep, safeDefaults } from "./consumer.js"
 import { h } from "./dom.js"
 import { controls, create, note, showDialog } from "./form.js"
@@ -18,8 +18,9 @@ const filterSettings = (hint) => [
   { name: "sender", label: "Sender", hint: "Anyone" },
 ]
 
-/** @type {Setting} */
-const REMOVE_HANDLED = { name: "removeHandled", label: "Remove handled jobs at the age of", hint: "Never" }
+/** @param {string} hint What an empty field means. @returns {Setting} */
+const cleanupSetting = (hint) => ({ name: "removeHandled", label: "Remove handled jobs at the age of", hint })
+
 /** @type {Setting} */
 const KEEP = { name: "keep", label: "Keep unhandled jobs, whatever their age", kind: "flag" }
 
@@ -53,7 +54,9 @@ const PUSH = [
 export function createQueue() {
   const name = input({ required: true, value: namesFor("receive")[0], pattern: "(?!\\.\\.?$).*" })
   const skipsExisting = input({ type: "checkbox" })
-  const { filter, cleanup, delivery, read } = queueControls(safeDefaults(), "The queue's name")
+  const { removeHandled: defaultAge, ...defaults } = safeDefaults()
+  const cleanupHint = `${defaultAge} if the name is the recipient; off for never`
+  const { filter, cleanup, delivery, read } = queueControls(defaults, "The queue's name", cleanupHint)
   const fields = [field("Name", name), ...cleanup, heading("Filter"), ...filter,
     h("label", "row whole", skipsExisting, "Skip the messages that are already stored"),
     heading("Delivery"), ...delivery]
@@ -61,6 +64,11 @@ export function createQueue() {
     const settings = read("filled")
     // A queue without any filter would receive every message of the cluster.
     if (!settings.recipient && !settings.recipients && !settings.recipientPrefix) settings.recipient = name.value
+    if (defaultAge && !("removeHandled" in settings)) {
+      // Only a queue that owns its messages has a default. Any other could shorten a history that others read.
+      if (settings.recipient !== name.value) throw await missingCleanup()
+      settings.removeHandled = defaultAge
+    }
     if (skipsExisting.checked) settings.after = "latest"
     await approve({ method: "PUT", path: consumerPath(name.value), body: settings })
     await create("queue", consumerPath(name.value), settings)
@@ -69,10 +77,18 @@ export function createQueue() {
   })
 }
 
+async function missingCleanup() {
+  // The policy only improves the message, and reading it needs another scope.
+  const policy = await json("/retention").catch(() => undefined)
+  const history = policy?.maxAge ? `${policy.maxAge}, as in the retention policy` : "off leaves that to retention"
+  return new APIError(422, "Choose when to remove handled jobs", "The queue is not named after its one recipient. "
+    + `Use 1d for jobs. For events that others read, use the age of their history: ${history}.`)
+}
+
 /** @param {import("./consumer.js").Consumer} consumer @param {() => Promise<void>} refresh */
 export function editQueue(consumer, refresh) {
   const values = { ...consumer, recipients: consumer.recipients ?? consumer.recipient }
-  const { filter, cleanup, delivery, read } = queueControls(values, "Everyone")
+  const { filter, cleanup, delivery, read } = queueControls(values, "Everyone", "Never")
   const fields = [...cleanup, heading("Filter"), ...filter, heading("Delivery"), ...delivery]
   showDialog(`Edit ${consumer.name}`, "Save", fields, async () => {
     // Send only the changes, so that those of another operator stay.
@@ -92,11 +108,12 @@ const heading = (text) => h("h3", "whole", text)
  * Offers only the fields that the user's token may change.
  * @param {Values} values
  * @param {string} recipientsHint
+ * @param {string} cleanupHint
  */
-function queueControls(values, recipientsHint) {
+function queueControls(values, recipientsHint, cleanupHint) {
   const mayRemove = "removeHandled" in safeDefaults()
   const filter = controls(filterSettings(recipientsHint), values)
-  const cleanup = controls([...mayRemove ? [REMOVE_HANDLED] : [], ...mayKeep() ? [KEEP] : []], values)
+  const cleanup = controls([...mayRemove ? [cleanupSetting(cleanupHint)] : [], ...mayKeep() ? [KEEP] : []], values)
   const delivery = controls([...mayRemove ? SIZE : [], ...DELIVERY], values)
   const push = controls(may("admin") ? PUSH : [], values.push ?? {})
   const restriction = !mayKeep() ? "Your token can't make a queue keep unhandled jobs or remove handled ones."
@@ -104,6 +121,7 @@ function queueControls(values, recipientsHint) {
   /** @param {"filled" | "changes"} which */
   function read(which) {
     const settings = { ...filter[which](), ...cleanup[which](), ...delivery[which]() }
+    if (settings.removeHandled === "off") settings.removeHandled = null
     const target = push[which]()
     if (Object.keys(target).length) settings.push = target.url === null ? null : target
     if (settings.recipients?.length !== 1) return settings

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 import pytest
 from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, wait_until
-from test_changes import JSON, apply, names, queue, send, work
+from test_changes import JSON, apply, job_queues, names, queue, send, work
 
 
 def forgetful_cluster(sandbox: Sandbox, size: int) -> list[Node]:
@@ -27,7 +27,8 @@ def forgetful(sandbox: Sandbox) -> Node:
 
 
 def apply_file(node: Node, file: JSON, *options: str, status: int = 0) -> str:
-    path = node.sandbox.write("tandem.json", json.dumps({"version": 2} | file))
+    queues = {"queues": job_queues(file["queues"])} if "queues" in file else {}
+    path = node.sandbox.write("tandem.json", json.dumps({"version": 2} | file | queues))
     result, errors = node.sandbox.attempt(TANDEM, "apply", "-f", path, *options, f"--url={node.url}")
     assert result == status, errors
     return errors
@@ -192,7 +193,7 @@ def test_an_ordered_group_does_not_overlap_if_its_new_queue_waits(node: Node, is
     apply(node, {"all": {"recipients": ["mail", "sms"], "ordered": True}})
     old = send(node, "sms", 3, group="g")
     if is_paused:
-        queue(node, "create", "sms", "--to", "unused", "--paused", "true")
+        queue(node, "create", "sms", "--to", "unused", "--remove-handled=1d", "--paused", "true")
     split: JSON = {"all": {"recipient": "mail", "ordered": True}, "sms": {"ordered": True}}
     errors = apply(node, split, *([] if is_paused else ["--force"]))
     assert ("run no worker of sms" if is_paused else "can overtake the backlog of all") in errors
@@ -250,7 +251,7 @@ def test_the_remedy_for_repeated_jobs_loses_none_of_the_receiving_queue(node: No
     assert "If the receiving queue is new, add --skip-stored" in apply(node, file, "--prune", status=1)
     assert "let it finish its own jobs" in apply(node, file, "--prune", "--skip-stored", status=1)
     assert work(node, "other") == own
-    path = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": file}))
+    path = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": job_queues(file)}))
     options = ["--prune", "--skip-stored", "--dry-run", f"--url={node.url}"]
     errors = node.sandbox.attempt(TANDEM, "apply", "-f", path, *options)[1]
     for position in re.findall(r"tandem queue seek NAME (\d+)", errors):

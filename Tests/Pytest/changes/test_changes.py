@@ -11,8 +11,14 @@ BEFORE: JSON = {"fast": {"recipients": ["fast", "sms"]}, "slow": {}}
 AFTER: JSON = {"fast": {}, "slow": {"recipients": ["slow", "sms"]}}
 
 
+def job_queues(queues: JSON) -> JSON:
+    """Gives the cleanup of a job queue to the queues that select their recipients, and so may have no default."""
+    selectors = {"recipient", "recipients", "recipientPrefix"}
+    return {name: {"removeHandled": "1d"} | each if selectors & each.keys() else each for name, each in queues.items()}
+
+
 def apply(node: Node, queues: JSON, *options: str, status: int = 0) -> str:
-    file = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": queues}))
+    file = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": job_queues(queues)}))
     result, errors = node.sandbox.attempt(TANDEM, "apply", "-f", file, *options, f"--url={node.url}")
     assert result == status, errors
     return errors

@@ -131,7 +131,7 @@ QUEUES: JSON = {
     "mail": {"deadTo": "failed"},
     "kept": {"removeHandled": None, "keep": True},
     "audit": {"recipient": "mail", "removeHandled": None},
-    "wide": {"recipientPrefix": "room.", "ordered": True},
+    "wide": {"recipientPrefix": "room.", "ordered": True, "removeHandled": "1d"},
 }
 
 

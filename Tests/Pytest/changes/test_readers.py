@@ -51,7 +51,7 @@ def test_a_waiting_lease_gets_no_job_under_new_settings(sandbox, change):
         waiting = pool.submit(lease)
         wait_until("the lease", lambda: node.get("/consumers/jobs/activity").json()["workers"]["waiting"])
         if change == "cutover":
-            queues = {"jobs": wider, "payroll": {"recipient": "other"}}
+            queues = {"jobs": wider, "payroll": {"recipient": "other", "removeHandled": "1d"}}
             file = sandbox.write("tandem.json", json.dumps({"version": 2, "queues": queues}))
             sandbox.run(TANDEM, "apply", "-f", file, "--secret", secret, f"--url={node.url}")
         elif change == "push":
@@ -146,7 +146,8 @@ def test_a_reader_gets_one_gap_for_hidden_messages_that_alternate_with_visible_o
 def test_the_link_of_a_draining_consumer_reports_a_gap(sandbox, node):
     node.call("PUT", "/consumers/old", {"recipient": "room", "keep": True})
     sent = [send(node, "room") for _ in range(4)]
-    file = sandbox.write("tandem.json", json.dumps({"version": 2, "queues": {"new": {"recipient": "room"}}}))
+    queues = {"new": {"recipient": "room", "removeHandled": "1d"}}
+    file = sandbox.write("tandem.json", json.dumps({"version": 2, "queues": queues}))
     sandbox.run(TANDEM, "apply", "-f", file, "--prune", f"--url={node.url}")
     link = node.get("/messages?consumer=old&limit=1").json()["next"]
     assert "consumer=old" in link

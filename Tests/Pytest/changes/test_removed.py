@@ -26,7 +26,7 @@ def test_a_queue_continues_a_removed_one_after_a_failover(sandbox: Sandbox, name
     assert names(node) == []
     kill(node.process)
     node = find_primary([each for each in nodes if each is not node])
-    assert Tandem(node.url).queue(name).create(recipient="mail")
+    assert Tandem(node.url).queue(name).create(recipient="mail", remove_handled="1d")
     assert work(node, name) == [id for id in stored if id not in handled]
     assert queue(node, "redrive", name) == "2" and work(node, name) == dead
     queue(node, "seek", name, "0")

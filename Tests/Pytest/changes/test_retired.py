@@ -79,7 +79,7 @@ def test_a_deliberate_second_reader_gets_the_jobs(node: Node, way: str) -> None:
     elif way == "mailbox":
         node.call("PUT", f"/consumers/{name}", {"recipient": "mail"})
     else:
-        queue(node, "create", name, "--to=mail")
+        queue(node, "create", name, "--to=mail", "--remove-handled=1d")
     assert stored + send(node, "mail") == work(node, name)
 
 

@@ -16,7 +16,7 @@ def test_a_draining_queue_takes_back_the_jobs_of_a_removed_replacement(node: Nod
     if has_sibling:
         work(node, "audit")
         apply(node, {"audit": {"recipients": ["x", "y"]}})
-        queue(node, "create", "debug", "--to=x", "--after=latest")
+        queue(node, "create", "debug", "--to=x", "--remove-handled=1d", "--after=latest")
     unread = send(node, "x")
     assert work(node, "x") == old
     warnings = node.sandbox.attempt(TANDEM, "queue", "remove", "new", f"--url={node.url}")[1]
@@ -73,7 +73,7 @@ def test_prune_leaves_a_draining_queue_no_new_jobs_until_it_is_created_again(nod
     assert apply(node, {"other": {}}, "--prune").count("it disappears an hour later") == 1
     waiting = send(node, "b")
     assert work(node, "all") == taken
-    queue(node, "create", "all", "--to=a", "--to=b")
+    queue(node, "create", "all", "--to=a", "--to=b", "--remove-handled=1d")
     assert waiting + send(node, "a") == work(node, "all")
 
 

@@ -83,7 +83,7 @@ def test_a_new_name_that_would_skip_the_jobs_of_a_wider_queue_is_refused(node: N
     queue(node, "create", "mail", "--after", "1")
     assert work(node, "mail") == stored
     queue(node, "remove", "mail")
-    queue(node, "create", "renamed", "--to=mail")
+    queue(node, "create", "renamed", "--to=mail", "--remove-handled=1d")
     assert work(node, "renamed") == []
 
 
@@ -152,7 +152,7 @@ def test_the_rename_of_an_ordered_queue_with_a_backlog_is_refused(node: Node, se
     if remedy == "drain":
         assert work(node, "mail") == backlog
     elif remedy == "pause":
-        queue(node, "create", "mailer", "--to=unused", "--paused=true")
+        queue(node, "create", "mailer", "--to=unused", "--remove-handled=1d", "--paused=true")
     apply(node, renamed, "--prune", *(["--force"] if remedy == "force" else []))
     assert names(node) == ["mail", "mailer"]
 

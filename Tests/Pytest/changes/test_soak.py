@@ -77,7 +77,8 @@ def test_each_job_runs_once(sandbox: Sandbox, report: Callable[[str], None]) -> 
     statuses: collections.Counter[int] = collections.Counter()
 
     def start(layout: Layout) -> subprocess.Popen[str]:
-        queues = {name: {"recipients": list(recipients), "lease": "10s"} for name, recipients in layout.items()}
+        settings = {"lease": "10s", "removeHandled": "1d"}
+        queues = {name: settings | {"recipients": list(recipients)} for name, recipients in layout.items()}
         file = sandbox.write(f"{next(files)}.json", json.dumps({"version": 2, "queues": queues}))
         urls = [f"--url={node.url}" for node in nodes]
         return sandbox.start(TANDEM, "apply", "-f", file, "--prune", *urls, stderr=subprocess.PIPE)

@@ -99,7 +99,7 @@ def test_a_tap_leaves_a_removed_queue_its_jobs(node: Node, tap_stays: bool) -> N
     backlog = send(node, "mail")[1:]
     finish_one(node, "mail", "nack", dead=True)
     remove(node, "mail")
-    assert "continues" not in warnings_of_create(node, "tap", "--to=mail", "--after=latest")
+    assert "continues" not in warnings_of_create(node, "tap", "--to=mail", "--remove-handled=1d", "--after=latest")
     later = send(node, "mail")
     assert work(node, "tap") == later
     if not tap_stays:
@@ -143,7 +143,7 @@ def test_a_queue_with_a_chosen_start_says_where_it_starts(node: Node, name: str,
         finish_one(node, "mail")
     remove(node, "mail")
     after = stored[skipped - 1]
-    warnings = warnings_of_create(node, name, "--to=mail", f"--after={after}")
+    warnings = warnings_of_create(node, name, "--to=mail", "--remove-handled=1d", f"--after={after}")
     assert f"{name} starts after the ID {after}." in warnings and "has stopped" not in warnings
     assert work(node, name) == stored[skipped:]
 

@@ -30,7 +30,7 @@ PYTHON_WORKER = """
 import os, sys
 from tandem_client import Tandem
 queue = Tandem().queue(sys.argv[1])
-queue.create(recipients=os.environ["CREATE_FOR"].split(","))
+queue.create(recipients=os.environ["CREATE_FOR"].split(","), remove_handled="1d")
 queue.work(lambda job: os.write(1, f"start {job.content['name']} 1\\n".encode()) and None, concurrency=4)
 """
 
@@ -125,7 +125,7 @@ class Team:
     # The file
 
     def run_apply(self, layout: Layout, removed: list[str], *options: str) -> tuple[int, str]:
-        queues = {name: {"recipients": list(recipients)} for name, recipients in layout.items()}
+        queues = {name: {"recipients": list(recipients), "removeHandled": "1d"} for name, recipients in layout.items()}
         file = self.sandbox.write(
             "tandem.json", json.dumps({"version": 2, "queues": queues, "removed": {"queues": removed}})
         )

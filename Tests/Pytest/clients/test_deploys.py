@@ -77,7 +77,7 @@ def test_an_old_worker_on_a_gateway_costs_a_task_no_attempt(gateway):
 
 
 def test_enqueue_sends_to_the_recipient_of_its_queue_and_reads_that_rarely(plain, client):
-    client.queue("mailer").create(recipient="letters")
+    client.queue("mailer").create(recipient="letters", remove_handled="1d")
     with Proxy(plain.url) as proxy:
         queue = Tandem(proxy.url).queue("mailer")
         jobs = [queue.enqueue(number, result=True) for number in range(3)]
@@ -87,7 +87,7 @@ def test_enqueue_sends_to_the_recipient_of_its_queue_and_reads_that_rarely(plain
         client.request("PATCH", "/consumers/mailer", {"recipient": "parcels"})
         queue._transport.settings.routes["mailer"].read_at -= 10
         assert [queue.enqueue(3).id] == [each["id"] for each in client.messages(recipient="parcels")]
-    client.queue("several").create(recipients=["mail", "sms"])
+    client.queue("several").create(recipients=["mail", "sms"], remove_handled="1d")
     with pytest.raises(Rejected, match="gets the messages to mail, sms"):
         client.queue("several").enqueue(1)
 
@@ -103,6 +103,7 @@ def test_results_and_periodic_tasks_follow_a_rename(sandbox, node):
     client = Tandem(node.url)
 
     def apply(queues):
+        queues = {name: settings | {"removeHandled": "1d"} for name, settings in queues.items()}
         file = sandbox.write("tandem.json", json.dumps({"version": 2, "queues": queues}))
         sandbox.run(TANDEM, "apply", "-f", file, "--prune", f"--url={node.url}")
 
@@ -124,6 +125,6 @@ def test_results_and_periodic_tasks_follow_a_rename(sandbox, node):
     assert timetable["message"]["recipient"] == "emails"
     client.request("DELETE", "/consumers/emails")
     assert Tandem(node.url).queue("emails").job(jobs[1].id).result() == "mailer"
-    client.queue("audit").create(recipient="emails")
+    client.queue("audit").create(recipient="emails", remove_handled="1d")
     with pytest.raises(Rejected, match="each of audit, mailer"):
         Tandem(node.url).queue("emails").job(jobs[1].id).result()

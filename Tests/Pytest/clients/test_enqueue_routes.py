@@ -36,7 +36,7 @@ def test_a_sender_finds_the_recipient_of_a_renamed_queue(
     sandbox: Sandbox, url: str, secret: Secret, admin: Tandem, library: str
 ) -> None:
     name, missing = f"mailer-{library}", f"missing-{library}"
-    admin.queue(name).create(recipient=f"emails-{library}")
+    admin.queue(name).create(recipient=f"emails-{library}", remove_handled="1d")
     token = secret.token("new", "app", "--scope", f"send:{name}", f"send:{missing}", "--to-any")
     for queue in (name, missing):
         result = call(sandbox, library, "enqueue", url, queue, TANDEM_TOKEN=token, TANDEM_CA=secret.ca)
@@ -64,8 +64,8 @@ def test_a_sender_filter_needs_a_named_sender(
 
 
 def test_a_sender_learns_nothing_else(url: str, secret: Secret, admin: Tandem) -> None:
-    admin.queue("shop/inside").create(recipient="shop/jobs", labels={"owner": "alice"})
-    admin.queue("shop/outside").create(recipient="bank/jobs")
+    admin.queue("shop/inside").create(recipient="shop/jobs", remove_handled="1d", labels={"owner": "alice"})
+    admin.queue("shop/outside").create(recipient="bank/jobs", remove_handled="1d")
 
     def read(path: str, *options: str) -> Any:
         client = Tandem(url, token=secret.token("new", "shop/app", *options), ca=secret.ca)

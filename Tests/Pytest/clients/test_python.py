@@ -57,7 +57,7 @@ def test_enqueue_works_through_a_proxy_that_passes_only_messages(plain, queue, s
 @pytest.mark.parametrize("status", [404, 502])
 def test_enqueue_finds_the_recipient_after_a_proxy_restarts(plain, client, status):
     queue = client.queue(f"renamed-{status}")
-    queue.create(recipient=f"original-{status}")
+    queue.create(recipient=f"original-{status}", remove_handled="1d")
     with Proxy(plain.url) as proxy:
         proxy.pages = [status] * 3
         Tandem(proxy.url).queue(queue.name).enqueue(1)

@@ -5,8 +5,8 @@ import re
 import socket
 
 from browsing import MARKUP, call, confirm, fail, lease, press, previews, sign_in
-from harness import TANDEM, TIMEOUT, wait_until
-from playwright.sync_api import expect
+from harness import TANDEM, TIMEOUT, Node, wait_until
+from playwright.sync_api import Page, expect
 
 JOBS = "/consumers/jobs"
 
@@ -97,6 +97,33 @@ def test_moved_dead_letters_are_redriven_by_reason(page, node):
     confirm(page, "Redrive all matching", "Redrive")
     expect(page.locator("#toast")).to_contain_text("2 messages queued")
     assert node.contents("failed") == ["job 1"]
+
+
+def test_a_redrive_that_reaches_another_queue_is_confirmed(page: Page, node: Node) -> None:
+    call(node, "PUT", JOBS, recipient="jobs", deadTo="failed")
+    call(node, "PUT", "/consumers/shipping", recipient="jobs", keep=True)
+    bury(node, dict.fromkeys(send(node, 2), "no disk"))
+    node.wait_for(2, "failed")
+    page.goto(f"{node.url}/#consumers?name=jobs&state=moved")
+    question = page.get_by_role("dialog", name="Run them in other queues too?")
+    for answer, result in ("Cancel", "Nothing was changed"), ("Send to all", "2 messages queued"):
+        press(page, "Redrive all")
+        press(page.get_by_role("dialog"), "Redrive")
+        expect(question).to_contain_text("the queue shipping")
+        press(question, answer)
+        expect(page.locator("#toast")).to_contain_text(result)
+
+
+def test_a_new_queue_of_other_recipients_needs_its_cleanup(page: Page, node: Node) -> None:
+    call(node, "PUT", "/retention", maxAge="90d")
+    for name, choice, stored in ("billing", "90d", "90d"), ("audit", "off", None):
+        page.goto(f"{node.url}/#consumers")
+        press(page, "New queue")
+        submit(page, "Create", {"Name": name, "Or a prefix of recipients": f"{name}."})
+        expect(page.get_by_role("dialog")).to_contain_text("the age of their history: 90d")
+        submit(page, "Create", {"Remove handled jobs at the age of": choice})
+        expect(region(page, "Cleanup")).to_be_visible()
+        assert node.get(f"/consumers/{name}").json().get("removeHandled") == stored
 
 
 def test_queue_shows_whether_workers_are_connected(page, sandbox, node):

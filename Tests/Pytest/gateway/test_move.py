@@ -141,8 +141,8 @@ def test_the_dry_run_names_what_the_settings_do_not_show(sandbox):
     node.call("PUT", "/consumers/fast", {"recipients": ["mail", "sms"]})
     for recipient in ("renamed", "mail", "sms"):
         send(node, recipient, ["job"])
-    setup = "{version: 2, removed: {queues: [old]}, queues: {new: {recipient: renamed}, fast: {recipient: mail}, "
-    setup += "slow: {recipient: sms}}}"
+    setup = "{version: 2, removed: {queues: [old]}, queues: {new: {recipient: renamed, removeHandled: 1d}, "
+    setup += "fast: {recipient: mail, removeHandled: 1d}, slow: {recipient: sms, removeHandled: 1d}}}"
     sandbox.run(TANDEM, "apply", "-f", sandbox.write("tandem.yaml", setup), f"--url={node.url}")
     creation = {"json": {"QueueName": "amazon"}, "headers": {"X-Amz-Target": "AmazonSQS.CreateQueue"}}
     assert node.request("POST", "/", **creation).ok

@@ -25,7 +25,12 @@ enum ScenarioWorker {
         let options = TandemConsumer.WorkOptions(concurrency: concurrency, gracePeriod: .seconds(grace))
         let recipients = ProcessInfo.processInfo.environment["CREATE_FOR"]?.split(separator: ",").map(String.init)
         let worker = Task {
-            if let recipients { _ = try await client.createQueue(queue) { $0.recipients = recipients } }
+            if let recipients {
+                try await client.createQueue(queue) {
+                    $0.recipients = recipients
+                    $0.removeHandled = .seconds(86_400)
+                }
+            }
             try await consumer.workAndSend(options) { try await handle($0, of: queue) }
         }
         do {

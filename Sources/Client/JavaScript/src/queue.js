@@ -35,10 +35,14 @@ export class Queue {
   async create(settings = {}) {
     const hasFilter = (settings.recipients ?? settings.recipientPrefix ?? null) !== null;
     /** @type {Record<string, unknown>} */
-    const body = { recipient: hasFilter ? undefined : this.name, removeHandled: "1d" };
+    const body = { recipient: hasFilter ? undefined : this.name };
     for (const [name, value] of Object.entries(settings)) {
       if (value === null) delete body[name];
       else if (value !== undefined) body[name] = setting(name, value);
+    }
+    if (settings.removeHandled === undefined) {
+      const age = await defaultCleanup(this, [body.recipients ?? body.recipient].flat());
+      if (age) body.removeHandled = age;
     }
     if ("removeHandled" in body) {
       try {
@@ -126,6 +130,28 @@ export class Queue {
 function setting(name, value) {
   if (name === "backoff" && Array.isArray(value)) return value.map((delay) => duration(name, delay));
   return ["lease", "delay", "removeHandled", "timeout"].includes(name) ? duration(name, value) : value;
+}
+
+/**
+ * Only a queue that owns its messages has a default. Any other could shorten a history that others read.
+ * @param {Queue} queue
+ * @param {unknown[]} recipients
+ * @returns {Promise<string | null | undefined>}
+ */
+async function defaultCleanup(queue, recipients) {
+  if (recipients.every((recipient) => recipient === queue.name)) return "1d";
+  try {
+    return (await queue.status()).removeHandled;
+  } catch (error) {
+    if (!(error instanceof TandemError) || error.type !== "no-such-consumer") throw error;
+  }
+  // The policy only improves the message, and reading it needs another scope.
+  const policy = await queue.cluster.call({ method: "GET", path: "/retention" }).catch(() => undefined);
+  const history = policy?.maxAge ? `"${policy.maxAge}", as in the retention policy` : "null leaves that to retention";
+  throw new TypeError(
+    `the new queue ${queue.name} needs removeHandled, because it is not named after its one recipient. ` +
+      `Use "1d" for jobs. For events that others read, use the age of their history: ${history}.`,
+  );
 }
 
 /**

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
@@ -41,10 +42,16 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         self._path = consumer_path(name)
 
     async def create(self, **settings: Unpack[QueueSettings]) -> bool:
-        """Creates the queue with these consumer settings. If it exists, this changes nothing and returns False."""
+        """Creates the queue with these consumer settings. If it exists, this changes nothing and returns False.
+
+        A new queue that is not named after its one recipient needs `remove_handled`.
+        """
         given = settings_json(settings)
         recipient = None if given.keys() & {"recipients", "recipientPrefix"} else self.name
-        body = without_none({"recipient": recipient, "removeHandled": "1d", **given})
+        body = {"recipient": recipient, **given}
+        if "removeHandled" not in given:
+            body["removeHandled"] = await self._default_cleanup(body.get("recipients") or [body["recipient"]])
+        body = without_none(body)
         if "removeHandled" in body:
             try:
                 return await self._create(body)
@@ -62,6 +69,25 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
             if is_new:
                 log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
             return is_new
+
+    async def _default_cleanup(self, recipients: Iterable[str | None]) -> str | None:
+        """Only a queue that owns its messages has a default. Any other could shorten a history that others read."""
+        if set(recipients) == {self.name}:
+            return "1d"
+        try:
+            return (await self.status()).get("removeHandled")
+        except TandemError as error:
+            if error.type != "no-such-consumer":
+                raise
+        history = "None leaves that to retention"
+        # The policy only improves the message, and reading it needs another scope.
+        with contextlib.suppress(TandemError):
+            if age := (await self._transport.call("GET", "/retention")).get("maxAge"):
+                history = f'"{age}", as in the retention policy'
+        raise ValueError(
+            f"The new queue {self.name} needs remove_handled, because it is not named after its one recipient. "
+            f'Use "1d" for jobs. For events that others read, use the age of their history: {history}.'
+        )
 
     async def _create(self, body: JSON) -> bool:
         try:

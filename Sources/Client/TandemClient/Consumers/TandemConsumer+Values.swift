@@ -55,8 +55,8 @@ extension TandemConsumer {
             set { collapseFlag = newValue ? true : nil }
         }
 
-        /// The `removeHandled` of a queue, unless its creator chooses another.
-        package static let queueRemoveHandled: Duration = .seconds(86_400)
+        /// Whether `removeHandled` is a default that nobody has chosen.
+        var hasDefaultCleanup = false
 
         /// Removes the handled jobs once they are this old and no consumer needs them. Setting it turns on
         /// `keep`. It requires a recipient, a list or a prefix.
@@ -64,6 +64,7 @@ extension TandemConsumer {
             get { removeHandledText.flatMap(Duration.init(shortForm:)) }
             set {
                 removeHandledText = newValue?.shortForm
+                hasDefaultCleanup = false
                 if newValue != nil { keep = true }
             }
         }

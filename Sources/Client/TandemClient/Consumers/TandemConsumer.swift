@@ -16,18 +16,18 @@ extension TandemClient {
     ///
     /// - Parameters:
     ///   - name: The queue's name. It is also the recipient, unless `configure` selects recipients.
-    ///   - configure: Changes the settings of a new queue.
+    ///   - configure: Changes the settings of a new queue. If it selects other recipients, it must also set
+    ///     `removeHandled`: a day for jobs, and the age of their history, or nil, for events that others read.
     @discardableResult
     nonisolated(nonsending) public func createQueue(
         _ name: String,
         configure: (inout TandemConsumer.Settings) -> Void = { _ in }
     ) async throws(TandemError) -> TandemConsumer {
-        var settings = TandemConsumer.Settings()
-        settings.removeHandled = TandemConsumer.Settings.queueRemoveHandled
+        var settings = TandemConsumer.Settings.queueDefaults
         configure(&settings)
         if settings.filter.recipients == nil, settings.recipientPrefix == nil { settings.recipient = name }
         let queue = consumer(name)
-        try await queue.create(settings)
+        try await queue.createQueue(settings, setting: "removeHandled", off: "nil")
         return queue
     }
 

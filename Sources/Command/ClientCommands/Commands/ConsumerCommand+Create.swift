@@ -11,9 +11,13 @@ extension ConsumerCommand {
             discussion: """
                   tandem queue create jobs
                   tandem queue create mail --attempts 3 --remove-handled 1h
+                  tandem queue create billing --to-prefix parcel. --remove-handled 90d
 
-                The defaults are --to NAME and --remove-handled 1d. An existing queue is never changed, so a \
-                start-up script can repeat the command. To change one, use tandem queue set.
+                The defaults are --to NAME and --remove-handled 1d. A queue with other recipients needs \
+                --remove-handled: 1d for jobs, and the age of their history for events that others read.
+
+                An existing queue is never changed, so a start-up script can repeat the command. To change one, use \
+                tandem queue set.
                 """
         )
 
@@ -48,7 +52,13 @@ extension ConsumerCommand {
 
         private func create(_ consumer: TandemConsumer) async throws -> (status: TandemConsumer.Status, isNew: Bool) {
             do throws(TandemError) {
-                return try await consumer.create(queue(from: TandemConsumer.Settings()), start: options.start)
+                let settings = queue(from: .queueDefaults)
+                return try await consumer.createQueue(
+                    settings,
+                    start: options.start,
+                    setting: "--remove-handled",
+                    off: "off"
+                )
             } catch {
                 let isUnsupported = error.problem?.name == "not-on-this-engine"
                 guard isUnsupported || error.problem?.field == "removeHandled" else { throw error }
@@ -62,8 +72,11 @@ extension ConsumerCommand {
         private func queue(from base: TandemConsumer.Settings) -> TandemConsumer.Settings {
             var settings = base
             settings.select(recipients: [target.name])
-            settings.removeHandled = base.removeHandled ?? TandemConsumer.Settings.queueRemoveHandled
             options.apply(to: &settings)
+            let hasDefault = DefaultCleanup.applies(to: target.name, recipients: settings.filter.recipients ?? [])
+            if hasDefault, options.removeHandled == nil, settings.removeHandled == nil {
+                settings.removeHandled = DefaultCleanup.age
+            }
             return settings
         }
 

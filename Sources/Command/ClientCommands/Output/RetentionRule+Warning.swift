@@ -8,7 +8,7 @@ extension MessageRetention.Rule {
             """
             Warning: --until-handled of the rule \(PlainText.line(name)) can remove nothing, because no \
             consumer with keep receives its recipients.
-            Run tandem queue create NAME --to RECIPIENT, or for an existing queue: \
+            Run tandem queue create RECIPIENT, or for an existing queue: \
             tandem queue set NAME --keep true
             """
         )

@@ -133,7 +133,7 @@ struct Apply: AsyncParsableCommand {
 
     private static var cannotSkip: CommandFailure {
         let cause = "--skip-stored needs a cluster, not a gateway, and at most \(ResourceKind.changesMax) changes."
-        let remedy = "Create the queue first, with tandem queue create and --after latest."
+        let remedy = "Create the queue first, with tandem queue create, --after latest and --remove-handled."
         return CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
     }
 

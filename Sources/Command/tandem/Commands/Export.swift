@@ -66,9 +66,8 @@ struct Export: AsyncParsableCommand {
             let members: [SetupValue.Member] = setup.all(kind).filter { !$0.value.isDraining }.map { name, all in
                 var settings = kind.withoutDefaults(all, name: name)
                 if kind == .consumer {
-                    for (field, _) in SetupFile.queueDefaults(of: name, missingFrom: settings) {
-                        settings[field] = .null
-                    }
+                    if !SetupFile.hasRecipients(settings) { settings["recipient"] = .null }
+                    if settings["removeHandled"] == nil { settings["removeHandled"] = .null }
                     let lacksKeep = all["keep"]?.literal != "true"
                     if lacksKeep { settings["keep"] = SetupValue(.literal("false")) }
                 }

@@ -1,4 +1,5 @@
 import Glibc
+import TandemClient
 import TandemCommandSupport
 import TandemQueueAPI
 import TandemSharedAPI
@@ -12,6 +13,8 @@ struct SetupEntry {
     let source: SetupValue
     /// As the cluster would show them.
     private(set) var settings = SetupValue.empty
+    /// Whether this is a queue of version 2 that has no `removeHandled`, and gets no default for it.
+    var omitsCleanup = false
     private let directory: String
     /// Whether the push's URL refers to a variable that is not set, so that `settings` has a placeholder.
     private var lacksURL = false
@@ -57,6 +60,19 @@ struct SetupEntry {
         var entry = self
         entry.settings["push"]?["url"] = try current?["push"]?["url"] ?? secret(reference, reading: true)
         return entry
+    }
+
+    /// Leaves an existing queue's cleanup alone if the file omits it. A new queue must choose one.
+    func withStoredCleanup(current: SetupValue?, policy: SetupValue?) throws -> SetupEntry {
+        guard omitsCleanup else { return self }
+        guard let current else {
+            let age = policy?["maxAge"]?.text
+            throw error(DefaultCleanup.refusal(setting: "removeHandled", off: "null", policyAge: age))
+        }
+        var completed = source
+        completed["removeHandled"] = current["removeHandled"]
+        if source["keep"] == nil, current["keep"]?.literal == "true" { completed["keep"] = current["keep"] }
+        return try SetupEntry(kind, name: name, completed, directory: directory)
     }
 
     /// Turning off the cleanup must not expose jobs to retention. So unless the file says otherwise, such a queue gets

@@ -35,8 +35,11 @@ struct SetupFile {
         for (kind, section) in try root.flatMap({ root in try errors.collect { try Self.sections(of: root) } }) ?? [] {
             let named: [SetupValue.Member]? =
                 kind == .policy ? [("", section)] : try errors.collect { try Self.members(of: section) }
-            for (name, source) in named ?? [] {
-                let entry = try errors.collect { try SetupEntry(kind, name: name, source, directory: directory) }
+            let hasDefaults = kind == .consumer && root?["version"]?.literal == "2"
+            for (name, written) in named ?? [] {
+                let source = hasDefaults ? Self.addingQueueDefaults(to: written, of: name) : written
+                var entry = try errors.collect { try SetupEntry(kind, name: name, source, directory: directory) }
+                entry?.omitsCleanup = hasDefaults && source["removeHandled"] == nil
                 if let entry { entries.append(entry) }
             }
         }
@@ -99,27 +102,25 @@ struct SetupFile {
             guard let kind = ResourceKind.allCases.first(where: { $0.section == name }) else {
                 throw SetupError(section.line, "The file can't have \(name.excerpt). \(valid)")
             }
-            guard kind == .consumer, version.literal == "2", let queues = section.members else {
-                return (kind, section)
-            }
-            return (kind, SetupValue(.object(queues.map(addingQueueDefaults)), line: section.line))
+            return (kind, section)
         }
     }
 
-    /// The fields that version 2 adds to a queue, as `tandem queue create` does.
-    static func queueDefaults(of name: String, missingFrom settings: SetupValue) -> [(field: String, value: String)] {
-        let hasRecipients = ["recipient", "recipients", "recipientPrefix"].contains { settings[$0] != nil }
-        let age = TandemConsumer.Settings.queueRemoveHandled.shortForm
-        return (hasRecipients ? [] : [("recipient", name)])
-            + (settings["removeHandled"] == nil ? [("removeHandled", age)] : [])
+    /// Whether a queue's settings mention its recipients. If not, version 2 makes its name the recipient.
+    static func hasRecipients(_ settings: SetupValue) -> Bool {
+        ["recipient", "recipients", "recipientPrefix"].contains { settings[$0] != nil }
     }
 
-    private static func addingQueueDefaults(to queue: SetupValue.Member) -> SetupValue.Member {
-        var settings = queue.value.isNull ? SetupValue(.object([]), line: queue.value.line) : queue.value
-        for (field, value) in queueDefaults(of: queue.name, missingFrom: settings) {
-            settings[field] = SetupValue(.text(value), line: settings.line)
+    /// Adds the defaults of version 2, which are those of `tandem queue create`.
+    private static func addingQueueDefaults(to written: SetupValue, of name: String) -> SetupValue {
+        var settings = written.isNull ? SetupValue(.object([]), line: written.line) : written
+        if !hasRecipients(settings) { settings["recipient"] = SetupValue(.text(name), line: settings.line) }
+        let recipients = settings["recipients"]?.items ?? [settings["recipient"] ?? .null]
+        if settings["removeHandled"] == nil, DefaultCleanup.applies(to: name, recipients: recipients.compactMap(\.text))
+        {
+            settings["removeHandled"] = SetupValue(.text(DefaultCleanup.age.shortForm), line: settings.line)
         }
-        return (queue.name, settings)
+        return settings
     }
 
     private static func members(of value: SetupValue) throws -> [SetupValue.Member] {

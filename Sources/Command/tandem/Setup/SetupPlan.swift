@@ -45,12 +45,15 @@ struct SetupPlan {
         var changes: [SetupChange] = []
         var ruleNames: [[UInt8]: String] = [:]
         for (name, rule) in cluster.all(.rule) { ruleNames[Self.scope(of: rule)] = name }
+        let policy = file.entries.first { $0.kind == .policy }?.settings ?? cluster[.policy, ""]
         for written in file.entries {
             _ = try errors.collect {
                 if let refusal = cluster.refusals[written.kind] { throw written.error(refusal.message) }
                 if written.kind == .rule { try Self.claimScope(of: written, among: &ruleNames) }
                 let current = cluster[written.kind, written.name]
-                var entry = try written.withStoredURL(current: current)
+                var entry = try written.withStoredCleanup(current: current, policy: policy).withStoredURL(
+                    current: current
+                )
                 // A gateway may refuse `keep`, depending on the limits of its streams.
                 if !cluster.isGateway { entry = entry.withDefaultKeep(current: current) }
                 let stored = entry.kind == .consumer ? cluster.pushCredentials(of: entry.name) : nil

@@ -38,9 +38,13 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
     assert.deepEqual([lease, backoff, removeHandled], ["5s", ["500ms", "1m"], "1d"]);
   });
 
-  it("create accepts another filter", async () => {
+  it("a new queue with another filter must choose its cleanup", async () => {
     const recipientPrefix = uniqueName();
-    assert.equal((await (await createQueue({ recipientPrefix })).status()).recipientPrefix, recipientPrefix);
+    await assert.rejects(createQueue({ recipientPrefix }), { name: "TypeError", message: /needs removeHandled/ });
+    const queue = await createQueue({ recipientPrefix, removeHandled: "90d" });
+    assert.equal(await queue.create({ recipientPrefix }), false);
+    const status = await queue.status();
+    assert.deepEqual([status.recipientPrefix, status.removeHandled], [recipientPrefix, "90d"]);
   });
 
   it("a job with an invalid result does not run again, unlike one that asks for a retry", async () => {

@@ -157,13 +157,13 @@ test("recovery", { ...bounded, concurrency: true }, async (suite) => {
 
   it("jobs and results follow a queue's recipient", async () => {
     const [mailer, emails] = [tandem.queue(uniqueName()), tandem.queue(uniqueName())];
-    await mailer.create({ recipient: emails.name });
+    await mailer.create({ recipient: emails.name, removeHandled: "1d" });
     const jobs = [await mailer.enqueue(1, { result: true }), await emails.enqueue(2, { result: true })];
     await mailer.work(({ content }) => 2 * content, { untilEmpty: true });
     jobs.push(emails.job(jobs[0].id));
     assert.deepEqual(await Promise.all(jobs.map((job) => job.result())), [2, 4, 2]);
     const several = tandem.queue(uniqueName());
-    await several.create({ recipients: [uniqueName(), uniqueName()] });
+    await several.create({ recipients: [uniqueName(), uniqueName()], removeHandled: "1d" });
     await assert.rejects(several.enqueue(1), { name: "Rejected", message: /can't choose a recipient/ });
   });
 
@@ -178,7 +178,7 @@ test("recovery", { ...bounded, concurrency: true }, async (suite) => {
 
     it(`enqueue finds the recipient after a restarting proxy has responded with ${status}`, async (t) => {
       const queue = tandem.queue(uniqueName());
-      await queue.create({ recipient: uniqueName() });
+      await queue.create({ recipient: uniqueName(), removeHandled: "1d" });
       let pages = 3;
       const url = await proxy(t, (_, response) => pages-- > 0 && response.writeHead(status).end());
       await new Tandem(url).queue(queue.name).enqueue(1);

@@ -184,7 +184,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         try await expect(
             #"""
             tandem queue create j --attempts 1 >log
-            tandem queue create second --to j --match kind=rare >log
+            tandem queue create second --to j --remove-handled 1d --match kind=rare >log
             send 2 j; tandem work j --until-empty -- false 2>log
             send 3 j; send 4 j --deliver 1h
             try queue set j --match kind=typo
@@ -219,7 +219,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
     func testAPreviewRefusesWhatTheRealRequestWouldAndChangesNothing() async throws {
         try await expect(
             #"""
-            for name in other shop/a; do tandem queue create $name --to shop/a; done >log
+            for name in other shop/a; do tandem queue create $name --to shop/a --remove-handled 1d; done >log
             send 1 shop/a
             tandem export >before
             token=$(tandem token new app --prefix shop/ --scope send receive)

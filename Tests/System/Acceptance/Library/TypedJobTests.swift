@@ -210,7 +210,14 @@ final class TypedJobTests: AcceptanceTestCase {
     func testAJobGoesToTheRecipientOfItsQueue() async throws {
         let recipient = party + ".emails"
         let creator = TandemClient(urls: nodes.map(\.url))
-        let created = try await creator.createQueue(party) { $0.recipient = recipient }
+        await assertThrows(.rejected, "needs removeHandled") {
+            try await creator.createQueue(party) { $0.recipient = recipient }
+        }
+        let created = try await creator.createQueue(party) {
+            $0.recipient = recipient
+            $0.removeHandled = .seconds(86_400)
+        }
+        try await creator.createQueue(party) { $0.recipient = recipient }
         addTeardownBlock { try await created.remove() }
         let job = try await client.consumer(party).enqueue(Add(left: 1))
         // No queue has this name, so the handle must find the queue that gets the recipient's messages.
@@ -219,7 +226,10 @@ final class TypedJobTests: AcceptanceTestCase {
         let results = try await [job.result(), byRecipient.result()]
         XCTAssertEqual(results, [1, 2])
 
-        let ambiguous = try await creator.createQueue(party + ".both") { $0.recipients = [recipient, recipient + "2"] }
+        let ambiguous = try await creator.createQueue(party + ".both") {
+            $0.recipients = [recipient, recipient + "2"]
+            $0.removeHandled = nil
+        }
         addTeardownBlock { try await ambiguous.remove() }
         await assertThrows(.rejected, "can't choose a recipient") { try await ambiguous.enqueue(Ping()) }
     }
