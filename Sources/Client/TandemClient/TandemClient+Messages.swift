@@ -54,10 +54,12 @@ extension TandemClient {
     /// let stored = try await client.send(drafts)
     /// ```
     ///
+    /// If the messages have a `key`, only the new ones are stored, and the others keep their first ids.
+    ///
     /// - Parameters:
     ///   - messages: At least one; at most the cluster's `--max-batch`.
     ///   - copies: The number of voters that must be available to store a copy, or nil for the cluster's default.
-    ///   - idempotencyKey: Deduplicates retries of the entire batch.
+    ///   - idempotencyKey: Deduplicates retries of the entire batch. Ignored if the messages have a `key`.
     /// - Returns: The stored messages, in the same order.
     /// - Throws: `.outcomeUnknown` if the batch may have been stored. Any other code means that it was not.
     ///   `problem.position` identifies an invalid message.
@@ -127,6 +129,9 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
     public var group: String?
     /// From 0 to 9, or nil for 4. Consumers deliver higher priorities first.
     public var priority: Int?
+    /// Deduplicates this message like an `idempotencyKey` of its own, in whichever batch it is sent again. All messages
+    /// of a batch need one, or none. Gateways, `schedule` and acks reject it.
+    public var key: String?
     /// The delivery time. Only callers of `schedule` set it, because it changes the format of the response.
     package var deliver: Expiry?
 

@@ -1,9 +1,11 @@
 """The retry of a stored write, when a new write would be refused."""
 
+import json
+import subprocess
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from harness import wait_until
+from harness import TANDEM, TIMEOUT, wait_until
 from test_space import deploy
 
 
@@ -47,3 +49,16 @@ def test_a_write_that_has_expired_is_replayed(sandbox):
     wait_until("the expiry", lambda: datetime.now(UTC) > expiry)
     assert_replayed(gateway, "stored", body, original)
     assert post(gateway, "new", body).status_code == 422
+
+
+def test_the_field_key_is_refused_and_the_command_uses_the_header(sandbox):
+    _, gateway = deploy(sandbox, 3, 1)
+    batch = [{"key": key, "sender": "a", "recipient": "bob", "content": key} for key in "xyz"]
+    for body in (batch, batch[0]):
+        refusal = post(gateway, "ignored", body)
+        assert (refusal.status_code, refusal.json()["field"]) == (422, "key")
+    for count in (2, 3):
+        command = sandbox.start(TANDEM, "send", "--json", f"--url={gateway.url}", stdin=subprocess.PIPE)
+        command.communicate(json.dumps(batch[:count]), timeout=TIMEOUT)
+        assert command.returncode == 0
+    assert gateway.contents("bob") == ["x", "y", "z"]

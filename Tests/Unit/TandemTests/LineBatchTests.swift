@@ -8,18 +8,20 @@ import XCTest
 
 /// How `tandem send` batches lines, and splits a rejected batch.
 final class LineBatchTests: XCTestCase {
-    private func batch(_ count: Int) -> LineBatch {
+    private func batch(_ count: Int, hasKeys: Bool = false) -> LineBatch {
         var batch = LineBatch()
         for number in 1...count {
-            let message = OutgoingMessage(sender: "a", recipient: "b", content: "\(number)")
+            var message = OutgoingMessage(sender: "a", recipient: "b", content: "\(number)")
+            if hasKeys { message.key = "\(number)" }
             batch.add(message, of: TextLines.Line(number: number, text: "\(number)"))
         }
         return batch
     }
 
-    private func refusal(_ status: Int, position: Int? = nil) throws -> TandemError {
+    private func refusal(_ status: Int, position: Int? = nil, field: String? = nil) throws -> TandemError {
         let place = position.map { #","position":\#($0)"# } ?? ""
-        let text = #"{"type":"/problems/x","title":"x","status":\#(status)\#(place)}"#
+        let name = field.map { #","field":"\#($0)""# } ?? ""
+        let text = #"{"type":"/problems/x","title":"x","status":\#(status)\#(place)\#(name)}"#
         return TandemError(
             .rejected,
             "no",
@@ -40,6 +42,20 @@ final class LineBatchTests: XCTestCase {
         XCTAssertFalse(batch.splits(after: try refusal(422)), "it is this one")
         batch.drop(1)
         XCTAssertEqual(contents(batch), ["4", "5"])
+    }
+
+    func testKeysAreSentAloneOnceTheClusterRefusesThemInBatches() throws {
+        let limited = TandemError(.unavailable, "no", problem: try refusal(429).problem)
+        for error in [limited, try refusal(422, position: 1, field: "key")] {
+            var batch = batch(3, hasKeys: true)
+            XCTAssertEqual(contents(batch), ["1", "2", "3"])
+            XCTAssertTrue(batch.splits(after: error))
+            batch.drop(1)
+            XCTAssertEqual(contents(batch), ["2"])
+            XCTAssertFalse(batch.splits(after: error))
+        }
+        var unkeyed = batch(3)
+        XCTAssertFalse(unkeyed.splits(after: limited))
     }
 
     func testOneRefusalDropsEveryLineThatHasExpiredByTheClustersClock() throws {

@@ -16,6 +16,7 @@ struct Send: AsyncParsableCommand {
             Send one message per line of standard input (UTF-8; blank lines are skipped):
               tandem send --from alice --to bob <lines.txt
               tandem send --json <messages.jsonl
+            A JSON message with a "key" is stored only once, even if it is sent again.
 
             Each id is printed once the message is committed. Lines are sent in order, in batches. Automatic retries \
             use idempotency keys, so they never create duplicates. Exit status 75: nothing was stored. Exit status 1: \
@@ -147,9 +148,13 @@ struct Send: AsyncParsableCommand {
     }
 
     /// Sends the messages. A single one is not sent as a batch, so that every release accepts it.
+    ///
+    /// - Parameter key: for a single message, in place of its field, which gateways and scheduled messages reject.
     func send(_ messages: [OutgoingMessage], key: String?, with client: TandemClient) async throws(TandemError)
         -> [Receipt]
     {
+        var messages = messages
+        if messages.count == 1 { messages[0].key = nil }
         if let deliver = messages[0].deliver {
             let scheduled = try await client.schedule(messages, deliver: deliver, copies: copies, idempotencyKey: key)
             return scheduled.map { ($0.id, $0) }

@@ -9,30 +9,35 @@ struct LineBatch {
     struct Item {
         var line: TextLines.Line
         var message: OutgoingMessage
-        var key: String?
     }
 
     private var items: [Item] = []
     private var bytes = 0
+    /// The keys of the lines that were added since the batch was empty.
+    private var keys: Set<String> = []
     /// The maximum number of lines in the next request.
     private var partSize = Self.countMax
     /// Whether the cluster accepts only one message per request.
     private var isSingle = false
+    /// Whether the remaining lines of this batch are sent one by one.
+    private var isRestSingle = false
 
     private static let countMax = 500
     private static let bytesMax = 1 << 20
 
     func hasSpace(for message: OutgoingMessage) -> Bool {
         guard let first = items.first else { return true }
-        // Send a message with a key alone. Batches depend on timing, so another run would form different ones.
-        guard first.key == nil else { return false }
+        guard (first.message.key == nil) == (message.key == nil) else { return false }
+        // A request can't have a key twice, and a scheduled message can have its key only in the header.
+        if let key = message.key, keys.contains(key) || message.deliver != nil { return false }
         // Don't mix scheduled and immediate messages in one request.
         return (first.message.deliver == nil) == (message.deliver == nil) && items.count < Self.countMax
             && bytes + message.contentBytes <= Self.bytesMax
     }
 
-    mutating func add(_ message: OutgoingMessage, of line: TextLines.Line, key: String? = nil) {
-        items.append(Item(line: line, message: message, key: key))
+    mutating func add(_ message: OutgoingMessage, of line: TextLines.Line) {
+        items.append(Item(line: line, message: message))
+        if let key = message.key { keys.insert(key) }
         bytes += message.contentBytes
     }
 
@@ -43,8 +48,9 @@ struct LineBatch {
     mutating func drop(_ count: Int) {
         items.removeFirst(count)
         bytes = items.reduce(0) { $0 + $1.message.contentBytes }
+        if items.isEmpty { (keys, isRestSingle) = ([], false) }
         // The rejected line has been removed, so requests can be large again.
-        partSize = isSingle ? 1 : Self.countMax
+        partSize = isSingle || isRestSingle ? 1 : Self.countMax
     }
 
     /// Removes the saved messages that have expired since, according to the cluster's clock, and returns their number.
@@ -55,8 +61,8 @@ struct LineBatch {
             drop(1)
             return 1
         }
-        // A batch that is in doubt may have been stored.
-        guard error.code == .rejected, let now = PastExpiry.clusterTime(in: detail) else { return 0 }
+        // A batch that is in doubt may have been stored, and so may a message with a key.
+        guard error.code == .rejected, keys.isEmpty, let now = PastExpiry.clusterTime(in: detail) else { return 0 }
         let count = items.count
         items.removeAll { $0.message.expires.map { $0.moment(since: now) <= now } ?? false }
         drop(0)
@@ -66,6 +72,7 @@ struct LineBatch {
     /// Splits a rejected request. Returns false if a smaller request could not succeed either.
     mutating func splits(after error: TandemError) -> Bool {
         let count = next.count
+        if count > 1, !keys.isEmpty, sendsKeysAlone(after: error) { return true }
         // A recipient may have space for some of the messages, and other recipients are not affected.
         let isRecipientFull = error.code == .unavailable && error.problem?.name == "recipient-full"
         guard count > 1, error.code == .rejected || isRecipientFull else { return false }
@@ -77,6 +84,21 @@ struct LineBatch {
             isSingle = true
             partSize = 1
         }
+        return true
+    }
+
+    /// Changes to one request for each line if its key may succeed in the header. That is safe even if the batch is in
+    /// doubt.
+    private mutating func sendsKeysAlone(after error: TandemError) -> Bool {
+        if error.problem?.field == "key" || error.problem?.status == 429 {
+            isSingle = true
+        } else if error.problem?.field == "expires" {
+            // Only the cluster knows which of the expired lines it has already stored.
+            isRestSingle = true
+        } else {
+            return false
+        }
+        partSize = 1
         return true
     }
 }

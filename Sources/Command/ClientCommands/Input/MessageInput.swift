@@ -115,7 +115,10 @@ struct MessageInput {
             fields.sender = fields.sender ?? defaults.sender
             fields.recipient = fields.recipient ?? defaults.recipient
             fields.expires = fields.expires ?? defaults.expires
-            return (line, .success(OutgoingMessage(try fields.draft())))
+            let key = fields.key.take()
+            var message = OutgoingMessage(try fields.draft())
+            message.key = key
+            return (line, .success(message))
         } catch {
             return Self.refusal(error.description, at: line)
         }
