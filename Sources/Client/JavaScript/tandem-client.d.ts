@@ -206,7 +206,10 @@ export interface QueueSettings {
   /** Refuse senders at this number or size, such as `"1GiB"`, of unhandled jobs. */
   maxMessages?: number;
   maxBytes?: number | string;
-  /** Default: `"1d"`, which implies `keep`. With `null`, handled jobs stay. */
+  /**
+   * Default: `"1d"`, which implies `keep`. With `null`, handled jobs stay. A new queue that is not named after its one
+   * recipient has no default, and needs this.
+   */
   removeHandled?: Duration | null;
   /** The cluster fails an attempt that runs for longer. */
   timeout?: Duration | null;
