@@ -124,9 +124,9 @@ def test_a_reverted_removal_can_skip_the_stored_messages(node: Node) -> None:
 def test_a_script_gets_the_stored_messages_and_a_remedy(node: Node) -> None:
     handled = remove_after_work(node)
     errors = apply(node, {"mail": {}})
-    assert node.get("/consumers/mail").json()["unread"] == len(handled) and "tandem queue seek NAME ID" in errors
+    assert node.get("/consumers/mail").json()["unread"] == len(handled) and "seek NAME ID --skip" in errors
     later = send(node, "mail")
-    queue(node, "seek", "mail", re.findall(r"after the ID (\d+)", errors)[0])
+    queue(node, "seek", "mail", re.findall(r"after the ID (\d+)", errors)[0], "--skip")
     assert work(node, "mail") == later
 
 
@@ -254,8 +254,8 @@ def test_the_remedy_for_repeated_jobs_loses_none_of_the_receiving_queue(node: No
     path = node.sandbox.write("tandem.json", json.dumps({"version": 2, "queues": job_queues(file)}))
     options = ["--prune", "--skip-stored", "--dry-run", f"--url={node.url}"]
     errors = node.sandbox.attempt(TANDEM, "apply", "-f", path, *options)[1]
-    for position in re.findall(r"tandem queue seek NAME (\d+)", errors):
-        queue(node, "seek", "other", position)
+    for position in re.findall(r"tandem queue seek NAME (\d+) --skip", errors):
+        queue(node, "seek", "other", position, "--skip")
     apply(node, file, "--prune", "--skip-stored")
     later = send(node, "old")
     assert (work(node, "other"), work(node, "third")) == (later, later)

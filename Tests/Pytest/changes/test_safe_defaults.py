@@ -24,7 +24,7 @@ def test_a_seek_back_keeps_the_earlier_jobs_through_a_failover(sandbox: Sandbox)
     [running] = lease(node, "jobs")
     last = send(node, "jobs", 1, group="quick")
     assert work(node, "jobs") == last
-    queue(node, "seek", "jobs", str(last[0] - 1))
+    queue(node, "seek", "jobs", str(last[0] - 1), "--no-skip")
     kill(node.process)
     node = find_primary([each for each in nodes if each is not node])
     assert work(node, "jobs") == last
@@ -79,7 +79,7 @@ def test_a_new_name_that_would_skip_the_jobs_of_a_wider_queue_is_refused(node: N
     assert names(node) == []
     # The audit queue has had no message for this recipient.
     queue(node, "create", "metrics")
-    assert "--after 1" in errors[0]
+    assert errors[0].index("without repeating a job") < errors[0].index("--after 1") < errors[0].index("That repeats")
     queue(node, "create", "mail", "--after", "1")
     assert work(node, "mail") == stored
     queue(node, "remove", "mail")

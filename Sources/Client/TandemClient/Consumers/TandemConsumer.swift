@@ -127,9 +127,13 @@ public struct TandemConsumer: Sendable {
         _ = try await client.perform(call)
     }
 
-    /// Moves the position. A seek back replays the later jobs and keeps the earlier ones, which a seek forward drops.
-    public func seek(to position: Position) async throws(TandemError) {
-        _ = try await client.perform(write(.post, "/seek", Placement(position: position), isIdempotent: false))
+    /// Moves the position, to skip or replay jobs.
+    ///
+    /// - Parameter skip: true drops the unhandled jobs up to the position, and false replays the jobs after it. If it
+    ///   is nil, a seek forward skips, a seek back replays, and a seek to an unhandled job in between is refused.
+    public func seek(to position: Position, skip: Bool? = nil) async throws(TandemError) {
+        let body = Placement(position: position, skip: skip)
+        _ = try await client.perform(write(.post, "/seek", body, isIdempotent: false))
     }
 
     // MARK: Mailboxes
@@ -302,12 +306,14 @@ extension TandemConsumer {
     private struct Placement: Encodable {
         var settings: Settings?
         var position: Position
+        var skip: Bool?
 
-        private enum CodingKeys: CodingKey { case after }
+        private enum CodingKeys: CodingKey { case after, skip }
 
         func encode(to encoder: any Encoder) throws {
             try settings?.encode(to: encoder)
             var values = encoder.container(keyedBy: CodingKeys.self)
+            try values.encodeIfPresent(skip, forKey: .skip)
             switch position {
             case .after(let id): try values.encode(id, forKey: .after)
             case .latest: try values.encode("latest", forKey: .after)

@@ -237,10 +237,13 @@ extension ConsumerCommand {
         )
         var after: Receive.Place
 
+        @Flag(inversion: .prefixedNo, help: "Drop the unhandled jobs up to the id, or keep them and replay later jobs.")
+        var skip: Bool?
+
         @OptionGroup var check: ChangeCheck
 
         func run() async throws {
-            try await target.withConsumer(check: check) { try await $0.seek(to: after.position) }
+            try await target.withConsumer(check: check) { try await $0.seek(to: after.position, skip: skip) }
         }
     }
 }

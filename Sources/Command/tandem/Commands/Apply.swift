@@ -155,7 +155,7 @@ struct Apply: AsyncParsableCommand {
 
     private func offerToSkipStoredMessages(in preview: SetupPreview) {
         guard !asks, !preview.queues(withNotice: SetupPreview.Notice.storedMessages).isEmpty else { return }
-        let remedy = dryRun ? "add --skip-stored" : "run tandem queue seek NAME ID before its workers start"
+        let remedy = dryRun ? "add --skip-stored" : "run tandem queue seek NAME ID --skip before its workers start"
         StandardError.write("To start a new queue after its stored messages, \(remedy).")
     }
 

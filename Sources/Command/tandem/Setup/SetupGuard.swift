@@ -56,7 +56,7 @@ struct SetupGuard {
         let position = preview.lastMessage.map { String($0) } ?? "ID"
         let creation = preview.lastMessage == nil ? "create it with --after" : "add --skip-stored"
         return "If the receiving queue is new, \(creation). Otherwise, let it finish its own jobs, and apply again. "
-            + "If that is refused too, move it past those jobs with tandem queue seek NAME \(position)."
+            + "If that is refused too, move it past those jobs with tandem queue seek NAME \(position) --skip."
     }
 
     func refuse(_ remedy: String, because risk: String = "could lose or repeat messages") throws {
