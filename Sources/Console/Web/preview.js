@@ -36,9 +36,11 @@ export async function confirmChange(change, question, action) {
 /**
  * Asks only if the change has consequences, and throws if the user declines.
  * @param {Change} change
+ * @returns {Promise<boolean>} whether the user has confirmed any consequences
  */
 export async function approve(change) {
   const found = await consequences(change)
   const question = { title: "Make this change?", detail: "It has these consequences:", verb: "Continue" }
   if (found.length && !await ask(question, found)) throw new APIError(0, "Cancelled", "Nothing was changed.")
+  return found.length > 0
 }

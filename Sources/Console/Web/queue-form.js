@@ -93,9 +93,13 @@ export function editQueue(consumer, refresh) {
   showDialog(`Edit ${consumer.name}`, "Save", fields, async () => {
     // Send only the changes, so that those of another operator stay.
     const changes = read("changes")
-    if (changes.recipients === null && consumer.recipient) changes.recipient = null
-    await approve({ method: "PATCH", path: consumerPath(consumer.name), body: changes })
-    await request(consumerPath(consumer.name), { method: "PATCH", body: JSON.stringify(changes) })
+    if (changes.recipients === null && consumer.recipient) {
+      changes.recipient = null
+      delete changes.recipients
+    }
+    const path = consumerPath(consumer.name)
+    const isConfirmed = await approve({ method: "PATCH", path, body: changes })
+    await request(isConfirmed ? `${path}?skip=true` : path, { method: "PATCH", body: JSON.stringify(changes) })
     await refresh()
     return "Settings saved."
   })

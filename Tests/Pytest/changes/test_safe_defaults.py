@@ -134,7 +134,7 @@ def test_a_patch_with_null_for_every_recipient_field_is_refused(node: Node) -> N
     changes = {"changes": [{"method": "PATCH", "path": "/consumers/jobs", "body": body}]}
     for response in node.request("PATCH", "/consumers/jobs", json=body), node.request("POST", "/changes", json=changes):
         assert (response.status_code, response.json()["field"]) == (422, "recipient")
-    node.call("PATCH", "/consumers/jobs", body | {"paused": False, "recipients": ["jobs", "more"]})
+    node.call("PATCH", "/consumers/jobs", {"recipient": None, "recipients": ["jobs", "more"]})
     send(node, "anyone")
     assert work(node, "jobs") == []
     queue(node, "set", "jobs", "--any=to")

@@ -99,9 +99,11 @@ public struct TandemConsumer: Sendable {
     /// Only the differences are sent, so concurrent changes to other settings are kept.
     ///
     /// If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only the old
-    /// filter matches count as `skipped`.
+    /// filter matches count as `skipped`. A queue with `removeHandled` refuses that, unless `skip` is true.
     @discardableResult
-    nonisolated(nonsending) public func update(_ change: (inout Settings) -> Void) async throws(TandemError) -> Status {
+    nonisolated(nonsending) public func update(skip: Bool = false, _ change: (inout Settings) -> Void)
+        async throws(TandemError) -> Status
+    {
         let current = try await status().settings
         var settings = current
         change(&settings)
@@ -112,7 +114,9 @@ public struct TandemConsumer: Sendable {
         if patch["match"] != nil, let match = settings.match {
             patch["match"] = .object(match.mapValues { .array($0.map(MergePatch.text)) })
         }
-        return try await status(from: write(.patch, "", patch))
+        var call = try write(.patch, "", patch)
+        if skip { call.query("skip", true) } else { call.skipsIfConfirmed = true }
+        return try await status(from: call)
     }
 
     /// Returns the settings, position and counts.

@@ -10,7 +10,7 @@ extension ConsumerCommand {
                 For a new work queue, use tandem queue create, which also frees the space of handled jobs.
 
                 If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only \
-                the old filter matches are skipped.
+                the old filter matches are skipped. In a work queue, that needs --skip or a confirmation.
                 """
         )
 
@@ -29,6 +29,9 @@ extension ConsumerCommand {
             transform: { try Condition(parsing: $0) }
         )
         var widened: [Condition] = []
+
+        @Flag(help: "Change the filter even if that skips unhandled jobs.")
+        var skip = false
 
         /// Nil if the command names a setting.
         private var missingSettingWarning: String? {
@@ -77,7 +80,7 @@ extension ConsumerCommand {
         }
 
         private func update(_ consumer: TandemConsumer) async throws -> TandemConsumer.Status {
-            try await consumer.update { settings in
+            try await consumer.update(skip: skip) { settings in
                 if widened.contains(.to) { settings.select(recipients: nil) }
                 if widened.contains(.match) { settings.match = nil }
                 if widened.contains(.from) { settings.sender = nil }

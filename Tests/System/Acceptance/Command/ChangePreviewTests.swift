@@ -187,7 +187,7 @@ final class ChangePreviewTests: SecuredClusterTestCase {
             tandem queue create second --to j --remove-handled 1d --match kind=rare >log
             send 2 j; tandem work j --until-empty -- false 2>log
             send 3 j; send 4 j --deliver 1h
-            try queue set j --match kind=typo
+            try queue set j --match kind=typo --skip
             try queue set j --any match
             try queue remove j
             try queue set jbos --any to; grep -c 'has no filter' errors
