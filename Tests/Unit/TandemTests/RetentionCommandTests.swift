@@ -65,11 +65,10 @@ final class RetentionCommandTests: XCTestCase {
         let cases: KeyValuePairs<String, String> = [
             "set": "--erase-within", "set --unlimited --max-age 1d": "either", "set --erase-within 59s": "at least 1m",
             "set --when-full wait": "refuse or drop", "set --keep all": "messages or log",
-            "set --max-bytes 1KiB": "at least 1MiB", "rule set a": "--recipient or --prefix",
+            "set --max-bytes 1KiB": "at least 1MiB", "set --max-messages none": "use off",
             "rule set a --recipient a --prefix a": "--recipient or --prefix",
             "rule set a --to a --recipient b": "--recipient or --prefix",
             "rule set a --prefix a --max-bytes 1023": "at least 1KiB",
-            "rule set a --prefix a --max-age 1d --when-full drop": "requires --max-messages or --max-bytes",
             "rule remove a\tb": "control character", "rule resume": "--all", "rule resume a --all": "--all",
             "usage --limit 0": "from 1 to 1000",
         ]
@@ -77,6 +76,17 @@ final class RetentionCommandTests: XCTestCase {
             let arguments: [String] = ["retention"] + line.split(separator: " ").map(String.init)
             XCTAssertThrowsError(try Tandem.parseAsRoot(arguments), line) { error in
                 XCTAssertTrue(Tandem.message(for: error).contains(remedy), "\(line): \(Tandem.message(for: error))")
+            }
+        }
+    }
+
+    func testRuleNeedsAScopeAndForWhenFullASizeLimit() throws {
+        for (arguments, remedy) in [
+            (["a"], "--recipient or --prefix"),
+            (["a", "--to=a", "--when-full=drop"], "requires --max-messages or --max-bytes"),
+        ] {
+            XCTAssertThrowsError(try Retention.Rule.Set.parse(arguments).applied(to: nil)) { error in
+                XCTAssertTrue(Tandem.message(for: error).contains(remedy), "\(error)")
             }
         }
     }

@@ -75,7 +75,7 @@ struct HookCommand: AsyncParsableCommand {
             discussion: """
                   tandem hook set github --provider github --to deploys --hook-secret "$secret"
 
-                Without --hook-secret, an existing hook keeps its secrets.
+                Without --hook-secret, an existing hook keeps its secrets. If it has its own sender, --from is required.
                 """
         )
 
@@ -121,8 +121,15 @@ struct HookCommand: AsyncParsableCommand {
         func run() async throws {
             let hook = try settings()
             try await target.cluster.withClient(look: look) { client in
+                if from == nil { try await requireDefaultSender(client) }
                 try StandardOutput.print(table(of: [try await client.setHook(hook)]))
             }
+        }
+
+        private func requireDefaultSender(_ client: TandemClient) async throws {
+            let current = try await ifExists { try await client.hook(target.name) }
+            guard let sender = current?.sender, ExactText(sender) != ExactText(target.name) else { return }
+            throw CommandFailure(resetting: "the hook's sender", option: "--from", from: sender, to: target.name)
         }
 
         private func settings() throws -> IncomingHook {

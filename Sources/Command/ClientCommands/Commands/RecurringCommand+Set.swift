@@ -14,7 +14,8 @@ extension RecurringCommand {
                   tandem recurring set ping --every 30s --from cron --to probes ping
 
                 Each planned time stores exactly one message. Times that are missed during an outage become one \
-                message. Repeating the command keeps the planned times, and does not end a pause.
+                message. Repeating the command keeps the planned times, and does not end a pause. To replace a \
+                timetable that is not in UTC, --cron requires --time-zone.
                 """
         )
 
@@ -67,8 +68,21 @@ extension RecurringCommand {
         func run() async throws {
             let recurring = RecurringMessage(name: target.name, try timetable(), message: try message(), paused: paused)
             try await target.cluster.withClient(look: look) { client in
+                if cron != nil, timeZone == nil { try await requireDefaultZone(client) }
                 try StandardOutput.print(table(of: [try await client.setRecurring(keepingPause: recurring)]))
             }
+        }
+
+        private func requireDefaultZone(_ client: TandemClient) async throws {
+            let current: RecurringMessage?
+            do {
+                current = try await ifExists { try await client.recurring(target.name) }
+            } catch let error as TandemError where error.problem?.name == "scope-missing" {
+                // A token that only sends can set a recurring message, but not read it.
+                return
+            }
+            guard case .cron(_, let zone)? = current?.timetable, zone != "UTC" else { return }
+            throw CommandFailure(resetting: "the time zone", option: "--time-zone", from: zone, to: "UTC")
         }
 
         private func timetable() throws -> RecurringMessage.Timetable {

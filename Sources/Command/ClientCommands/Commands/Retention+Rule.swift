@@ -1,4 +1,5 @@
 import ArgumentParser
+import HTTPTypes
 import TandemBroker
 import TandemClient
 import TandemCommandSupport
@@ -67,10 +68,11 @@ extension Retention.Rule {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create or replace a rule. Omitted settings are removed, but a pause stays.",
+            abstract: "Create a rule, or change the given settings of an existing one.",
             discussion: """
                   tandem retention rule set rooms --prefix room. --max-messages 100
                   tandem retention rule set audit --recipient audit --max-age 365d
+                  tandem retention rule set rooms --max-messages off --max-age 90d
 
                 A rule replaces the cluster's limits for its recipients, and applies to each of them separately. An \
                 exact name wins over a prefix, and a longer prefix over a shorter one. A rule without limits keeps \
@@ -82,7 +84,7 @@ extension Retention.Rule {
         /// rule remove messages.
         static let commandLineOnly: [String] = [
             "recipient", "prefix", "to", "to-prefix", "until-handled", "max-age", "max-messages", "max-bytes",
-            "when-full", "paused",
+            "when-full", "paused", "no-until-handled",
         ]
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
@@ -102,16 +104,19 @@ extension Retention.Rule {
         @Option("The same as --prefix.", valueName: "text")
         var toPrefix: String?
 
-        @Flag(help: "Remove a message once all of its queues have handled it. One of them needs keep.")
-        var untilHandled = false
+        @Flag(
+            inversion: .prefixedNo,
+            help: "Remove a message once all of its queues have handled it. One of them needs keep."
+        )
+        var untilHandled: Bool?
 
         @OptionGroup var limits: Retention.Limits
 
         @Option(
-            "At a size limit, refuse senders, or drop even unhandled messages. By default, the oldest of the "
-                + "other messages are removed."
+            "At a size limit, refuse senders, or drop even unhandled messages. By default or with off, the oldest "
+                + "of the other messages are removed."
         )
-        var whenFull: MessageRetention.WhenFull?
+        var whenFull: Removable<MessageRetention.WhenFull>?
 
         @Flag(help: "Remove and refuse nothing until the rule is resumed.")
         var paused = false
@@ -125,8 +130,9 @@ extension Retention.Rule {
 
         /// Names are literal, so a rule for a pattern or a list would silently cover nothing.
         var warning: String? {
+            guard let scope = scopes.first else { return nil }
             let (text, adviceForPattern) =
-                switch scopes[0] {
+                switch scope {
                 case .recipient(let name): (name, "To match the start of names, use --prefix.")
                 case .prefix(let start): (start, "--prefix needs no wildcard.")
                 }
@@ -136,32 +142,56 @@ extension Retention.Rule {
             return "Warning: '\(PlainText.line(text))' is matched literally. \(advice)"
         }
 
+        private static let scopeError = ValidationError(
+            "Specify either --recipient or --prefix. Use --prefix '' for all recipients."
+        )
+
         func validate() throws {
-            if scopes.count != 1 {
-                throw ValidationError("Specify either --recipient or --prefix. Use --prefix '' for all recipients.")
-            }
-            if whenFull != nil, !limits.limitsSize {
-                throw ValidationError("--when-full requires --max-messages or --max-bytes.")
-            }
+            if scopes.count > 1 { throw Self.scopeError }
             try limits.check(bytesMin: MessageRetention.Rule.bytesMin)
         }
 
         func run() async throws {
-            let rule = MessageRetention.Rule(
-                name: name,
-                scope: scopes[0],
-                untilHandled: untilHandled,
-                maxAge: limits.maxAge,
-                maxMessages: limits.maxMessages,
-                maxBytes: limits.bytes,
-                whenFull: whenFull,
-                paused: paused
-            )
             if let warning { StandardError.write(warning) }
-            try await cluster.withClient(look: look, check: check) { client in
-                let stored = try await client.setRetentionRule(keepingPause: rule)
+            try await cluster.withClient(look: look) { client in
+                try await check.commit(using: client) {
+                    let current = try await ifExists { try await client.retentionRule(name) }
+                    let body = Body(rule: try applied(to: current), pauses: paused)
+                    let write = try PlannedWrite(
+                        current == nil ? .put : .patch,
+                        "/retention/rules",
+                        name: name,
+                        json: body
+                    )
+                    return (write, current)
+                }
+                let stored = try await client.retentionRule(name)
                 try StandardOutput.print(table(of: [stored]))
                 stored.warnIfIneffective()
+            }
+        }
+
+        func applied(to current: MessageRetention.Rule?) throws -> MessageRetention.Rule {
+            guard let scope = scopes.first ?? current?.scope else { throw Self.scopeError }
+            var rule = current ?? MessageRetention.Rule(name: name, scope: scope)
+            rule.scope = scope
+            rule.untilHandled = untilHandled ?? rule.untilHandled
+            rule.paused = rule.paused || paused
+            limits.apply(to: &rule)
+            if let whenFull { rule.whenFull = whenFull.value }
+            guard !rule.limitsSize else { return rule }
+            if whenFull?.value != nil { throw ValidationError("--when-full requires --max-messages or --max-bytes.") }
+            rule.whenFull = nil
+            return rule
+        }
+
+        /// `expected` does not cover a pause, so sending back the one that was read could end a newer one.
+        private struct Body: Encodable {
+            let rule: MessageRetention.Rule
+            let pauses: Bool
+
+            func encode(to encoder: any Encoder) throws {
+                try pauses ? rule.encode(to: encoder) : rule.encodeWithoutPause(to: encoder)
             }
         }
     }

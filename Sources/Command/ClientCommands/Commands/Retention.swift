@@ -1,4 +1,5 @@
 import ArgumentParser
+import HTTPTypes
 import TandemBroker
 import TandemClient
 import TandemCommandSupport
@@ -43,32 +44,6 @@ struct Retention: AsyncParsableCommand {
     }
 
     static func text(ofLimit bytes: UInt64) -> String { ByteCount(bytes: Int(clamping: bytes)).text }
-
-    /// The limits of the policy or of a rule.
-    struct Limits: ParsableArguments {
-        @Option("Maximum message age.")
-        var maxAge: Duration?
-
-        @Option("Maximum number of messages.", valueName: "count")
-        var maxMessages: UInt64?
-
-        @Option("Maximum total size of the messages.")
-        var maxBytes: ByteCount?
-
-        var limitsSize: Bool { maxMessages != nil || maxBytes != nil }
-        var isEmpty: Bool { maxAge == nil && !limitsSize }
-        var bytes: UInt64? { maxBytes.map { UInt64($0.bytes) } }
-
-        func check(bytesMin: UInt64) throws {
-            try RetentionLimits.check(
-                age: maxAge,
-                messages: maxMessages,
-                bytes: maxBytes,
-                bytesMin: bytesMin,
-                prefix: "--max-"
-            )
-        }
-    }
 }
 
 extension Retention {
@@ -118,16 +93,16 @@ extension Retention {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Replace the retention limits, or change options.",
+            abstract: "Change the given retention limits and options.",
             discussion: """
                   tandem retention set --max-age 7d --max-bytes 20GiB
+                  tandem retention set --max-age off
                   tandem retention set --erase-within 24h
 
                 The limits cover the recipients without a rule. When any is exceeded, every node permanently deletes \
-                the oldest messages. If you give a limit, the omitted limits are removed. If you give only options, \
-                the limits stay. Omitted options always stay. The command also works when disks are full, so you can \
-                use it to free space. It names the queues whose unhandled messages the limits can remove, and \
-                those that remove handled messages before --max-age.
+                the oldest messages. Omitted limits and options stay. The command also works when disks are full, so \
+                you can use it to free space. It names the queues whose unhandled messages the limits can remove, \
+                and those that remove handled messages before --max-age.
                 """
         )
 
@@ -152,14 +127,12 @@ extension Retention {
 
         @OptionGroup var check: ChangeCheck
 
-        private var keepsLimits: Bool { limits.isEmpty && !unlimited }
-
         func validate() throws {
             let hasOption = eraseWithin != nil || whenFull != nil || keep != nil
             if unlimited, !limits.isEmpty {
                 throw ValidationError("Specify either limits (--max-age, --max-messages, --max-bytes) or --unlimited.")
             }
-            if keepsLimits, !hasOption {
+            if limits.isEmpty, !unlimited, !hasOption {
                 throw ValidationError(
                     "Specify limits (--max-age, --max-messages, --max-bytes), --unlimited, or options (--erase-within, "
                         + "--when-full, --keep)."
@@ -169,26 +142,26 @@ extension Retention {
         }
 
         func run() async throws {
-            try await cluster.withClient(look: "tandem retention show", check: check) { client in
-                let policy = try await change(with: client)
+            try await cluster.withClient(look: "tandem retention show") { client in
+                try await check.commit(using: client) {
+                    let current = try await client.latestRetention()
+                    return (try PlannedWrite(.put, "/retention", json: applied(to: current)), current)
+                }
+                let policy = try await client.latestRetention()
                 try StandardOutput.print(Retention.text(of: policy))
                 try await Retention.printShortCleanups(under: policy, using: client)
             }
         }
 
-        private func change(with client: TandemClient) async throws -> MessageRetention {
-            if keepsLimits {
-                return try await client.setRetentionOptions(erasure: eraseWithin, whenFull: whenFull, keep: keep)
-            }
-            var policy = MessageRetention(
-                maxAge: limits.maxAge,
-                maxMessages: limits.maxMessages,
-                maxBytes: limits.bytes
-            )
+        /// Has every limit, but only the options that change.
+        private func applied(to current: MessageRetention) -> MessageRetention {
+            var policy = unlimited ? MessageRetention() : current
+            limits.apply(to: &policy)
+            let endsDropping = current.whenFull == .drop && current.limitsSize && !policy.limitsSize
             policy.erasure = eraseWithin
-            policy.whenFull = whenFull
+            policy.whenFull = whenFull ?? (endsDropping ? .refuse : nil)
             policy.keep = keep
-            return try await client.setRetention(policy)
+            return policy
         }
     }
 

@@ -15,10 +15,18 @@ extension SetupChange {
         guard ["maxAge", "maxMessages", "maxBytes"].contains(where: { settings[$0] != nil }) else { return nil }
         var words = entry.kind == .rule ? ["rule", "set", entry.name.shellWord] : ["set"]
         for (field, option) in Self.limitOptions {
-            guard let value = settings[field]?.text ?? settings[field]?.literal else { continue }
+            let removal = field == "whenFull" && entry.kind == .policy ? "refuse" : "off"
+            let isRemoved = current?[field] != nil && !field.hasPrefix("recipient")
+            guard let value = settings[field]?.text ?? settings[field]?.literal ?? (isRemoved ? removal : nil) else {
+                continue
+            }
             words += [option, value.shellWord]
         }
-        if settings["untilHandled"]?.literal == "true" { words.append("--until-handled") }
+        if settings["untilHandled"]?.literal == "true" {
+            words.append("--until-handled")
+        } else if current?["untilHandled"]?.literal == "true" {
+            words.append("--no-until-handled")
+        }
         return "tandem retention " + words.joined(separator: " ")
     }
 

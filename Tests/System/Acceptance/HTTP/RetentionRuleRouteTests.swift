@@ -70,7 +70,9 @@ final class RetentionRuleRouteTests: SystemTestCase {
         )
         try tandem("retention rule set jobs --to jobs --max-age 1d")
         try tandem("retention rule pause jobs")
-        XCTAssertTrue(try tandem("retention rule set jobs --to-prefix jobs. --until-handled").contains("paused"))
+        XCTAssertTrue(
+            try tandem("retention rule set jobs --to-prefix jobs. --until-handled --max-age off").contains("paused")
+        )
         try await backup.expect(422, "PATCH /retention/rules/jobs", #"{"recipient":"audit"}"#)
         try tandem("retention rule resume jobs")
         try tandem("retention rule set .. --recipient old")
