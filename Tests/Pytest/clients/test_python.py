@@ -226,7 +226,7 @@ def test_a_stuck_thread_does_not_keep_its_job_or_the_worker(queue):
 
     queue.enqueue("stuck")
     queue.work(ignore_cancellation, grace=0, stop=stop)
-    assert {"leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
+    assert {"leased": 0, "waiting": 0, "dead": 1}.items() <= queue.status().items()
     end.set()
 
 

@@ -9,20 +9,23 @@ struct Listing<Item: Decodable & Sendable>: Decodable, Sendable {
     let next: Call?
     /// The ID up to which a consumer may have lost unread messages.
     var gap: UInt64?
+    /// The dead letters that a search by reason could not check.
+    var withoutReason: Int?
 
     private struct Gap: Decodable {
         let through: UInt64
     }
 
     private enum CodingKeys: CodingKey {
-        case consumers, deliveries, hooks, messages, open, recurring, rules, scheduled, next, more, gap
+        case consumers, deliveries, hooks, messages, open, recurring, rules, scheduled, next, more, gap, withoutReason
     }
 
     init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
-        let itemsKey = values.allKeys.first { ![.next, .more, .gap].contains($0) }
+        let itemsKey = values.allKeys.first { ![.next, .more, .gap, .withoutReason].contains($0) }
         items = try values.decode([Item].self, forKey: itemsKey ?? .messages)
         gap = try values.decodeIfPresent(Gap.self, forKey: .gap)?.through
+        withoutReason = try values.decodeIfPresent(Int.self, forKey: .withoutReason)
         guard try values.decodeIfPresent(Bool.self, forKey: .more) == true else {
             next = nil
             return
@@ -63,8 +66,11 @@ extension TandemClient {
     }
 
     /// The items of all pages, which are fetched on demand.
-    func items<Item: Decodable & Sendable>(_ call: Call) -> AsyncThrowingStream<Item, any Error> {
-        let pager = Pager<Item>(call)
+    func items<Item: Decodable & Sendable>(
+        _ call: Call,
+        onLastPage: @escaping @Sendable (Listing<Item>) -> Void = { _ in }
+    ) -> AsyncThrowingStream<Item, any Error> {
+        let pager = Pager<Item>(call, onLastPage: onLastPage)
         return AsyncThrowingStream(serializing: { try await pager.next(using: self) })
     }
 
@@ -100,14 +106,19 @@ extension TandemClient {
 private actor Pager<Item: Decodable & Sendable> {
     private var call: Call?
     private var items: ArraySlice<Item> = []
+    private let onLastPage: @Sendable (Listing<Item>) -> Void
 
-    init(_ call: Call) { self.call = call }
+    init(_ call: Call, onLastPage: @escaping @Sendable (Listing<Item>) -> Void) {
+        self.call = call
+        self.onLastPage = onLastPage
+    }
 
     func next(using client: TandemClient) async throws -> Item? {
         if items.isEmpty, let current = call {
             let page: Listing<Item> = try await client.listing(current)
             items = page.items[...]
             call = page.next
+            if call == nil { onLastPage(page) }
         }
         return items.popFirst()
     }

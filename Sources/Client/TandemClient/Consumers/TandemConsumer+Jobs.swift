@@ -1,4 +1,5 @@
 import HTTPTypes
+import Logging
 public import Messaging
 
 extension TandemConsumer {
@@ -102,16 +103,29 @@ extension TandemConsumer {
         openMessages(state, matching: Search())
     }
 
-    /// Like `openMessages(_:)`, but lists only the messages that match a search.
+    /// Like `openMessages(_:)`, but lists only the messages that match a search. It logs a warning if older dead
+    /// letters can't be searched, because they have lost their reason.
     public func openMessages(
         _ state: OpenMessage.State? = nil,
         matching search: Search
+    ) -> AsyncThrowingStream<OpenMessage, any Error> {
+        openMessages(state, matching: search) { [name] count in
+            let metadata: Logger.Metadata = ["tandem.queue": "\(name)", "tandem.count": "\(count)"]
+            Logger(label: "tandem.queue").warning("Older dead letters have lost their reason", metadata: metadata)
+        }
+    }
+
+    /// - Parameter onUnsearched: gets the number of dead letters that have lost their reason, if there are any.
+    package func openMessages(
+        _ state: OpenMessage.State?,
+        matching search: Search,
+        onUnsearched: @escaping @Sendable (Int) -> Void
     ) -> AsyncThrowingStream<OpenMessage, any Error> {
         var call = Call(.get, path + "/open", isWrite: false)
         call.query("state", (state ?? search.state)?.rawValue)
         call.query("group", search.group)
         call.query("reason", search.reason)
-        return client.items(call)
+        return client.items(call) { page in if let count = page.withoutReason { onUnsearched(count) } }
     }
 
     /// Turns jobs that run or wait for a retry into dead letters. Their workers stop them at the next extension.

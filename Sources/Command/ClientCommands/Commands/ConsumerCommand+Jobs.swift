@@ -1,4 +1,5 @@
 import ArgumentParser
+import Synchronization
 import TandemClient
 import TandemCommandSupport
 
@@ -176,7 +177,11 @@ extension ConsumerCommand {
         func print(defaultState: TandemConsumer.OpenMessage.State?) async throws {
             let search = selection.search
             try await target.withConsumer { consumer in
-                for try await job in consumer.openMessages(search.state ?? defaultState, matching: search) {
+                let unsearched = Mutex(0)
+                let jobs = consumer.openMessages(search.state ?? defaultState, matching: search) { count in
+                    unsearched.withLock { $0 = count }
+                }
+                for try await job in jobs {
                     let end = job.until.map { " until \($0)" } ?? ""
                     let state = job.state == defaultState ? "" : "\(job.state.rawValue)\(end), "
                     let note = "\(state)attempt \(job.attempt): \(PlainText.line(job.reason ?? "no reason given"))"
@@ -184,6 +189,10 @@ extension ConsumerCommand {
                         json ? JSONLine.text(of: job) : "\(Receive.line(for: job.message))  (\(note))"
                     )
                 }
+                let left = unsearched.withLock { $0 }
+                guard left > 0 else { return }
+                let cause = "\(left) older dead letters are omitted, because the queue has forgotten their reasons."
+                throw CommandFailure(status: .refused, message: "\(cause)\nTo list them, omit --reason.")
             }
         }
     }

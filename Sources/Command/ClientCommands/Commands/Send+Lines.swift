@@ -1,3 +1,4 @@
+import Glibc
 import TandemClient
 import TandemCommandSupport
 
@@ -12,6 +13,8 @@ extension Send {
         let interrupted = InterruptedSend()
         let signals = StopSignals(leavingIgnored: true) { interrupted.end(by: $0) }
         defer { withExtendedLifetime(signals) {} }
+        // Report the progress also if the reader of the ids ends, as with `| head`.
+        signal(SIGPIPE, SIG_IGN)
         var input = StandardInput()
         var batch = LineBatch()
         var messages = MessageInput(isJSON: json, sender: from, recipient: to, expires: expires)
@@ -111,7 +114,7 @@ extension Send {
             }
             for item in part { tally.sent(item.line) }
             interrupted.sent(through: part[part.count - 1].line)
-            try printIDs(of: stored)
+            try printIDs(of: stored) { interrupted.report() }
             progress.add(stored.count)
             batch.drop(part.count)
         }

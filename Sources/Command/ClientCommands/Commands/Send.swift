@@ -169,12 +169,12 @@ struct Send: AsyncParsableCommand {
     }
 
     /// Prints the ids, or the whole messages.
-    func printIDs(of messages: [Receipt]) throws {
+    func printIDs(of messages: [Receipt], beforeExit: () -> Void = {}) throws {
         do {
             let lines = try messages.map { (id: UInt64, value: any Encodable) in
                 json ? try JSONLine.text(of: value) : "\(id)"
             }
-            try StandardOutput.print(lines.joined(separator: "\n"))
+            try StandardOutput.print(lines.joined(separator: "\n"), beforeExit: beforeExit)
         } catch var failure as CommandFailure {
             failure.status = .uncertain
             let ids = messages.count == 1 ? "id \(messages[0].id)" : "ids from \(messages[0].id)"
