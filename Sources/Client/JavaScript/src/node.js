@@ -7,6 +7,7 @@ import { env, pid, versions } from "node:process";
 import { clientOptions, Tandem as Client } from "./client.js";
 import { checkToken } from "./credentials.js";
 import { defaultFetch, directFetch, isFetchCustomized } from "./node-fetch.js";
+import { isFromClosedOutput, onOutputClosed } from "./node-output.js";
 import { Standby } from "./node-standby.js";
 import { check } from "./values.js";
 
@@ -22,7 +23,14 @@ export class Tandem extends Client {
     const isEmulated = Boolean(versions.bun ?? versions.deno);
     const prefersBuiltIn = isEmulated && ca === undefined;
     /** @type {import("./cluster.js").Platform} */
-    const platform = { hasManyConnections: true, crypto: webcrypto, workerName, captureContext };
+    const platform = {
+      hasManyConnections: true,
+      crypto: webcrypto,
+      workerName,
+      captureContext,
+      onOutputClosed,
+      isFromClosedOutput,
+    };
     if (!prefersBuiltIn && !given.fetch) {
       const certificates = ca === undefined ? undefined : readCA(ca);
       platform.fetch = certificates === undefined ? defaultFetch : directFetch(certificates);

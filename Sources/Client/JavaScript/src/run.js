@@ -129,6 +129,10 @@ export class Run {
     } catch (error) {
       if (this.state !== "running") return this.endCancelled();
       worker.log(error, job);
+      if (worker.queue.cluster.platform.isFromClosedOutput?.(error)) {
+        worker.noteClosedOutput();
+        if (this.mayRestart) return this.end({ action: "release" });
+      }
       return this.end({ action: "nack", ...describe(error) });
     } finally {
       cancelTimeout();

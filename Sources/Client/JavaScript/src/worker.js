@@ -69,6 +69,8 @@ export class Worker {
     const stop = () => this.stop.abort();
     const lastRequest = new AbortController();
     const cleanups = [this.options.signal ? onAbort(this.options.signal, stop) : onTermination(stop)];
+    const { onOutputClosed } = this.queue.cluster.platform;
+    if (onOutputClosed) cleanups.push(onOutputClosed(() => this.noteClosedOutput()));
     onAbort(this.stop.signal, () => {
       cleanups.push(after(lastResponseTimeout, () => lastRequest.abort()));
       cleanups.push(after(this.options.grace, () => this.endGrace()));
@@ -98,6 +100,11 @@ export class Worker {
     if (size <= this.options.concurrency + abandonedMax) return;
     const remedy = "restart the process, and make the handler stop when job.signal is aborted";
     this.failure = new TandemError(`${size} handlers are still running after their timeout; ${remedy}`);
+    this.stop.abort();
+  }
+
+  noteClosedOutput() {
+    this.failure ??= new TandemError("the worker has stopped, because the reader of its output has ended");
     this.stop.abort();
   }
 
