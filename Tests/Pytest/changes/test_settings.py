@@ -102,7 +102,8 @@ def test_the_command_that_apply_prints_makes_the_whole_change(node: Node, path: 
 def test_put_turns_off_a_pause_or_keep_only_if_it_says_so(node: Node, path: str, body: JSON, flags: list[str]) -> None:
     node.call("PUT", path, body | dict.fromkeys(flags, True))
     node.call("POST", "/changes", {"changes": [{"method": "PUT", "path": path, "body": body}]})
-    for given, expected in [({}, True), (dict.fromkeys(flags), True), (dict.fromkeys(flags, False), False)]:
+    cases: list[tuple[JSON, bool]] = [({}, True), (dict.fromkeys(flags), True), (dict.fromkeys(flags, False), False)]
+    for given, expected in cases:
         stored = node.call("PUT", path, body | given).json()
         assert [stored[flag] for flag in flags] == [expected] * len(flags), given
 

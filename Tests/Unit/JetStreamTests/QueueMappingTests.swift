@@ -25,6 +25,16 @@ final class QueueMappingTests: XCTestCase {
         XCTAssertThrowsError(try settings("{}"))
     }
 
+    func testPutEndsAPauseOnlyIfItSaysSo() throws {
+        let current = try settings(#"{"recipient":"jobs","paused":true,"keep":true}"#)
+        for (members, expected) in [("", true), (#","paused":false,"keep":false"#, false)] {
+            let body = Array(#"{"recipient":"jobs"\#(members)}"#.utf8)
+            let fields = try JSONFields(body: body, names: SettingsPatch.fieldNames, example: "{}")
+            let new = try ConsumerSettings(fields, of: "jobs", current: current, isPatch: false, retriesForever: true)
+            XCTAssertEqual([new.paused, new.keep], [expected, expected])
+        }
+    }
+
     func testLimitedAttemptsSurviveWithoutDeadTo() throws {
         XCTAssertEqual(try settings(#"{"recipient":"jobs"}"#).attempts, 0)
         let limited = try settings(#"{"recipient":"jobs","deadTo":"failed","maxLeased":5}"#)

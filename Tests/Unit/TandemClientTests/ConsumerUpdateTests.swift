@@ -29,6 +29,17 @@ final class ConsumerUpdateTests: TandemClientTestCase {
         XCTAssertEqual(try lastBody(of: node), #"{"maxLeased":1000,"push":{"url":"u"}}"#)
     }
 
+    func testOnlyAnUpdateTurnsOffAPauseOrKeep() async throws {
+        let node = try node { _, _ in
+            .json(Self.status.replacing(#""keep":false,"paused":false"#, with: #""keep":true,"paused":true"#))
+        }
+        let consumer = client(node.url).consumer("jobs")
+        try await consumer.set(.init(recipient: "jobs"))
+        XCTAssertEqual(try lastBody(of: node), #"{"after":0,"recipient":"jobs"}"#)
+        try await consumer.update { ($0.keep, $0.paused) = (false, false) }
+        XCTAssertEqual(try lastBody(of: node), #"{"keep":false,"paused":false}"#)
+    }
+
     func testCreateAcceptsAConsumerThatAppearsMeanwhile() async throws {
         let answers: [ScriptedNode.Answer] = [
             .problem(404, "no-such-consumer"), .problem(412, "precondition-failed"), .json(Self.status),

@@ -84,7 +84,7 @@ public struct TandemConsumer: Sendable {
     }
 
     /// Creates the consumer, or replaces all its settings. `start` applies only on creation, so a worker can call this
-    /// at every launch. Only `update` can change the filter.
+    /// at every launch. Only `update` can change the filter, or turn off `paused` or `keep`.
     @discardableResult
     public func set(_ settings: Settings, start: Position = .after(0)) async throws(TandemError) -> Status {
         try await status(from: write(.put, "", Placement(settings: settings, position: start)))
@@ -315,7 +315,8 @@ extension TandemConsumer {
         private enum CodingKeys: CodingKey { case after, skip }
 
         func encode(to encoder: any Encoder) throws {
-            try settings?.encode(to: encoder)
+            // Omit each flag that is false, so that a worker's launch ends neither a pause nor `keep`.
+            if let settings { try MergePatch.members(from: Settings(), to: settings).encode(to: encoder) }
             var values = encoder.container(keyedBy: CodingKeys.self)
             try values.encodeIfPresent(skip, forKey: .skip)
             switch position {
