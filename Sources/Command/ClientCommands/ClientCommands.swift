@@ -39,7 +39,8 @@ package enum ClientCommands {
         case is HookCommand.Set.Type: Set(HookCommand.Set.commandLineOnly)
         case is ScheduledCommand.List.Type, is ScheduledCommand.Cancel.Type: Set(ScheduledCommand.commandLineOnly)
         // An inherited prefix would silently change the key that a released script prints.
-        case is TokenCommand.New.Type, is TokenCommand.Key.Type: ["prefix"]
+        case is TokenCommand.Key.Type: ["prefix"]
+        case is TokenCommand.New.Type: TokenCommand.New.commandLineOnly(in: arguments)
         // An inherited key would make unrelated messages look like retries.
         case is Send.Type: ["idempotency-key"]
         // TANDEM_FROM names the user. As a filter, it would hide what others have sent to her.
