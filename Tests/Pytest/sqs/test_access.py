@@ -76,6 +76,29 @@ def test_a_fifo_send_needs_only_the_send_scope(secret, backup):
     assert backup.contents("a.fifo") == ["x"]
 
 
+def test_work_and_append_permit_only_their_jobs(secret, backup):
+    producer = client(backup, access_key(secret, "app", "--scope", "append:sqs", "--to", "bob"))
+    worker = client(backup, access_key(secret, "worker", "--scope", "work:bob"))
+    producer.send_message(QueueUrl="bob", MessageBody="job")
+    assert worker.list_queues()["QueueUrls"] == [worker.get_queue_url(QueueName="bob")["QueueUrl"]]
+    for call in [
+        lambda: producer.receive_message(QueueUrl="bob"),
+        lambda: producer.purge_queue(QueueUrl="bob"),
+        lambda: worker.receive_message(QueueUrl="alice"),
+        lambda: worker.purge_queue(QueueUrl="bob"),
+        lambda: worker.delete_queue(QueueUrl="bob"),
+        lambda: worker.set_queue_attributes(QueueUrl="bob", Attributes={"VisibilityTimeout": "1"}),
+        lambda: worker.send_message(QueueUrl="bob", MessageBody="x"),
+    ]:
+        with fails("AccessDenied", status=403):
+            call()
+    for timeout in 0, 60:
+        [job] = worker.receive_message(QueueUrl="bob", WaitTimeSeconds=20)["Messages"]
+        worker.change_message_visibility(QueueUrl="bob", ReceiptHandle=job["ReceiptHandle"], VisibilityTimeout=timeout)
+    worker.delete_message(QueueUrl="bob", ReceiptHandle=job["ReceiptHandle"])
+    assert backup.get("/consumers/bob/open").json()["open"] == []
+
+
 def test_scopes_limits_and_revocation_are_enforced(secret, backup):
     expiring = client(backup, access_key(secret, "brief", "--scope", "receive", "--valid", "1s"))
     bob = client(backup, access_key(secret, "bob", "--scope", "receive:bob"))

@@ -19,8 +19,12 @@ enum ScenarioWorker {
     }
 
     static func run(queue: String, concurrency: Int, grace: Double) async {
-        let urls = ProcessInfo.processInfo.environment["TANDEM_URL"]?.split(separator: ",").map(String.init) ?? []
-        let client = TandemClient(urls: urls)
+        let environment = ProcessInfo.processInfo.environment
+        let urls = environment["TANDEM_URL"]?.split(separator: ",").map(String.init) ?? []
+        var configuration = TandemClient.Configuration()
+        configuration.token = environment["TANDEM_TOKEN"]
+        configuration.authoritiesFile = environment["TANDEM_CA"]
+        let client = TandemClient(urls: urls, configuration: configuration)
         let consumer = client.consumer(queue)
         let options = TandemConsumer.WorkOptions(concurrency: concurrency, gracePeriod: .seconds(grace))
         let recipients = ProcessInfo.processInfo.environment["CREATE_FOR"]?.split(separator: ",").map(String.init)

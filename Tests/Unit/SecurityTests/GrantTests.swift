@@ -116,6 +116,15 @@ final class GrantTests: XCTestCase {
         XCTAssertFalse(mixed.grantsAllow(.send("a"), to: "help"))
     }
 
+    func testGrantGivesWorkAndAppend() throws {
+        let payload = #"{"aud":"tandem","sub":"bob","iat":1,"exp":2}"#
+        let bob = try claims(["p=work:u/{sub} append:u/{sub} to:log", "p=post:u/{sub} to:help"], payload)
+        XCTAssertTrue(bob.grants(.work("u/bob")))
+        XCTAssertFalse(bob.grants(.work("u/eve")) || bob.grants(.read("u/bob")))
+        XCTAssertTrue(bob.grantsAllow(.append("u/bob"), to: "log"))
+        XCTAssertFalse(bob.grantsAllow(.post("u/bob"), to: "log"), "the other grant must not let it delete")
+    }
+
     func testGrantOfAPublicIssuerNeedsAClaim() throws {
         func settings(_ issuer: String, _ grants: String...) throws -> ProviderSettings {
             let grants = try grants.map { try Grant(parsing: $0) }
