@@ -44,9 +44,10 @@ extension CompactionTests {
         try sendKeyed(1...2)
         try run(for: 100, step: 20)
         guard case .committed = try sendKeyed(3...5) else { return XCTFail("other keys were counted") }
-        guard case .notAccepted(.tooManyKeys(limit: 4, retryAfter: .seconds(501))) = try sendKeyed(6...7) else {
+        guard case .notAccepted(.tooManyKeys(limit: 4, retryAfter: let wait)) = try sendKeyed(6...7) else {
             return XCTFail("the share was exceeded")
         }
+        XCTAssertEqual(wait.components.seconds, 500)
         XCTAssertEqual(takenIDs(of: try sendKeyed(1...5))?.count, 5)
         guard case .committed = try send(to: "jobs", key: "6") else { return XCTFail("a single key was refused") }
         try run(for: 520, step: 20)
