@@ -59,6 +59,15 @@ final class IdleTests: XCTestCase {
         }
     }
 
+    func testReadsOnABackupKeepTheLeaderFromIdling() {
+        var network = idleNetwork()
+        for _ in 0..<4 {
+            _ = network.read(at: "b")
+            network.settle()
+            XCTAssertTrue(heartbeats(&network, for: .seconds(1.5)).allSatisfy { $0.pause == .zero })
+        }
+    }
+
     /// Peers that acknowledged the last heartbeat count as available throughout the pause.
     func testWriteToAnIdleLeaderIsAccepted() throws {
         try skipUnlessExhaustive()

@@ -76,4 +76,15 @@ final class ReadRoundTests: XCTestCase {
         confirm(from: "c", now: .milliseconds(52))
         XCTAssertEqual(read(now: .milliseconds(53)), ["b"])
     }
+
+    /// A separate heartbeat would still be in flight when the next read arrives.
+    func testReadsOverSlowLinksReplaceTheRegularHeartbeats() {
+        lead(["c", "b"])
+        for peer in peers { node.step(.roundTrip(.milliseconds(30), to: peer), now: .milliseconds(1)) }
+        for time in stride(from: 1, to: 200, by: 31) {
+            XCTAssertEqual(read(now: .milliseconds(time)), ["b", "c"])
+            XCTAssertEqual(asked(after: .deadline, now: .milliseconds(time + 29)), [])
+            assertReadCompletes(with: peers, now: .milliseconds(time + 30))
+        }
+    }
 }

@@ -51,7 +51,7 @@ final class Leadership {
 
     /// When the next heartbeat round is due. The idle pause applies only once all peers have acknowledged it.
     var heartbeatDue: Instant {
-        if let askAllAt { return min(askAllAt, nextHeartbeat) }
+        if let askAllAt { return askAllAt }
         guard pause > .zero, peers.allSatisfy({ $0.confirmedRound == round }) else { return nextHeartbeat }
         return nextHeartbeat + pause
     }

@@ -61,6 +61,7 @@ extension RaftNode {
         guard request.term == term, let leadership, mayRead(asker.id), isQuorumAvailable, !reads.isFull else {
             return sendReply(question, nil)
         }
+        leadership.busyAt = now
         if formsQuorum(with: asker, leadership) { return sendReply(question, commit) }
         reads.append(ReadQueue.Read(asker: question, index: max(commit, leadership.termStart)))
     }

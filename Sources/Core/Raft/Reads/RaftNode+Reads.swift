@@ -28,7 +28,10 @@ extension RaftNode {
         let needed = quorum - (isVoter ? 1 : 0)
         let voters = peers.indices.filter { peers[$0].isVoter }
         guard needed < voters.count else { return nil }
-        return voters.sorted { peers[$0].hasConfirmed(aheadOf: peers[$1]) }.prefix(needed)
+        let fastest = voters.sorted { peers[$0].hasConfirmed(aheadOf: peers[$1]) }.prefix(needed)
+        // If the regular heartbeat is due soon, this round replaces it. A peer gets one heartbeat at a time, so a
+        // separate one would delay the next read by a round trip.
+        return replyDeadline(of: fastest, leading) < leading.nextHeartbeat ? fastest : nil
     }
 
     /// Whether a read ends an idle pause, which every member must learn, or needs the former voters' confirmations.
@@ -39,12 +42,14 @@ extension RaftNode {
     /// Starts a round for some voters. The regular heartbeats stay due, and show whether another voter is faster.
     private func ask(_ voters: ArraySlice<Int>, _ leading: Leadership) {
         leading.round += 1
-        var roundTrip = Duration.zero
-        for place in voters {
-            announcements.append(heartbeat(to: place, of: leading))
-            roundTrip = max(roundTrip, leading.peers[place].window.roundTrip)
-        }
-        leading.askAllAt = now + (roundTrip * 3 + Self.replyAllowance)
+        for place in voters { announcements.append(heartbeat(to: place, of: leading)) }
+        leading.askAllAt = replyDeadline(of: voters, leading)
+    }
+
+    /// When these voters should have confirmed a round that starts now.
+    private func replyDeadline(of voters: ArraySlice<Int>, _ leading: Leadership) -> Instant {
+        let roundTrip = voters.lazy.map { leading.peers[$0].window.roundTrip }.max() ?? .zero
+        return now + (roundTrip * 3 + Self.replyAllowance)
     }
 
     /// How long a busy voter may take for its reply, apart from the network's round trip.
