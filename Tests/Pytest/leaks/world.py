@@ -32,6 +32,8 @@ class Observer:
     # The recipients whose workers' errors it may read.
     received: list[str]
     prefix: str | None = None
+    # Whether it gets the messages to its recipients only while they are unfinished jobs.
+    only_works: bool = False
 
     def may_read(self, recipient, sender=None):
         if self.prefix:
@@ -56,6 +58,14 @@ OBSERVERS = {
         recipients=[JOBS, CODES],
         senders=[JOBS],
         received=[JOBS, CODES],
+    ),
+    "work and append": Observer(
+        JOBS,
+        [f"append:{JOBS}", f"work:{JOBS}", f"work:{CODES}", f"work:{CHANGED_QUEUE}"],
+        recipients=[JOBS, CODES],
+        senders=[],
+        received=[JOBS, CODES],
+        only_works=True,
     ),
     "tenant": Observer(USER, ["send", "receive", "revoke"], recipients=[], senders=[], received=[], prefix=PREFIX),
 }
@@ -86,7 +96,8 @@ class World:
         self.expired: list[int] = []
 
     def fill(self):
-        self.add_conversations()
+        # These are older than every queue.
+        self.add_conversations(is_secret=self.observer.only_works)
         # The rules come early, because they take seconds to hide a message, and the other steps use that time.
         for recipient in (CODES, self.outside_codes):
             self.add_hidden_messages(recipient)
@@ -128,8 +139,8 @@ class World:
         self.random.shuffle(pairs)
         return pairs
 
-    def add_conversations(self):
-        self.send([self.draft(*pair) for pair in self.pairs()])
+    def add_conversations(self, *, is_secret=False):
+        self.send([self.draft(*pair, is_secret=is_secret) for pair in self.pairs()])
 
     def add_removed_messages(self):
         for message in self.send([self.draft(*pair, is_secret=True) for pair in self.pairs()]):
@@ -161,7 +172,9 @@ class World:
         senders = [SUPPORT] if name.startswith(self.outsider) else [USER, JOBS]
         plan = list(itertools.product(FATES, senders))
         self.random.shuffle(plan)
-        jobs = self.send([self.draft(sender, name, is_secret=is_hidden or "deleted" in fate) for fate, sender in plan])
+        secret_fates = [fate for fate in FATES if is_hidden or "deleted" in fate]
+        secret_fates += ["acked"] if self.observer.only_works else []
+        jobs = self.send([self.draft(sender, name, is_secret=fate in secret_fates) for fate, sender in plan])
         self.twins.administer("POST", f"{path}/lease", {"max": len(jobs)})
         for job, (fate, _) in zip(jobs, plan, strict=True):
             # An error may quote its job.
