@@ -1,31 +1,30 @@
 """Follows the guide to an event log in docs/use/patterns.md, on a secured cluster whose clocks then move ahead."""
 
 import contextlib
-import datetime
 import json
 import os
 import sqlite3
 from subprocess import PIPE
 
-from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, recipe, wait_until
+from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, recipe, wait_for_http
 from secured import Secret
 from test_changes import JSON, send, work
 from test_defaults import compact
 
 GUIDE = "An event log for several services"
+# The dynamic loader expands $LIB.
+A_WEEK_AHEAD = {
+    "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
+    "FAKETIME": "+7d",
+    "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+}
 
 
 class TravellingNode(Node):
-    """Its wall clock has the offset in the file `clock`."""
+    """Its wall clock is a week ahead after its first run."""
 
     def launch(self) -> None:
-        clock = {
-            # The dynamic loader expands $LIB.
-            "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
-            "FAKETIME_TIMESTAMP_FILE": str(self.sandbox.directory / "clock"),
-            "FAKETIME_CACHE_DURATION": "1",
-            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-        }
+        clock = A_WEEK_AHEAD if hasattr(self, "process") else None
         # libfaketime moves the environment of the first program, after which Swift can't find the arguments.
         self.process = self.sandbox.start("env", self.program, "serve", *self.flags, env=clock)
 
@@ -35,7 +34,6 @@ class Services:
 
     def __init__(self, sandbox: Sandbox) -> None:
         self.sandbox = sandbox
-        sandbox.write("clock", "+0")
         secret = Secret(sandbox)
         self.nodes = secret.cluster(tuning=("--segment-size=1MiB", "--election-timeout=1s"), node_type=TravellingNode)
         (sandbox.directory / "tandem").symlink_to(TANDEM)
@@ -72,13 +70,13 @@ class Services:
         return bool(response.ok)
 
     def move_a_week_ahead(self) -> None:
-        def has_arrived(node: Node) -> bool:
-            response = node.request("POST", "/messages?sender=clock&recipient=clock", data="now")
-            return response.ok and datetime.datetime.fromisoformat(response.json()["timestamp"]) > goal
-
-        goal = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=6)
-        self.sandbox.write("clock.new", "+7d").rename(self.sandbox.directory / "clock")
-        wait_until("the new time", lambda: all(map(has_arrived, self.nodes)))
+        """A running node does not delete by a clock that has jumped, so the cluster stops for the week."""
+        for node in self.nodes:
+            kill(node.process)
+        for node in self.nodes:
+            node.launch()
+        for node in self.nodes:
+            wait_for_http(f"http://{node.address}/readyz")
 
 
 def test_the_history_outlasts_its_readers_and_each_token_does_only_its_job(sandbox: Sandbox) -> None:
