@@ -144,6 +144,7 @@ class Probes:
             "positions": ["true", "false"],
             "preview": [16, 1, 14],
             "priority": [0, 9],
+            "skip": ["true", "false"],
             "skip_gaps": ["true", "false"],
             "wait": ["1ms"],
         }
