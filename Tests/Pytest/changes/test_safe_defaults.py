@@ -96,12 +96,17 @@ def test_the_remedy_splits_a_removed_queue_without_repeating_a_job(node: Node) -
     assert (send(node, "mail"), backlog) == (work(node, "mail"), work(node, "audit"))
 
 
-def test_a_redrive_fails_if_it_can_not_search_all_reasons(node: Node) -> None:
+def test_a_list_and_a_redrive_fail_if_they_can_not_search_all_reasons(node: Node) -> None:
     create(node, "jobs", recipient="jobs", attempts=1)
     stored = send(node, "jobs", 750) + send(node, "jobs", 750)
     assert work(node, "jobs", "nack", reason="timeout") == stored
     search = {"reason": "other"}
     wait_until("the packing", lambda: "withoutReason" in node.call("POST", "/consumers/jobs/redrive", search).json())
+    omitted = node.get("/consumers/jobs/open?reason=other").json()["withoutReason"]
+    assert 0 < omitted <= 500 and "withoutReason" not in node.get("/consumers/jobs/open?group=a").json()
+    for command in ["dead", "jobs"]:
+        assert "older dead letters are omitted" in refusal_of(node, "queue", command, "jobs", "--reason=other")
+    assert queue(node, "jobs", "jobs", "--state=waiting", "--reason=timeout") == ""
     errors = refusal_of(node, "queue", "redrive", "jobs", "--reason=timeout")
     left = node.get("/consumers/jobs").json()["dead"]
     assert f"{left} older dead letters stay dead" in errors
