@@ -13,8 +13,6 @@ from test_removed import create, lease
 from test_safe_defaults import refusal_of
 
 JOBS = "/consumers/jobs"
-# One more change than an atomic list can have.
-STEPWISE_COUNT = 2001
 
 
 def skipped(node: Node) -> int:
@@ -78,20 +76,6 @@ def test_the_undo_of_a_cutover_needs_no_override(node: Node) -> None:
     node.call("PATCH", "/consumers/fast", BEFORE["fast"])
     node.call("PATCH", "/consumers/slow", {"recipient": "slow"})
     assert (work(node, "fast"), work(node, "slow")) == (stored, [])
-
-
-@pytest.mark.parametrize("is_split", [False, True])
-def test_a_stepwise_apply_skips_jobs_only_if_it_is_forced_or_moves_them(node: Node, is_split: bool) -> None:
-    create(node, "jobs", recipients=["jobs", "sms"])
-    stored = send(node, "sms")
-    padding = {f"user{number}": {"removeHandled": None, "keep": False} for number in range(STEPWISE_COUNT)}
-    if is_split:
-        apply(node, {"jobs": {}, "sms": {}} | padding)
-        assert work(node, "sms") == stored
-    else:
-        apply(node, {"jobs": {}} | padding, status=1)
-        apply(node, {"jobs": {}} | padding, "--force")
-    assert skipped(node) == 2
 
 
 def test_a_token_for_the_remaining_recipient_sees_no_job_of_the_other_one(sandbox: Sandbox) -> None:

@@ -3,6 +3,7 @@
 import contextlib
 import http.server
 import threading
+from collections.abc import Callable
 
 import requests
 from harness import TIMEOUT
@@ -25,7 +26,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.status_elsewhere: int | None = None
         self.drops_bodies = False
         # Gets each request. If it returns a status, headers and a body, the proxy responds with them.
-        self.intercept = lambda _: None
+        self.intercept: Callable[[Connection], tuple[int, dict[str, str], bytes] | None] = lambda _: None
         self.requests = []
         self.headers = []
         self.last_response = b""
@@ -77,7 +78,7 @@ class Connection(http.server.BaseHTTPRequestHandler):
         else:
             self.respond(response.status_code, response.headers, b"" if proxy.drops_bodies else response.content)
 
-    do_GET = do_POST = do_PUT = forward
+    do_GET = do_PATCH = do_POST = do_PUT = forward
 
     def respond(self, status, headers, body):
         self.send_response_only(status)
