@@ -86,7 +86,8 @@ def test_the_command_starts_no_job_after_the_reader_has_ended(sandbox, plain, cl
 
 def test_send_says_how_far_it_got(sandbox, plain, queue):
     pipes = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.PIPE)
-    sender = sandbox.start(TANDEM, "send", "--to", queue.name, env={"TANDEM_URL": plain.url}, **pipes)
+    arguments = ["send", "--from", "shop", "--to", queue.name]
+    sender = sandbox.start(TANDEM, *arguments, env={"TANDEM_URL": plain.url}, **pipes)
     print("first", file=sender.stdin, flush=True)
     assert sender.stdout.readline().strip().isdecimal()
     sender.stdout.close()
