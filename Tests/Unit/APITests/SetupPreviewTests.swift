@@ -67,7 +67,8 @@ final class SetupPreviewTests: APITestCase {
         addKeepingQueue("kept", after: 8)
         let quota = #"{"recipient":"bob","untilHandled":true,"maxMessages":1,"whenFull":"refuse"}"#
         let found = try await counts("PUT /retention/rules/quota \(quota)")
-        XCTAssertEqual(found, [0, 0, 4])
+        // `untilHandled` removes the four that both queues have handled, and the quota the four that only `a` awaits.
+        XCTAssertEqual(found, [0, 0, 8])
     }
 
     func testARemovedRuleExposesItsMessagesToThePolicy() async throws {
