@@ -20,7 +20,7 @@ package struct MessageFields: Equatable {
     private var extras = MessageExtras()
     private var contentType: String?
     /// The message's own idempotency key. It is no part of a draft.
-    package var key: String?
+    package private(set) var key: String?
     private var seen = MessageFieldSet()
     private var invalid: Invalid?
     /// The names of all other fields, in their order.
@@ -70,7 +70,7 @@ package struct MessageFields: Equatable {
     }
 
     /// - Parameter isPartial: set if the caller supplies defaults and ignores unknown fields. A null sender or
-    ///   recipient then counts as absent. Otherwise, unknown fields are errors.
+    ///   recipient then counts as absent, and `key` as unknown. Otherwise, unknown fields are errors.
     package init(_ document: JSONDocument, isPartial: Bool = false) throws(Invalid) {
         guard case .object(let members) = document else { throw .notAnObject(kind: document.kind) }
         for member in members { try set(member.name, to: member.value, isPartial: isPartial) }
@@ -164,7 +164,7 @@ package struct MessageFields: Equatable {
         case "deliver": extras.fields.deliver = try time(.deliver).map(Self.delivery)
         case "group": extras.fields.group = try text(.group, isNullable: true)
         case "priority": extras.fields.priority = try Self.priority(of: once(.priority))
-        case "key": key = try text(.key, isNullable: true).map(Self.key)
+        case "key" where !isPartial: key = try text(.key, isNullable: true).map(Self.key)
         case _ where isPartial: others.append(name)
         // A serializer writes these for a class that it also uses for responses.
         case _ where value == .null && (Self.serverNames.contains(name) || name == "contentBytes"): break

@@ -87,13 +87,14 @@ def test_a_reused_key_refuses_the_whole_batch(node: Node) -> None:
 
 def test_only_a_new_message_is_refused_as_expired(node: Node) -> None:
     expires = (datetime.now(UTC) + timedelta(seconds=2)).isoformat()
-    [stored] = ids(post(node, [scan(1, expires=expires)]))
+    stored, _ = ids(post(node, [scan(1, expires=expires), scan(1, key="import:1", expires=expires)]))
     wait_until("the expiry", lambda: not node.contents("parcels"))
     late = [scan(1, expires=expires), scan(2), scan(3, expires=expires)]
     assert refusal(post(node, late)) == ("invalid-field", "expires", 3)
     assert ids(post(node, late[:2]))[0] == stored
 
-    status, output, errors = tandem(node, "send", "--json", text=lines([*late, scan(4)]))
+    text = lines([*late, scan(4)])
+    status, output, errors = tandem(node, "send", "--json", "--idempotency-key=import", text=text)
     assert status == 0 and "skipped: 1." in errors, errors
     assert [json.loads(line)["content"] for line in output.splitlines()] == ["1", "2", "4"]
 
@@ -141,7 +142,7 @@ def test_the_largest_batch_is_repeated_after_a_compaction(sandbox: Sandbox) -> N
 def test_the_command_sends_keys_in_batches(node: Node) -> None:
     def send(messages: list[JSON], *options: str) -> list[int]:
         status, output, errors = tandem(node, "send", "--json", *options, text=lines(messages))
-        assert (status, errors) == (0, "")
+        assert status == 0, errors
         return [json.loads(line)["id"] for line in output.splitlines()]
 
     def request_count() -> float:
@@ -154,14 +155,16 @@ def test_the_command_sends_keys_in_batches(node: Node) -> None:
     assert stored[0] == first and request_count() - before < 5
     assert send([*unkeyed, scan(100, key=None)], "--idempotency-key=import")[:-1] == stored
 
-    # The repetition is sent alone, with its key in the header.
-    quoted = scan(200, key=' "quoted" \\')
-    one, _, again, _ = send([quoted, scan(201), quoted, scan(202, key=None)])
-    assert one == again and len(node.contents("parcels")) == 104
-    status, _, errors = tandem(node, "send", "--json", "--idempotency-key=import", text=lines([scan(1)]))
-    assert status == 1 and "its own key" in errors, errors
-    later = lines([scan(300, deliver="1h"), scan(301, deliver="1h")])
-    assert tandem(node, "send", "--json", text=later) == tandem(node, "send", "--json", text=later)
+    later = [scan(number, key=None, deliver="1h") for number in (300, 301)]
+    assert send(later, "--idempotency-key=later") == send(later, "--idempotency-key=later")
+
+
+def test_the_command_ignores_the_key_of_a_line(node: Node) -> None:
+    export = lines([scan(1), scan(1), scan(1, content="other"), scan(2, key=2)])
+    for options in ([], ["--idempotency-key=import"], ["--idempotency-key=import"]):
+        status, _, errors = tandem(node, "send", "--json", *options, text=export)
+        assert status == 0 and errors.count('ignoring the field "key"') == 1, errors
+    assert node.contents("parcels") == ["1", "1", "other", "2"] * 2
 
 
 class Senders:

@@ -58,7 +58,8 @@ def test_the_field_key_is_refused_and_the_command_uses_the_header(sandbox):
         refusal = post(gateway, "ignored", body)
         assert (refusal.status_code, refusal.json()["field"]) == (422, "key")
     for count in (2, 3):
-        command = sandbox.start(TANDEM, "send", "--json", f"--url={gateway.url}", stdin=subprocess.PIPE)
+        options = ("--json", "--idempotency-key=import", f"--url={gateway.url}")
+        command = sandbox.start(TANDEM, "send", *options, stdin=subprocess.PIPE)
         command.communicate(json.dumps(batch[:count]), timeout=TIMEOUT)
         assert command.returncode == 0
     assert gateway.contents("bob") == ["x", "y", "z"]

@@ -58,6 +58,17 @@ final class LineBatchTests: XCTestCase {
         XCTAssertFalse(unkeyed.splits(after: limited))
     }
 
+    func testAReusedKeyDoesNotSendTheRestOfItsBatchAgainForEachLine() throws {
+        let response = Problem(.keyReused, "no", .init(position: 1)).response(instance: nil, outcome: nil)
+        let problem = try JSONDecoder().decode(ProblemDetails.self, from: Data(response.body))
+        var batch = batch(3, hasKeys: true)
+        XCTAssertTrue(batch.splits(after: TandemError(.rejected, "no", problem: problem)))
+        for number in 1...3 {
+            XCTAssertEqual(contents(batch), ["\(number)"])
+            batch.drop(1)
+        }
+    }
+
     func testOneRefusalDropsEveryLineThatHasExpiredByTheClustersClock() throws {
         var batch = LineBatch()
         for (index, expires) in ["2020-01-01", "2020-01-04", "2020-01-02", "1s", "2020-01-03", ""].enumerated() {

@@ -28,7 +28,7 @@ extension Send {
                 count += 1
                 let message: OutgoingMessage
                 do throws(CommandFailure) {
-                    message = try addingKey(to: applyingOptions(to: result.get()), number: count)
+                    message = addingKey(to: applyingOptions(to: try result.get()), number: count)
                 } catch {
                     try await send(&batch, with: client, &tally, &progress, &expired, interrupted)
                     try tally.failed(error, line)
@@ -50,23 +50,12 @@ extension Send {
     }
 
     /// Adds the key that `--idempotency-key` gives the message with this number.
-    private func addingKey(to message: OutgoingMessage, number: Int) throws(CommandFailure) -> OutgoingMessage {
+    private func addingKey(to message: OutgoingMessage, number: Int) -> OutgoingMessage {
         guard let idempotencyKey else { return message }
-        guard message.key == nil else {
-            throw CommandFailure(
-                status: .refused,
-                message: "the message has its own key; omit --idempotency-key, or remove the field \"key\""
-            )
-        }
         var message = message
         // HTTP ignores the spaces at the start of a header, so they are no part of the option's key.
         message.key = "\(idempotencyKey.drop { $0 == " " }):\(number)"
         return message
-    }
-
-    /// The value of `Idempotency-Key` that means exactly this key, even if it has spaces or quotes at its ends.
-    private static func header(for key: String) -> String {
-        "\"\(key.replacing("\\", with: "\\\\").replacing("\"", with: "\\\""))\""
     }
 
     /// Waits for lines. Returns false at the end of the input.
@@ -94,7 +83,7 @@ extension Send {
             interrupted.sends(through: part[part.count - 1].line)
             let stored: [Receipt]
             do throws(TandemError) {
-                stored = try await send(part.map(\.message), key: first.message.key.map(Self.header), with: client)
+                stored = try await send(part.map(\.message), key: first.message.key, with: client)
             } catch {
                 if json, expires == nil, case let count = batch.dropExpired(after: error), count > 0 {
                     expired += count

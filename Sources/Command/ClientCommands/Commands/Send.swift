@@ -16,7 +16,6 @@ struct Send: AsyncParsableCommand {
             Send one message per line of standard input (UTF-8; blank lines are skipped):
               tandem send --from alice --to bob <lines.txt
               tandem send --json <messages.jsonl
-            A JSON message with a "key" is stored only once, even if it is sent again.
 
             Each id is printed once the message is committed. Lines are sent in order, in batches. Automatic retries \
             use idempotency keys, so they never create duplicates. Exit status 75: nothing was stored. Exit status 1: \

@@ -13,8 +13,6 @@ struct LineBatch {
 
     private var items: [Item] = []
     private var bytes = 0
-    /// The keys of the lines that were added since the batch was empty.
-    private var keys: Set<String> = []
     /// The maximum number of lines in the next request.
     private var partSize = Self.countMax
     /// Whether the cluster accepts only one message per request.
@@ -25,11 +23,13 @@ struct LineBatch {
     private static let countMax = 500
     private static let bytesMax = 1 << 20
 
+    /// Either all lines have a key, or none.
+    private var hasKeys: Bool { items.first?.message.key != nil }
+
     func hasSpace(for message: OutgoingMessage) -> Bool {
         guard let first = items.first else { return true }
-        guard (first.message.key == nil) == (message.key == nil) else { return false }
-        // A request can't have a key twice, and a scheduled message can have its key only in the header.
-        if let key = message.key, keys.contains(key) || message.deliver != nil { return false }
+        // A scheduled message can have its key only in the header.
+        if hasKeys, message.deliver != nil { return false }
         // Don't mix scheduled and immediate messages in one request.
         return (first.message.deliver == nil) == (message.deliver == nil) && items.count < Self.countMax
             && bytes + message.contentBytes <= Self.bytesMax
@@ -37,7 +37,6 @@ struct LineBatch {
 
     mutating func add(_ message: OutgoingMessage, of line: TextLines.Line) {
         items.append(Item(line: line, message: message))
-        if let key = message.key { keys.insert(key) }
         bytes += message.contentBytes
     }
 
@@ -48,7 +47,7 @@ struct LineBatch {
     mutating func drop(_ count: Int) {
         items.removeFirst(count)
         bytes = items.reduce(0) { $0 + $1.message.contentBytes }
-        if items.isEmpty { (keys, isRestSingle) = ([], false) }
+        if items.isEmpty { isRestSingle = false }
         // The rejected line has been removed, so requests can be large again.
         partSize = isSingle || isRestSingle ? 1 : Self.countMax
     }
@@ -62,7 +61,7 @@ struct LineBatch {
             return 1
         }
         // A batch that is in doubt may have been stored, and so may a message with a key.
-        guard error.code == .rejected, keys.isEmpty, let now = PastExpiry.clusterTime(in: detail) else { return 0 }
+        guard error.code == .rejected, !hasKeys, let now = PastExpiry.clusterTime(in: detail) else { return 0 }
         let count = items.count
         items.removeAll { $0.message.expires.map { $0.moment(since: now) <= now } ?? false }
         drop(0)
@@ -72,7 +71,7 @@ struct LineBatch {
     /// Splits a rejected request. Returns false if a smaller request could not succeed either.
     mutating func splits(after error: TandemError) -> Bool {
         let count = next.count
-        if count > 1, !keys.isEmpty, sendsKeysAlone(after: error) { return true }
+        if count > 1, hasKeys, sendsKeysAlone(after: error) { return true }
         // A recipient may have space for some of the messages, and other recipients are not affected.
         let isRecipientFull = error.code == .unavailable && error.problem?.name == "recipient-full"
         guard count > 1, error.code == .rejected || isRecipientFull else { return false }
@@ -92,8 +91,8 @@ struct LineBatch {
     private mutating func sendsKeysAlone(after error: TandemError) -> Bool {
         if error.problem?.field == "key" || error.problem?.status == 429 {
             isSingle = true
-        } else if error.problem?.field == "expires" {
-            // Only the cluster knows which of the expired lines it has already stored.
+        } else if error.problem?.field == "expires" || error.problem?.name == "key-reused" {
+            // The next lines probably fail too, and each attempt at a batch counts all of its keys towards a quota.
             isRestSingle = true
         } else {
             return false

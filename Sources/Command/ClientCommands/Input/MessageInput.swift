@@ -115,10 +115,7 @@ struct MessageInput {
             fields.sender = fields.sender ?? defaults.sender
             fields.recipient = fields.recipient ?? defaults.recipient
             fields.expires = fields.expires ?? defaults.expires
-            let key = fields.key.take()
-            var message = OutgoingMessage(try fields.draft())
-            message.key = key
-            return (line, .success(message))
+            return (line, .success(OutgoingMessage(try fields.draft())))
         } catch {
             return Self.refusal(error.description, at: line)
         }
@@ -135,6 +132,11 @@ struct MessageInput {
             guard let loss = Self.losses[name], given.contains(name) else { return }
             return warnOnce(about: name, "\(line.location): only the server can set the field \"\(name)\"; \(loss)")
         }
+        // In other brokers' exports, `key` names a partition or an entity. Deduplicating by it would lose messages.
+        guard name != "key" else {
+            let advice = "to store nothing twice, use --idempotency-key"
+            return warnOnce(about: name, "\(line.location): ignoring the field \"key\"; \(advice)")
+        }
         let key = name.excerpt.lowercased().filter(\.isLetter)
         if let field = Self.synonyms.first(where: { $0.value.contains(key) })?.key {
             if given.contains(name), !given.contains(field) { throw .field(name, rule: "is unknown: use \"\(field)\"") }
@@ -142,7 +144,7 @@ struct MessageInput {
         warnOnce(
             about: name,
             "\(line.location): ignoring the unknown field \"\(PlainText.line(name.excerpt))\"; the fields are "
-                + MessageFields.names.joined(separator: ", ")
+                + MessageFields.names.filter { $0 != "key" }.joined(separator: ", ")
         )
     }
 
