@@ -233,7 +233,8 @@ class Driver(Workers):
 
     def crash_worker(self) -> None:
         for consumer in self.pick_pulling():
-            self.abandon(consumer, self.random.choice([1, 3]))
+            most = self.random.choice([1, 3])
+            (self.abandon if most == 1 or consumer.having("leased") else self.overrun)(consumer, most)
 
     def fail_repeatedly(self) -> None:
         for consumer in self.pick_pulling():
@@ -309,13 +310,13 @@ class Driver(Workers):
             self.put_rule(scope, rule)
 
     def put_rule(self, scope: str, rule: JSON) -> None:
-        self.check_rule(rule, self.call("PUT", f"/retention/rules/{scope}", rule))
+        self.check_rule(rule, self.call("PUT", f"/retention/rules/{scope}", {"paused": False} | rule))
         self.model.set_rules([*(other for other in self.model.rules if scope not in other.values()), rule])
         self.reconfigured()
 
     def set_policy(self) -> None:
         policy = {} if self.model.policy else {"maxAge": "1s"}
-        self.call("PUT", "/retention", policy)
+        self.call("PUT", "/retention", {"maxAge": None} | policy)
         self.model.set_policy(policy, self.last_id)
         self.reconfigured()
 

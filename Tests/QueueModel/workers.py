@@ -3,6 +3,7 @@
 import contextlib
 import queue
 import time
+from datetime import datetime
 from random import Random
 
 from jobs import JSON, PENDING, Consumer, Job, overlaps, require, seconds
@@ -68,8 +69,29 @@ class Workers(Session):
 
     def abandon(self, consumer: Consumer, most: int) -> None:
         """Leases jobs like a worker that crashes, and waits until the leases have run out."""
-        jobs = self.lease(consumer, most, "50ms")
-        began = self.model.began
+        self.await_expiry(consumer, self.lease(consumer, most, "50ms"), self.model.began)
+
+    def overrun(self, consumer: Consumer, most: int) -> None:
+        """Extends leases until the queue's timeout. They must then last until the end that the node has stated."""
+        path = f"/consumers/{consumer.name}"
+        self.call("PATCH", path, {"timeout": "1s"})
+        jobs = self.lease(consumer, most)
+        began, until = self.model.began, 0.0
+        # The number is bounded, because the node skips the lease of a removed message instead of refusing it.
+        for _ in range(4 if jobs else 0):
+            response = self.call("POST", f"{path}/extend", {"leases": [job.lease for job in jobs]}, also=409)
+            if self.status == 409:
+                break
+            until = datetime.fromisoformat(response["until"]).timestamp()
+            require(until <= self.model.ended + 2, "lease", f"an extension outlasts the timeout: {response}")
+            time.sleep(0.4)
+        rows = self.call("GET", f"{path}/open?limit=1000")["open"]
+        ended = [row for row in rows if row["message"]["id"] in ids(jobs) and row["state"] != "leased"]
+        require(not ended or time.time() >= until, "lease", f"leases have ended before {until}: {ended}")
+        self.await_expiry(consumer, jobs, began)
+        self.call("PATCH", path, {"timeout": None})
+
+    def await_expiry(self, consumer: Consumer, jobs: list[Job], began: float) -> None:
         rows: dict[int, JSON] = {}
 
         def check() -> None:
@@ -148,8 +170,13 @@ class Workers(Session):
         require(not has_kept or 0 < after <= self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
         # The seek passes the removed messages of the current filter, and with them some jobs of a former one.
         former = [job for job in opened if has_kept and not consumer.matches(job.message)]
-        former = [job for job in former if self.job_state(consumer, job)["state"] in PENDING]
+        former = [job for job in former if self.is_still_open(consumer, job)]
         return earlier + former if has_kept else []
+
+    def is_still_open(self, consumer: Consumer, job: Job) -> bool:
+        """A job of a former filter is not found once it has left the queue."""
+        report = self.call("GET", f"/consumers/{consumer.name}/messages/{job.message.id}", also=404)
+        return self.status != 404 and report["state"] in PENDING
 
     def pause(self, consumer: Consumer, is_paused: bool) -> None:
         self.call("PATCH", f"/consumers/{consumer.name}", {"paused": is_paused})
