@@ -9,10 +9,13 @@ extension ConsumerAdmin {
     /// A longer range of exits is not written again, so its outcomes and the earlier ones become unknown.
     private static let rewrittenRangeMax: UInt64 = 100
 
-    /// Whether a seek without `skip` skips jobs.
+    /// Whether a seek skips jobs instead of replaying them.
     ///
-    /// - Throws: if the position does not tell.
-    func skipsByDefault(_ consumer: Consumer, to position: ConsumerOperation.Position) throws(ConsumerError) -> Bool {
+    /// - Throws: if neither the request nor its position tells.
+    func skips(_ consumer: Consumer, to position: ConsumerOperation.Position, asked: Bool?) throws(ConsumerError)
+        -> Bool
+    {
+        if let asked { return asked }
         guard case .after(let id) = position, id <= context.state.lastPassed(by: consumer) else { return true }
         if id <= context.unreadAfter(consumer), context.state.open[consumer.name]?[id] == nil { return false }
         let sentences = [

@@ -322,8 +322,7 @@ package final class ConsumerDispatcher {
         where skip != false && early.isPending(consumer.after):
             admin.seek(name, after: consumer.after, unread: unread, basis)
         case .seek(let position, let skip, let unread, let listed, let hidden, let basis):
-            let skips = if let skip { skip } else { try admin.skipsByDefault(consumer, to: position) }
-            if skips {
+            if try admin.skips(consumer, to: position, asked: skip) {
                 try admin.skip(consumer, through: position, unread: unread, listed, basis)
             } else {
                 try admin.replay(consumer, after: position, hidden: hidden)
