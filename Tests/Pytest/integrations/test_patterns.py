@@ -68,7 +68,7 @@ def test_outbox_enqueues_once_although_its_relay_fails_before_the_delete(node: N
     assert node.contents("invoices") == ['{"order":17}']
 
     db.execute("DROP TRIGGER crash")
-    db.execute("INSERT INTO outbox (key, queue, job) VALUES ('shop-order-18', 'invoices', '18')")
+    db.execute("INSERT INTO outbox (key, recipient, job) VALUES ('shop-order-18', 'invoices', '18')")
     page["relay"](db, Tandem(node.url))
     assert node.contents("invoices") == ['{"order":17}', "18"]
     assert db.execute("SELECT * FROM outbox").fetchall() == []
