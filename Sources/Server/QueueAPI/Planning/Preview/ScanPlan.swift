@@ -73,9 +73,10 @@ struct ScanPlan {
             scans.append(.stored(gained, after: 0, through: passed))
         }
         // A queue that continues a removed one continues its cleanup, also for the jobs that it skips at its creation.
-        let removed = queue.old == nil ? difference.before.consumers.state.removedQueues(overlapping: gained) : []
+        // An existing queue has a cleanup of its own, which can also cover what the removed one has skipped.
+        let removed = difference.before.consumers.state.removedQueues(overlapping: gained)
         if new.settings.removeHandled != nil, let stopped = removed.map(\.consumer.after).min() {
-            scans.append(.stored(gained, after: stopped, through: passed))
+            scans.append(.stored(gained, after: queue.old == nil ? stopped : 0, through: passed))
         }
         for filter in cleanedByRules {
             if let shared = gained.intersection(filter) { scans.append(.stored(shared, after: 0, through: passed)) }
