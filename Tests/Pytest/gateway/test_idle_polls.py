@@ -8,7 +8,7 @@ from jetstream import Nats, Queue
 from nats_faults import STREAM, Relay
 from test_absence import delete, send
 
-REQUEST = re.compile(rf"PUB \$JS\.API\.(?:STREAM\.MSG|DIRECT)\.GET\.{STREAM} [^\r]*\r\n(\{{[^\r]*)\r\n")
+REQUEST = re.compile(rf"PUB \$JS\.API\.(?:STREAM\.MSG|DIRECT)\.GET\.{STREAM} [^{{]*(\{{[^\r]*)\r\n")
 
 
 class RecordingRelay(Relay):

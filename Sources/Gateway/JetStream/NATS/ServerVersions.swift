@@ -4,6 +4,8 @@ enum ServerVersions {
     private static let oldest: [Int] = [2, 12, 3]
     /// Older servers ignore a failure to load a file's index, and report an earlier message as a subject's last.
     private static let oldestWithIndexErrors: [Int] = [2, 14]
+    /// With this header, a server before that version refuses a direct get.
+    static let indexErrorsRequired: (String, String) = ("Nats-Required-Api-Level", "4")
     /// `docs/operate/gateway.md` names the same one.
     private static let tested: String = "2.15.1"
 

@@ -62,7 +62,7 @@ extension StreamReader {
             let (count, info) = try await count(of: subject, until: deadline)
             guard count > 0 else { return .absent }
             if await recentMessagesLack(subject, from: sequence, in: info.state, until: deadline) { return .absent }
-            let trustsIndex = ServerVersions.reportsUnreadableIndex(info.config)
+            let trustsIndex = divergence == nil && ServerVersions.reportsUnreadableIndex(info.config)
             if trustsIndex, await indexLacks(subject, from: sequence, through: end) { return .absent }
             return try await findWithProof(from: sequence, of: subject, until: deadline)
         }

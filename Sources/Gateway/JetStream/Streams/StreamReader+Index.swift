@@ -20,8 +20,10 @@ extension StreamReader {
         }
         guard let release = permit else { return false }
         let body = Array(#"{"multi_last":["\#(subject)"],"seq":\#(sequence)}"#.utf8)
+        // The server that answers can be older than the leader.
+        let headers = [ServerVersions.indexErrorsRequired]
         let reply: (bytes: Int, checkedThrough: UInt64?)? = await withCheckedContinuation { continuation in
-            client.request(partition.directGet, body, until: deadline) { result in
+            client.request(partition.directGet, body, headers: headers, until: deadline) { result in
                 continuation.resume(returning: (try? result.get()).map { ($0.data.count, Self.checkedThrough($0)) })
             }
         }
