@@ -145,10 +145,15 @@ class Workers(Session):
         return True
 
     def request_seek(self, consumer: Consumer, position: int, after: int, skip: bool | None) -> bool:
-        """Returns False if the seek is refused, which it may be only without `skip`, and among unhandled jobs."""
-        self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after, "skip": skip}, also=422)
+        """Returns False if the seek is refused, because it is unclear, or would drop a job of a former filter."""
+        response = self.call("POST", f"/consumers/{consumer.name}/seek", {"after": after, "skip": skip}, also=422)
         if self.status != 422:
             return True
+        if "former filter" in response["detail"]:
+            later = [job for job in consumer.having("leased", "waiting", "dead") if job.message.id > after]
+            would_drop = not skip and not all(consumer.matches(job.message) for job in later)
+            require(would_drop, "seek", f"the seek of {consumer.name} to {after} would drop no job")
+            return False
         job = consumer.jobs.get(after)
         may_be_open = job is not None and (job.state in PENDING or bool(job.doubts))
         is_unclear = skip is None and (after > position or may_be_open)
@@ -170,13 +175,8 @@ class Workers(Session):
         require(not has_kept or 0 < after <= self.last_id, "seek", f"{consumer.name} keeps jobs: {report}")
         # The seek passes the removed messages of the current filter, and with them some jobs of a former one.
         former = [job for job in opened if has_kept and not consumer.matches(job.message)]
-        former = [job for job in former if self.is_still_open(consumer, job)]
+        former = [job for job in former if self.job_state(consumer, job)["state"] in PENDING]
         return earlier + former if has_kept else []
-
-    def is_still_open(self, consumer: Consumer, job: Job) -> bool:
-        """A job of a former filter is not found once it has left the queue."""
-        report = self.call("GET", f"/consumers/{consumer.name}/messages/{job.message.id}", also=404)
-        return self.status != 404 and report["state"] in PENDING
 
     def pause(self, consumer: Consumer, is_paused: bool) -> None:
         self.call("PATCH", f"/consumers/{consumer.name}", {"paused": is_paused})

@@ -132,6 +132,33 @@ def test_a_seek_skips_into_a_backlog_of_several_groups(node: Node) -> None:
     assert sorted(work(node, "jobs")) == jobs[4:]
 
 
+@pytest.mark.parametrize("keeps_earlier", [False, True])
+@pytest.mark.parametrize("is_dead", [False, True])
+def test_a_replay_drops_no_job_of_a_former_filter(node: Node, is_dead: bool, keeps_earlier: bool) -> None:
+    create(node, "jobs", recipient="jobs", lease="1h")
+    first, second, former, last = (send(node, "jobs", 1, attributes={"kind": kind})[0] for kind in "xxzx")
+    finish(node, take(node), "nack", dead=True)
+    finish(node, take(node))
+    delivery = take(node)
+    if is_dead:
+        finish(node, delivery, "nack", dead=True)
+    finish(node, take(node), "nack", dead=True)
+    node.call("PATCH", "/consumers/jobs", {"match": {"kind": ["x"]}})
+
+    after = second if keeps_earlier else 0
+    assert node.request("POST", "/preview", json=preview_of({"after": after, "skip": False})).status_code == 422
+    assert "former filter" in refusal_of(node, "queue", "seek", "jobs", str(after), "--no-skip")
+    assert node.get(f"/consumers/jobs/messages/{former}").json()["state"] == ("dead" if is_dead else "leased")
+
+    # The remedy. The dead letters that the filter matches are no obstacle.
+    if is_dead:
+        node.call("POST", "/consumers/jobs/redrive", {"ids": [former]})
+        delivery = take(node)
+    finish(node, delivery)
+    queue(node, "seek", "jobs", str(after), "--no-skip")
+    assert work(node, "jobs") == ([last] if keeps_earlier else [first, second, last])
+
+
 def test_a_replay_of_a_job_that_is_gone_drops_nothing(node: Node) -> None:
     create(node, "jobs", recipient="jobs", ordered=True, lease="1h")
     send(node, "jobs", 3, group="slow")

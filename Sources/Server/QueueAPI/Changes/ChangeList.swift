@@ -75,6 +75,15 @@ package struct ChangeList: Sendable {
         }
     }
 
+    /// Checks the replays of the queues whose filters the list leaves as they are.
+    package func requireNoJobDroppedByReplay(_ step: ConsumerAttempt) async throws {
+        let (before, after) = (difference.before.consumers, difference.after.consumers)
+        for case .consumer(let name, .seek(.after(let id), let skip, _, _, _, _), _) in requests where skip != true {
+            guard let queue = before[name], queue.settings.filter == after[name]?.settings.filter else { continue }
+            try await ReplayGuard(queue: queue, snapshot: before, step: step).requireNoDroppedJob(after: id)
+        }
+    }
+
     private static func verify(_ changes: [ListedChange], _ expectation: Expectation) throws -> Set<Resource> {
         var resources: Set<Resource> = []
         for change in changes {

@@ -136,6 +136,8 @@ struct WorkHandler: QueueRouteHandler {
                 if skip == true {
                     listed = await step.skipped.listUnread(of: consumer, in: snapshot, through: last)
                 } else if position != .latest {
+                    let replay = ReplayGuard(queue: consumer, snapshot: snapshot, step: step)
+                    try await replay.requireNoDroppedJob(after: last)
                     hidden = await HiddenJobs(of: consumer, in: snapshot, step).seek(to: last)
                 }
             }

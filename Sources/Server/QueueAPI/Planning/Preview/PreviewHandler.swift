@@ -15,6 +15,7 @@ struct PreviewHandler: QueueRouteHandler {
             if watch.hasWaited { (list, plan) = try await rehearse(call, step) }
             let difference = try (plan?.difference() ?? list.difference).withTakeovers
             try await list.requireNoSkippedJobs(in: difference.after.consumers, except: plan?.cutOver ?? [], step)
+            try await list.requireNoJobDroppedByReplay(step)
             let risks = SetupNotices(difference: difference, caller: call.caller).all()
             var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()
