@@ -42,7 +42,6 @@ struct PeerTarget: FuzzTarget {
         let seeds: [(String, [UInt8])] = [
             (PeerPath.replicate, envelope(heartbeat)),
             (PeerPath.replicate, envelope(#"\#(append),"entryBytes":\#(entries.count)}}"#) + entries),
-            (PeerPath.replicate, envelope(#"\#(append),"entries":"\#(base64(entries))"}}"#)),
             (PeerPath.vote, envelope(#"\#(last),"preVote":true,"transfer":false}"#)),
             (PeerPath.readIndex, envelope(#"{"term":1,"round":1}"#)),
             (PeerPath.takeOver, envelope(#"{"term":1}"#)),

@@ -24,7 +24,7 @@ package struct HTTPServerConfiguration: Sendable {
     /// Whether a request for this path is safe to handle without its body. It never gets ``Refusal/lengthRequired``.
     package var mayIgnoreBody: @Sendable (_ path: String) -> Bool = { _ in false }
     /// The maximum size of a request body on the peers loop. A batch is replicated in one request, so the largest batch
-    /// that any node accepts must fit: 96 MiB, or 128 MiB in base64.
+    /// that any node accepts must fit: 96 MiB.
     package var peerBodyBytesMax = 144 * 1024 * 1024
     /// The budget for clients' requests, responses and streams, which the server shares with its handlers.
     package var memory = MemoryBudget(limit: 512 << 20)

@@ -17,7 +17,7 @@ final class CompactFrameTests: XCTestCase {
         "boot":8,"knownBoot":9,"starts":{"own":["000000000000000a"],"known":"000000000000000b"},\
         "hlc":"000000000000000c","clock":{"sent":13,"note":{"exchange":{"sent":14,"received":15,"answered":16,\
         "returned":17},"offsets":{"c":-18}}},"url":"http://a","addresses":{"c":"http://c"},"body":{"append":{\
-        "term":19,"previousTerm":20,"previousIndex":21,"previousChain":22,"commit":23,"entries":"AQ==",\
+        "term":19,"previousTerm":20,"previousIndex":21,"previousChain":22,"commit":23,"entries":[1],\
         "entryBytes":24},"heartbeat":{"term":25,"commit":26,"leaderCommit":27,"round":28,"pause":29,\
         "mark":{"term":30,"index":31,"chain":32},"verdict":"open"}}}
         """

@@ -22,22 +22,14 @@ final class WireCodingTests: XCTestCase {
             entries: [entry],
             commit: 3
         )
-        try assertSurvives(.appendEntries(append), PeerPath.replicate, ReplicateBody(append))
         let entries = EntryCoding.encode(append.entries)
-        try assertSurvives(
-            .appendEntries(append),
-            PeerPath.replicate,
-            ReplicateBody(append, entryBytes: entries.count),
-            followedBy: entries
-        )
+        var appended = ReplicateBody(append)
+        try assertSurvives(.appendEntries(append), PeerPath.replicate, appended, followedBy: entries)
         // The trailing bytes must match `entryBytes`.
-        let (inside, behind) = (ReplicateBody(append), ReplicateBody(append, entryBytes: entries.count))
-        XCTAssertNil(inside.request(followedBy: entries[...]), "entries inside and behind")
-        XCTAssertNil(behind.request(), "no entries at all")
-        XCTAssertNil(behind.request(followedBy: entries.dropLast()), "a part of the entries")
-        var silent = inside
-        silent.append?.entries = nil
-        XCTAssertNil(silent.request(), "an append that does not say where its entries are")
+        XCTAssertNil(appended.request(), "no entries at all")
+        XCTAssertNil(appended.request(followedBy: entries.dropLast()), "a part of the entries")
+        appended.append?.entryBytes = nil
+        XCTAssertNil(appended.request(), "an append that does not say how long its entries are")
         let heartbeat = Heartbeat(term: 9, commit: 8, round: 7)
         try assertSurvives(.heartbeat(heartbeat), PeerPath.replicate, ReplicateBody(heartbeat))
         let far = Heartbeat(term: 9, commit: 3, leaderCommit: 800, round: 7)

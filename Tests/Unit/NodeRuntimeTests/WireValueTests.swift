@@ -13,7 +13,6 @@ final class WireValueTests: XCTestCase {
         term: 2,
         previous: EntryID(term: 1, index: 4),
         previousChain: ChainValue(.max),
-        // Its base64 has every kind of digit, "/" and "+" included.
         entries: [
             Entry(id: EntryID(term: 2, index: 5), kind: .command, payload: Array(0...255), after: .empty)
         ],
@@ -27,7 +26,8 @@ final class WireValueTests: XCTestCase {
         for options in [[], .sortedKeys, .prettyPrinted, .withoutEscapingSlashes] as [JSONSerialization.WritingOptions]
         {
             let other = try Array(JSONSerialization.data(withJSONObject: value, options: options))
-            XCTAssertEqual(try WireJSON.decode(ReplicateBody.self, from: other).request(), .appendEntries(append))
+            let body = try WireJSON.decode(ReplicateBody.self, from: other)
+            XCTAssertEqual(body.request(followedBy: EntryCoding.encode(append.entries)[...]), .appendEntries(append))
         }
     }
 

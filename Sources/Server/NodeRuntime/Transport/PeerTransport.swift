@@ -106,8 +106,7 @@ final class PeerTransport: Sendable {
         switch message.request {
         case .appendEntries(let append):
             path = PeerPath.replicate
-            let head = ReplicateBody(append, entryBytes: EntryCoding.size(of: append.entries))
-            body = try encode(head, message, clock, entries: append.entries, isCompact: true)
+            body = try encode(ReplicateBody(append), message, clock, entries: append.entries, isCompact: true)
         case .heartbeat(let heartbeat):
             path = PeerPath.replicate
             body = try encode(ReplicateBody(heartbeat), message, clock, isCompact: true)

@@ -9,9 +9,9 @@ package struct ReplicateBody: WireObject {
         package var previousIndex: LogIndex
         package var previousChain: ChainValue?
         package var commit: LogIndex
-        /// The entries in `EntryCoding`; nil if they follow the JSON as raw bytes, which is faster.
-        package var entries: Base64Bytes?
-        /// How many bytes of entries follow the JSON; nil if `entries` has them.
+        /// Always nil. It keeps the later fields in their places in a `CompactFrame`.
+        package var entries: [UInt8]?
+        /// How many bytes of entries follow, in `EntryCoding`.
         package var entryBytes: Int?
     }
 
@@ -52,16 +52,14 @@ package struct ReplicateReplyBody: WireObject {
 }
 
 extension ReplicateBody {
-    /// - Parameter entryBytes: the size of the entries if they follow as raw bytes. Without it, they are in base64.
-    init(_ append: AppendEntries, entryBytes: Int? = nil) {
+    init(_ append: AppendEntries) {
         self.append = Append(
             term: append.term,
             previousTerm: append.previous.term,
             previousIndex: append.previous.index,
             previousChain: append.previousChain,
             commit: append.commit,
-            entries: entryBytes == nil ? Base64Bytes(EntryCoding.encode(append.entries)) : nil,
-            entryBytes: entryBytes
+            entryBytes: EntryCoding.size(of: append.entries)
         )
     }
 
@@ -84,9 +82,7 @@ extension ReplicateBody {
         guard append?.entryBytes.map({ $0 == bytes.count }) ?? bytes.isBlank else { return nil }
         switch (append, heartbeat) {
         case (let append?, nil):
-            guard (append.entries == nil) != (append.entryBytes == nil),
-                let entries = EntryCoding.decode(append.entries?.bytes[...] ?? bytes)
-            else { return nil }
+            guard append.entryBytes != nil, let entries = EntryCoding.decode(bytes) else { return nil }
             return .appendEntries(
                 AppendEntries(
                     term: append.term,

@@ -50,7 +50,6 @@ enum WireJSON {
 
     /// Verifies and decodes the reply to an RPC.
     static func decode<Value: WireValue>(_ type: Value.Type, from response: HTTPClientResponse) throws -> Value {
-        if CompactFrame.matches(response.body) { return try CompactFrame.decode(type, from: response.body).0 }
         let digest = response.headers[ContentDigest.fieldName]
         if let reason = ContentDigest.mismatch(of: response.body, with: digest) { throw ByteCodingError(reason) }
         return try decode(type, from: response.body)

@@ -111,11 +111,6 @@ extension Dictionary where Key == String, Value: WireValue {
     }
 }
 
-extension Base64Bytes {
-    package init(compact bytes: inout ByteReader) throws(ByteCodingError) { self.init(try [UInt8](compact: &bytes)) }
-    package func write(compactTo bytes: inout [UInt8]) throws { try self.bytes.write(compactTo: &bytes) }
-}
-
 /// Infrequent values are embedded as JSON.
 extension CodableWireValue {
     package init(compact bytes: inout ByteReader) throws(ByteCodingError) {

@@ -1,4 +1,3 @@
-import FoundationEssentials
 import TandemBroker
 package import TandemCoding
 
@@ -22,20 +21,6 @@ extension CodableWireValue {
     }
 
     package func write(to json: inout [UInt8]) throws { json += try WireJSON.coded(self) }
-}
-
-/// Bytes that are encoded as a base64 string.
-package struct Base64Bytes: WireValue, Hashable {
-    package var bytes: [UInt8]
-
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
-
-    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
-        guard let data = Data(base64Encoded: try String(json: &json)) else { throw json.error("invalid base64") }
-        bytes = Array(data)
-    }
-
-    package func write(to json: inout [UInt8]) { json.append(json: Data(bytes).base64EncodedString()) }
 }
 
 extension String: WireValue {

@@ -114,7 +114,7 @@ struct RouteNotices {
         do {
             let backlog = try await reader.countUnread(of: queue).backlog
             guard !backlog.isEmpty else { return nil }
-            let isExact = !backlog.isLowerBound && backlog.unread < Backlog.unreadMax
+            let isExact = !backlog.isLowerBound
             amount = "\(isExact ? "" : "at least ")\(backlog.unread) stored message\(backlog.unread == 1 ? "" : "s")"
         } catch is ReadFailure {
             // The warning holds without a count.
