@@ -39,12 +39,6 @@ final class LeaseTests: SecuredTestCase {
         XCTAssertEqual(sender.cancelled, 1)
     }
 
-    func testLeaseOnOlderPrimaryReturnsNotSupportedYet() throws {
-        replica.update { $0.consumers.outcomes = [.notAccepted(.notPrimary(.b))] }
-        primaryResponds(.notFound, #"{"type":"/problems/no-such-path"}"#)
-        XCTAssertEqual(try lease().outcome, "not-supported-yet")
-    }
-
     private static let large = String(repeating: "x", count: 100_000)
 
     private var released: [Lease] {

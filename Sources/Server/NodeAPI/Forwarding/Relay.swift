@@ -119,8 +119,6 @@ package struct Relay: Sendable {
                 // Extend the deadline for finding a primary, because waiting for messages must not use it up.
                 if request.waitsForMessages { pending.holdUntil = min(pending.answerBy, .now + hold) }
                 recheck(pending, after: primary)
-            case .success(let response) where response.saysRouteIsUnknown:
-                pending.refuse(.requiresUpgrade)
             // Report an unknown outcome: this attempt was rejected, but an earlier one may have taken effect.
             case .success(let response) where pending.isInDoubt && response.status.leavesOutcomeUnknown:
                 pending.refuse(.timedOut)
@@ -185,11 +183,6 @@ extension HTTPResponse.Status {
 }
 
 extension Response {
-    /// Whether the primary does not know the route. This node does, so the primary must run an older version.
-    fileprivate var saysRouteIsUnknown: Bool {
-        status == .methodNotAllowed || status == .notFound && Problem(self)?.type == .noSuchPath
-    }
-
     /// Whether the responding node is not this cluster's primary. A 421 can also have other causes.
     fileprivate var saysNotPrimary: Bool {
         guard status == .misdirectedRequest else { return false }

@@ -33,10 +33,6 @@ extension Problem {
         }
     }
 
-    static var requiresUpgrade: Problem {
-        Problem(.notSupportedYet, "This request requires a newer version on the primary. Finish the upgrade.")
-    }
-
     /// The problem for a request that the cluster did not accept.
     package init(_ reason: NotAccepted) {
         switch reason {
