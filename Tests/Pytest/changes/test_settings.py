@@ -65,6 +65,13 @@ def test_retention_set_changes_only_its_options(node: Node) -> None:
     assert settings(node, "/retention") == {"whenFull": "refuse"}
 
 
+def test_apply_changes_a_policy_whose_default_was_set(node: Node) -> None:
+    run(node, "retention set --max-bytes 20GiB --when-full drop")
+    run(node, "retention set --unlimited")
+    apply_file(node, {"retention": {"maxAge": "7d"}})
+    assert settings(node, "/retention") == {"maxAge": "7d", "whenFull": "refuse"}
+
+
 def test_rule_set_changes_only_its_options(node: Node) -> None:
     run(node, "retention rule set r --to bob --until-handled --max-messages 50 --when-full refuse --paused")
     assert "refuse" in run(node, "retention rule set r --to bob --max-messages 20")

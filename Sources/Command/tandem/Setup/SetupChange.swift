@@ -9,6 +9,8 @@ struct SetupChange {
     let entry: SetupEntry
     /// Nil if the cluster lacks it.
     let current: SetupValue?
+    /// `current` exactly as it was read, which `expected` must repeat.
+    let original: SetupValue?
     private let sendsSecrets: Bool
     /// Whether the file names other push headers than the cluster has.
     private let sendsHeaders: Bool
@@ -22,6 +24,7 @@ struct SetupChange {
     init?(_ entry: SetupEntry, current: SetupValue?, stored: ClusterSetup.PushCredentials?, updatesSecrets: Bool) throws
     {
         if entry.kind == .consumer, current == nil { try Self.requireFilter(in: entry) }
+        original = current
         var current = current
         // The policy shows this default once it was set explicitly.
         if entry.kind == .policy, entry.settings["whenFull"] == nil, current?["whenFull"]?.text == "refuse" {

@@ -114,7 +114,7 @@ struct SetupPlan {
                 name: $0.entry.name,
                 body: $0.body,
                 source: $0.entry.source,
-                current: $0.current
+                current: $0.original
             )
         } + removals
     }
