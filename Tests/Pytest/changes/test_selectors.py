@@ -47,6 +47,11 @@ def test_a_repeated_selector_is_refused(node: Node, command: str) -> None:
     assert counts(node) == (1, 1)
 
 
+def test_two_participants_get_no_advice_to_delete_each(node: Node) -> None:
+    _, _, errors = tandem(node, "delete", "--participant=alice", "--participant=bob")
+    assert "acts on everything" in errors and "once for each" not in errors
+
+
 @pytest.mark.parametrize("path", ["/messages", "/scheduled"])
 def test_a_deletion_refuses_a_filter_in_its_body(node: Node, path: str) -> None:
     send(node, "ann", "room")

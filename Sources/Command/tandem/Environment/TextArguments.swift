@@ -34,8 +34,10 @@ struct TextArguments {
                 freeWords.append(word)
                 if word.hasPrefix("-") { texts = (texts ?? []) + [word] } else { self.arguments.append(word) }
             } else if let option = option(in: word) {
-                let selects = Self.addressing.contains(option.name) || selectors.contains(option.name)
-                if selects, !option.isRepeating, given.contains(option.name) { throw .repeated(option.flag) }
+                if !option.isRepeating, given.contains(option.name) {
+                    if selectors.contains(option.name) { throw .repeatedSelector(option.flag) }
+                    if Self.addressing.contains(option.name) { throw .repeated(option.flag) }
+                }
                 given.insert(option.name)
                 if option.kind == .option, !word.contains("="), let value = rest.first, value != "--", isFree(value) {
                     self.arguments += value.hasPrefix("-") ? ["\(word)=\(value)"] : [word, value]
@@ -95,6 +97,8 @@ enum OptionError: Error, CustomStringConvertible {
     case unknown(String, suggestion: String?, mayBeText: Bool)
     /// An option that takes one value was given twice.
     case repeated(String)
+    /// Two participants mean a conversation elsewhere, so a run for each would delete far more than was meant.
+    case repeatedSelector(String)
 
     var description: String {
         switch self {
@@ -102,6 +106,8 @@ enum OptionError: Error, CustomStringConvertible {
             "Unknown option '\(word)'." + (suggestion.map { " Did you mean '\($0)'?" } ?? "")
                 + (mayBeText ? " To pass it as text, put it last, after --." : "")
         case .repeated(let flag): "'\(flag)' can be specified only once. Run the command once for each value."
+        case .repeatedSelector(let flag):
+            "'\(flag)' can be specified only once. The command acts on everything that this one value selects."
         }
     }
 }
