@@ -87,8 +87,8 @@ extension RecurringMessage: Pausable {
 }
 
 extension TandemClient {
-    /// Creates or replaces a recurring message. Repeating the call keeps its planned times, so a program can make it at
-    /// every launch.
+    /// Creates or replaces a recurring message. Repeating the call keeps its planned times, but ends a pause, so a
+    /// program that sets it at every launch should use `setRecurring(keepingPause:)`.
     ///
     /// ```swift
     /// let job = OutgoingMessage(sender: "cron", recipient: "reports", content: "daily")

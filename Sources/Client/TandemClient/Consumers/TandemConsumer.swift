@@ -115,7 +115,8 @@ public struct TandemConsumer: Sendable {
             patch["match"] = .object(match.mapValues { .array($0.map(MergePatch.text)) })
         }
         var call = try write(.patch, "", patch)
-        if skip { call.query("skip", true) } else { call.skipsIfConfirmed = true }
+        if skip { call.query("skip", true) }
+        call.skipsIfConfirmed = !skip && current.removeHandled != nil && settings.filter != current.filter
         return try await status(from: call)
     }
 
