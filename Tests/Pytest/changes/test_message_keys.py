@@ -155,8 +155,9 @@ def test_the_command_sends_keys_in_batches(node: Node) -> None:
     assert stored[0] == first and request_count() - before < 5
     assert send([*unkeyed, scan(100, key=None)], "--idempotency-key=import")[:-1] == stored
 
-    later = [scan(number, key=None, deliver="1h") for number in (300, 301)]
-    assert send(later, "--idempotency-key=later") == send(later, "--idempotency-key=later")
+    later = lines([scan(number, key=None, deliver="1h") for number in (300, 301)])
+    scheduled, again = (tandem(node, "send", "--json", "--idempotency-key=later", text=later) for _ in range(2))
+    assert scheduled == again and scheduled[0] == 0
 
 
 def test_the_command_ignores_the_key_of_a_line(node: Node) -> None:
