@@ -63,6 +63,11 @@ struct ScanPlan {
         }
         scans.append(.stored(gained, after: new.after, through: lastPassed))
         optionalScans.append(.stored(gained, after: max(new.after, lastPassed), through: .max))
+        // If an existing queue continues a removed one, its own cleanup also covers what that one has skipped.
+        if queue.old != nil, new.settings.removeHandled != nil {
+            let removed = difference.before.consumers.state.removedQueues(overlapping: gained)
+            if let last = removed.map(\.consumer.after).max() { scans.append(.stored(gained, after: 0, through: last)) }
+        }
         let passed = difference.after.consumers.lanes(of: new).frontier
         guard passed > 0 else { return }
         if queue.old != nil, !queue.isReset { optionalScans.append(.stored(gained, after: 0, through: passed)) }
@@ -73,10 +78,9 @@ struct ScanPlan {
             scans.append(.stored(gained, after: 0, through: passed))
         }
         // A queue that continues a removed one continues its cleanup, also for the jobs that it skips at its creation.
-        // An existing queue has a cleanup of its own, which can also cover what the removed one has skipped.
-        let removed = difference.before.consumers.state.removedQueues(overlapping: gained)
+        let removed = queue.old == nil ? difference.before.consumers.state.removedQueues(overlapping: gained) : []
         if new.settings.removeHandled != nil, let stopped = removed.map(\.consumer.after).min() {
-            scans.append(.stored(gained, after: queue.old == nil ? stopped : 0, through: passed))
+            scans.append(.stored(gained, after: stopped, through: passed))
         }
         for filter in cleanedByRules {
             if let shared = gained.intersection(filter) { scans.append(.stored(shared, after: 0, through: passed)) }
