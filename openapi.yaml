@@ -2730,7 +2730,8 @@ paths:
       summary: Make several changes atomically.
       description: |
         Makes all changes or none. Each needs the scopes of its own request. If one is refused, the response is its
-        problem, with its `position` in the list. A retry after 504 is safe.
+        problem, with its `position` in the list. A retry after 504 is safe. A list that changes only the retention policy
+        and rules ignores `--min-copies`, as their own routes do.
 
         If a consumer gains messages that another one loses, the old one keeps those that are already stored, and the
         new one gets the later ones. If the list deletes the old one, it drains instead. In a later list, `DELETE`

@@ -5,7 +5,7 @@ import shlex
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from harness import TANDEM, Node, Sandbox
+from harness import TANDEM, Node, Sandbox, find_primary, kill, wait_until
 from test_advice import apply_file
 from test_changes import JSON, send
 
@@ -70,6 +70,20 @@ def test_apply_changes_a_policy_whose_default_was_set(node: Node) -> None:
     run(node, "retention set --unlimited")
     apply_file(node, {"retention": {"maxAge": "7d"}})
     assert settings(node, "/retention") == {"maxAge": "7d", "whenFull": "refuse"}
+
+
+def test_retention_changes_with_too_few_copies(sandbox: Sandbox) -> None:
+    *pair, _ = sandbox.cluster(2, "--min-copies=2", witness=True)
+    primary = find_primary(pair)
+    primary.send("both are in sync")
+    kill(next(node for node in pair if node is not primary).process)
+    wait_until("a degraded pair", lambda: primary.status()["degraded"])
+    assert "1GiB" in run(primary, "retention set --max-bytes 1GiB")
+    assert "bob" in run(primary, "retention rule set r --to bob --max-age 1d")
+    policy = {"method": "PUT", "path": "/retention", "body": {"maxAge": "7d"}}
+    queue = {"method": "PUT", "path": "/consumers/jobs", "body": {"recipient": "jobs"}}
+    for path, changes in ("/changes?copies=2", [policy]), ("/changes", [policy, queue]):
+        assert primary.request("POST", path, json={"changes": changes}).status_code == 503
 
 
 def test_rule_set_changes_only_its_options(node: Node) -> None:

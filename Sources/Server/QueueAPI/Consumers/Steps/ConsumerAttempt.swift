@@ -24,7 +24,7 @@ package struct ConsumerAttempt: RequestAttempt {
     }
 
     private var values: Values
-    let copies: Int
+    var copies: Int
     /// How long the request may wait for messages, from its arrival.
     package let wait: Duration
     /// See `RoutedRequest.settlesLease`.

@@ -19,7 +19,11 @@ struct ChangesHandler: QueueRouteHandler {
             let list = try ChangeList(body, isAtomic: true, snapshot, step)
             let plan = try await CutoverPlan(list, step)
             let transaction = try await plan.rehearsedTransaction()
-            let done = try await step.commit(.setup(transaction)) { error in
+            // Retention frees full disks, so it must change below `--min-copies` too, as through its own routes.
+            var writing = step
+            let changesOnlyRetention = transaction.steps.isEmpty && !transaction.directives.isEmpty
+            if changesOnlyRetention, try call.query.one("copies") == nil { writing.copies = 1 }
+            let done = try await writing.commit(.setup(transaction)) { error in
                 guard error == .outdatedRead else { throw Problem(error) }
                 guard attempt < Self.attemptsMax else {
                     throw Problem(.overloaded, "Other requests keep changing the same definitions. Retry.")
