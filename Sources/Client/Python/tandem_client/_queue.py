@@ -50,7 +50,11 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         recipient = None if given.keys() & {"recipients", "recipientPrefix"} else self.name
         body = {"recipient": recipient, **given}
         if "removeHandled" not in given:
-            body["removeHandled"] = await self._default_cleanup(body.get("recipients") or [body["recipient"]])
+            # Only a queue that owns its messages has a default. Any other could shorten a history that others read.
+            if set(body.get("recipients") or [body["recipient"]]) != {self.name}:
+                await self._require_existing()
+                return False
+            body["removeHandled"] = "1d"
         body = without_none(body)
         if "removeHandled" in body:
             try:
@@ -70,12 +74,12 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
                 log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
             return is_new
 
-    async def _default_cleanup(self, recipients: Iterable[str | None]) -> str | None:
-        """Only a queue that owns its messages has a default. Any other could shorten a history that others read."""
-        if set(recipients) == {self.name}:
-            return "1d"
+    async def _require_existing(self) -> None:
+        """Raises an error that asks for `remove_handled` if the queue is missing."""
         try:
-            return (await self.status()).get("removeHandled")
+            # Unlike the queue's status, a sender's token may read this too.
+            await self._transport.call("GET", f"{self._path}/recipients")
+            return
         except TandemError as error:
             if error.type != "no-such-consumer":
                 raise
