@@ -116,6 +116,29 @@ def test_work_neither_purges_a_queue_nor_reads_its_history(node: Node, secret: S
     assert worker.call("GET", f"/consumers/late/messages/{job}")["outcome"] == "acked"
 
 
+def test_work_looks_up_the_jobs_from_before_a_cutover(node: Node, secret: Secret) -> None:
+    node.call("PUT", "/consumers/fast", {"recipients": ["push", "text"]})
+    job = node.call("POST", "/messages", draft("app", "text")).json()["id"]
+    changes = [
+        {"method": "PUT", "path": "/consumers/slow", "body": {"recipient": "text"}},
+        {"method": "PATCH", "path": "/consumers/fast", "body": {"recipient": "push"}},
+    ]
+    node.call("POST", "/changes", {"changes": changes})
+    # The scope for the current filter must not reveal a finished job of the earlier one.
+    worker = User(node, secret, "--scope", "work:fast", "read:push")
+    assert worker.call("GET", f"/consumers/fast/messages/{job}")["message"]["id"] == job
+    worker.call("POST", "/consumers/fast/ack", worker.lease("fast"))
+    assert "message" not in worker.call("GET", f"/consumers/fast/messages/{job}")
+
+
+@pytest.mark.parametrize("scope", ["work", "append", "send"])
+def test_python_finds_that_a_shared_queue_exists(server: Node, secret: Secret, scope: str) -> None:
+    """Workers and Django's senders create their queue when they start."""
+    server.call("PUT", "/consumers/mailer", {"recipient": "mail"})
+    user = User(server, secret, f"--scope={scope}:mailer", "--to=mail")
+    assert not Tandem(server.url, ca=secret.ca, token=user.token).queue("mailer").create(recipient="mail")
+
+
 def test_work_does_not_apply_to_a_queue_with_push(node: Node, secret: Secret, push_origin: str) -> None:
     push = {"url": push_origin, "headers": {"Authorization": "Bearer token"}}
     node.call("PUT", "/consumers/pushed", {"recipient": "pushed", "paused": True, "push": push})

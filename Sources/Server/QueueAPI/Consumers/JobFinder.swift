@@ -94,8 +94,12 @@ struct JobFinder: Sendable {
 
     /// The scopes for a consumer's current filter don't reveal what it has handled under an earlier one.
     private func isJob(_ message: Message) -> Bool {
-        consumer.filter.matches(message)
-            && consumer.filter.period(of: message.id)?.filter.map(step.caller.mayView) != false
+        guard consumer.filter.matches(message) else { return false }
+        return earlierFilter(of: message.id).map { step.caller.mayView(consumer.name, with: $0) } ?? true
+    }
+
+    private func earlierFilter(of id: UInt64) -> MessageFilter? {
+        consumer.filter.period(of: id)?.filter
     }
 
     private func findWithoutMessage(_ id: UInt64) async throws -> FoundJob {
@@ -125,12 +129,8 @@ struct JobFinder: Sendable {
         let isMoved = origin != nil || (hasMoved ?? (outcome == .moved))
         let stage: FoundJob.Stage = isMoved ? .moved(origin: origin) : .done(outcome)
         // Otherwise, a work scope could read the whole history, even from before the consumer's start.
-        return FoundJob(
-            id: id,
-            stage: stage,
-            message: message,
-            isHidden: !step.caller.mayView(consumer.settings.filter)
-        )
+        let isReadable = step.caller.mayView(earlierFilter(of: id) ?? consumer.settings.filter)
+        return FoundJob(id: id, stage: stage, message: message, isHidden: !isReadable)
     }
 
     /// Searches `deadTo` for the copy of a message, which has a greater id.
