@@ -1707,7 +1707,8 @@ paths:
         the dropped jobs count as `skipped`. Counting may use half of the request timeout, and is too low if it needs more.
 
         With `skip: false`, the jobs after the ID become unread, and the earlier ones stay as they are. If a retention rule
-        can drop the queue's jobs, the replay begins at the oldest job that is still readable.
+        can drop the queue's jobs, the replay begins at the oldest job that is still readable. It gets 422 if a later job is
+        leased, waiting or dead, and only a former filter matches it.
 
         Without `skip`, a seek to `latest` or beyond all that the queue has read skips. A seek to an ID at or before the
         position replays, unless that job is leased, waiting or dead. Any other seek gets 422.
