@@ -80,7 +80,7 @@ extension CompactionTests {
         }
     }
 
-    func testSavedLedgerOfAnEarlierReleaseRecountsTheRecipientsOfSelectiveQueues() throws {
+    func testSavedLedgerOfAnEarlierReleaseIsRejected() throws {
         try createBilling()
         try createQueue("jobs")
         try order(2, kind: "open")
@@ -90,8 +90,7 @@ extension CompactionTests {
         XCTAssertTrue(try UsageLedger(decoding: bytes).recount.isIdle)
         // Version 0.15.0 had the same layout.
         bytes[0] = 6
-        let recount = try UsageLedger(decoding: bytes).recount
-        XCTAssertEqual(["orders", "jobs"].map { recount.covers(.recipient($0)) }, [true, false])
+        XCTAssertThrowsError(try UsageLedger(decoding: bytes))
     }
 
     /// Fills the disk with jobs that the queue `jobs` handles and cleans up. Returns how many were accepted.

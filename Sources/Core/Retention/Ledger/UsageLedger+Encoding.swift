@@ -18,16 +18,11 @@ import TandemStateMachine
 /// ```
 extension UsageLedger {
     /// The first byte. A file with any other is ignored, and the usage is counted again.
-    private enum Encoding: UInt64 {
-        /// Versions up to 0.15.0 let a cleanup cover the messages that its queue rejects, and their windows omitted the
-        /// finished messages.
-        case release15 = 6
-        case current = 7
-    }
+    private static let encoding: UInt8 = 7
 
     var encoded: [UInt8] {
         assert(recount.isIdle, "a recount is not saved")
-        var bytes = [UInt8(Encoding.current.rawValue), UInt8(precision)]
+        var bytes = [Self.encoding, UInt8(precision)]
         for number in [agedThrough, time, lastErasableRecord, UInt64(tallies.count)] {
             bytes.append(littleEndian: number)
         }
@@ -56,7 +51,7 @@ extension UsageLedger {
 
     init(decoding bytes: [UInt8]) throws(ByteCodingError) {
         var reader = ByteReader(bytes[...])
-        guard let encoding = Encoding(rawValue: try reader.number(bytes: 1)) else {
+        guard try reader.number(bytes: 1) == Self.encoding else {
             throw ByteCodingError("another release has saved the usage")
         }
         let precision = Int(try reader.number(bytes: 1))
@@ -80,7 +75,6 @@ extension UsageLedger {
             droppedThrough.set(ExactText(recipient), id)
             dirtyRecipients.set(ExactText(recipient), ())
         }
-        if encoding == .release15 { convertFromRelease15() }
         // The file does not say which windows were in place, so all are checked again.
         for (key, _) in self.tallies {
             if let recipient = key.ownRecipient { markDirty(recipient) }
@@ -125,22 +119,6 @@ extension UsageLedger {
             deadlines.set(Deadline(time: time, key: key, category: category), try reader.amount())
         }
         return deadlines
-    }
-
-    /// Converts the ledger of version 0.15.0. It keeps the tallies that are never pooled and whose categories are
-    /// still right, so that their limits stay in force. A recount fills the others.
-    private mutating func convertFromRelease15() {
-        removeTallies(Set(windows.map { TallyKey.window($0.key) }))
-        let rules = ChargeRules(state, precision: precision)
-        let keeping = KeepingConsumers(state.consumers)
-        guard keeping.mayReject(MessageFilter()) else { return }
-        resetAll { key, _ in
-            if case .queue = key { return true }
-            guard let recipient = key.ownRecipient else { return false }
-            let isNeverPooled = rules.pool(of: recipient) == nil
-            let mayHaveRejected = keeping.mayReject(MessageFilter(recipient: recipient.text))
-            return isNeverPooled && !mayHaveRejected && !recipient.isJobResult
-        }
     }
 }
 
