@@ -50,6 +50,6 @@ struct TextLines {
     private mutating func line(_ bytes: ArraySlice<UInt8>) -> Line {
         if count == 0 { isUTF16 = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) }
         count += 1
-        return Line(number: count, text: UTF8Text.decode(bytes))
+        return Line(number: count, text: String(validating: bytes, as: UTF8.self))
     }
 }

@@ -30,7 +30,7 @@ enum TokenText {
             CommandFailure(status: .refused, message: "the token file \(path) \(cause)")
         }
         guard count < bytesMax else { throw refusal(rule) }
-        guard let text = UTF8Text.decode(bytes[..<count]) else { throw refusal(UTF8Text.refusal) }
+        guard let text = String(validating: bytes[..<count], as: UTF8.self) else { throw refusal(UTF8Text.refusal) }
         guard let token = trimmed(text) else {
             throw refusal(text.allSatisfy(isPadding) ? "is empty: it \(rule)" : rule)
         }

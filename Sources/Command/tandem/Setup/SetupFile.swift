@@ -147,7 +147,7 @@ struct SetupFile {
             bytes += part
             guard bytes.count <= bytesMax else { throw failure("it is larger than \(bytesMax >> 20) MiB. Split it") }
         }
-        guard let text = UTF8Text.decode(bytes[...].withoutByteOrderMark) else {
+        guard let text = String(validating: bytes[...].withoutByteOrderMark, as: UTF8.self) else {
             throw failure("it \(UTF8Text.refusal)")
         }
         return text

@@ -4,7 +4,9 @@ import TandemCoding
 enum BodyText {
     /// The bytes as a string, unchanged.
     static func string(_ bytes: ArraySlice<UInt8>) throws(Problem) -> String {
-        guard let text = UTF8Text.decode(bytes) else { throw Problem(.invalidBody, "The body \(defect(of: bytes))") }
+        guard let text = String(validating: bytes, as: UTF8.self) else {
+            throw Problem(.invalidBody, "The body \(defect(of: bytes))")
+        }
         return text
     }
 

@@ -33,7 +33,7 @@ extension JSONDocument {
     /// The cause of a syntax error and its remedy, to follow the error's position.
     static func explanation(of error: JSONSyntaxError, in body: ArraySlice<UInt8>) -> String {
         // In another encoding, the syntax error is only a symptom.
-        guard UTF8Text.decode(body) != nil else { return "it \(BodyText.defect(of: body))" }
+        guard String(validating: body, as: UTF8.self) != nil else { return "it \(BodyText.defect(of: body))" }
         guard let remedy = advice(forMalformed: body, error) else { return "\(error.reason)." }
         return "\(error.reason). \(remedy)"
     }

@@ -117,7 +117,7 @@ package struct MessageBody: Sendable {
                 case .success(let document): try add(document, limits)
                 case .failure(let error):
                     // Lines that were appended to a file may have another encoding than its start.
-                    let source = UTF8Text.decode(line) == nil ? line : body[...]
+                    let source = String(validating: line, as: UTF8.self) == nil ? line : body[...]
                     let cause = JSONDocument.explanation(of: error, in: source)
                     throw Problem(
                         .malformedJSON,
