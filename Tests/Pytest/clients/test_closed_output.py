@@ -73,6 +73,17 @@ def test_a_javascript_handler_finishes_if_only_its_log_fails(sandbox, plain, cli
     assert {"unread": JOBS - 1, "leased": 0, "waiting": 0, "dead": 0}.items() <= queue.status().items()
 
 
+def test_a_javascript_worker_stops_if_its_log_is_on_a_full_disk(sandbox, plain, client, queue):
+    fill(client, queue, attempts=1)
+    sandbox.write("closed", "")
+    arguments = command(sandbox, "console", queue)
+    with open("/dev/full", "w") as output:
+        worker = sandbox.start(*arguments, env={"TANDEM_URL": plain.url}, stdout=output, stderr=subprocess.PIPE)
+    assert worker.wait(TIMEOUT) == 1
+    assert "ENOSPC" in worker.stderr.read()
+    assert {"unread": JOBS - 1, "leased": 0, "waiting": 0, "dead": 0}.items() <= queue.status().items()
+
+
 def test_the_command_starts_no_job_after_the_reader_has_ended(sandbox, plain, client, queue):
     fill(client, queue, attempts=1)
     sandbox.write("closed", "")

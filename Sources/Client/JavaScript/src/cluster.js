@@ -21,7 +21,7 @@ import { Watchdog } from "./watchdog.js";
  * @property {() => string} [workerName]
  * @property {() => Isolate} [captureContext]
  * @property {(worker: import("./worker.js").Worker) => Promise<Standby | undefined>} [standby]
- * @property {(watcher: () => void) => () => void} [onOutputClosed]
+ * @property {(watcher: (cause?: string) => void) => () => void} [onOutputClosed]
  * @property {(error: unknown) => boolean} [isFromClosedOutput]
  *
  * @typedef {(action: () => unknown) => unknown} Isolate Runs an action in a copy of the captured asynchronous context.

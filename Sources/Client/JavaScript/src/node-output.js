@@ -2,12 +2,13 @@
 import { writeSync } from "node:fs";
 import process from "node:process";
 
-/** @type {Set<() => void>} All workers share their listeners, because Node.js warns of more than ten. */
+/** @type {Set<(cause?: string) => void>} All workers share their listeners, because Node.js warns of more than ten. */
 const watchers = new Set();
 
 /** @param {Error} error */
 function notify(error) {
-  if (isBrokenPipe(error)) for (const watcher of watchers) watcher();
+  const cause = isBrokenPipe(error) ? undefined : `its output has failed (${error.message})`;
+  for (const watcher of watchers) watcher(cause);
 }
 
 /** @param {"on" | "off"} method */
@@ -17,7 +18,7 @@ function listen(method) {
 
 /**
  * Without a listener, an error of these streams would end the process while its jobs are leased.
- * @param {() => void} watcher
+ * @param {(cause?: string) => void} watcher Gets a cause unless the reader has ended.
  * @returns {() => void} a function that removes `watcher`
  */
 export function onOutputClosed(watcher) {

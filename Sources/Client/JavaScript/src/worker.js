@@ -70,7 +70,7 @@ export class Worker {
     const lastRequest = new AbortController();
     const cleanups = [this.options.signal ? onAbort(this.options.signal, stop) : onTermination(stop)];
     const { onOutputClosed } = this.queue.cluster.platform;
-    if (onOutputClosed) cleanups.push(onOutputClosed(() => this.noteClosedOutput()));
+    if (onOutputClosed) cleanups.push(onOutputClosed((cause) => this.noteClosedOutput(cause)));
     onAbort(this.stop.signal, () => {
       cleanups.push(after(lastResponseTimeout, () => lastRequest.abort()));
       cleanups.push(after(this.options.grace, () => this.endGrace()));
@@ -103,8 +103,8 @@ export class Worker {
     this.stop.abort();
   }
 
-  noteClosedOutput() {
-    this.failure ??= new TandemError("the worker has stopped, because the reader of its output has ended");
+  noteClosedOutput(cause = "the reader of its output has ended") {
+    this.failure ??= new TandemError(`the worker has stopped, because ${cause}`);
     this.stop.abort();
   }
 
