@@ -28,8 +28,15 @@ struct LimitPlan {
         // Messages that come under the policy's `maxMessages` displace those of other recipients.
         let widensPolicy =
             before.rules.sorted.contains(where: difference.withdraws)
-            || difference.queues.contains(where: \.endsCleanup)
+            || difference.queues.contains { $0.endsCleanup || mayEndCleanupOfRemovedQueue($0) }
         if widensPolicy, reachablePolicy.maxMessages != nil { scans.append(.newestFirst(MessageFilter())) }
+    }
+
+    /// The cleanup of a removed queue ends where another queue takes its messages over.
+    private func mayEndCleanupOfRemovedQueue(_ queue: QueueChange) -> Bool {
+        guard let filter = queue.new?.settings.filter, filter != queue.old?.settings.filter else { return false }
+        let removed = before.consumers.state.removedQueues(overlapping: filter)
+        return removed.contains { $0.consumer.settings.removeHandled != nil }
     }
 
     private mutating func addRules(of difference: SetupDifference) {
