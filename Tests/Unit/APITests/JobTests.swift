@@ -115,7 +115,8 @@ final class JobTests: APITestCase {
         XCTAssertEqual((page["open"] as? [Any])?.count, 1)
         XCTAssertEqual(page["next"] as? String, "/consumers/jobs/open?group=rare&after=1000")
         let byReason = try await text("/consumers/jobs/open?reason=x")
-        XCTAssertTrue(byReason.hasPrefix(#"{"open":[],"#) && byReason.hasSuffix(#""more":false}"#), byReason)
+        XCTAssertTrue(byReason.hasPrefix(#"{"withoutReason":1002,"open":[],"#), byReason)
+        XCTAssertTrue(byReason.hasSuffix(#""more":false}"#), byReason)
 
         let redrive = try await ask(.post, "/consumers/jobs/redrive", Self.json, #"{"group":"rare"}"#)
         XCTAssertEqual(redrive.text, #"{"count":2}"#)

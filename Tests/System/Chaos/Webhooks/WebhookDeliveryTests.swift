@@ -73,6 +73,7 @@ final class WebhookDeliveryTests: WebhookTestCase {
         try await send(numbers(10), with: client)
         try await eventually("the pause") { try await consumer.status().settings.paused }
         try await subscribe(client, to: receiver.url + "/new")
+        try await consumer.update { $0.paused = false }
         let dead = try await deadAfterDraining(consumer)
         XCTAssertEqual(dead, 0)
         XCTAssertEqual(receiver.count(at: "/new"), 10)
