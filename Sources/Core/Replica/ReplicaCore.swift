@@ -314,7 +314,7 @@ package final class ReplicaCore: ReplicaComponent {
     private func receive(_ request: InboundRPC) {
         if case .heartbeat = request.request, disk.hasPlenty, promises.isDurable, isBehindPrimary {
             // An idle log writer does not watch such a disk, but a pair's snapshot may be waiting for more space.
-            if node.membership.isInPair(context.identity.id) { disk.update(context.directory.diskSpace) }
+            if node.membership.isInPair(context.identity.id) { disk.measure() }
         }
         receiver.receive(request, isLogSynced: promises.isDurable)
         guard case .installSnapshot(let install) = request.request, let decoded = request.snapshot else { return }

@@ -31,6 +31,8 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
     var refusedWrite: RefusedWrite? { didSet { updateDiskSpace() } }
     /// The reported space, or none while a write of the primary is refused.
     package private(set) var diskSpace: DiskSpace
+    /// Whether `measure` has found a shortage that the log writer may have missed, and whose end it would not report.
+    private var hasMeasuredShortage = false
     /// When a write was last rejected for lack of space. Smaller writes may still fit.
     private var lastRefusal: (time: Instant, bytes: Int)?
     /// Until when a pass counts as making progress. See `isBackupOutOfSpace`.
@@ -70,9 +72,16 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
 
     func update(_ reported: DiskSpace) {
         reportedSpace = reported
+        hasMeasuredShortage = false
         reviewRefusedWrite()
         updateDiskSpace()
         measureLog()
+    }
+
+    /// Reads the space without the log writer, which does not watch an idle disk with plenty of it.
+    func measure() {
+        update(context.directory.diskSpace)
+        hasMeasuredShortage = !reportedSpace.hasPlenty
     }
 
     private func updateDiskSpace() {
@@ -101,8 +110,8 @@ package final class DiskSpaceMonitor: ReplicaComponent, RetentionDisk {
         self.keysWithoutStub = keysWithoutStub
         reviewRefusedWrite()
         measureLog()
-        // An idle log writer does not watch a disk with plenty of space, but a large log reserves more than that.
-        if diskSpace.hasPlenty, isShortOfSpaceLocally { update(context.directory.diskSpace) }
+        // A large log reserves more than what counts as plenty.
+        if hasMeasuredShortage || (diskSpace.hasPlenty && isShortOfSpaceLocally) { measure() }
     }
 
     /// Updates `ReplicaContext.missedErasure`. While the shortage lasts, another erasure would fail too.
