@@ -209,7 +209,7 @@ groups:
           summary: "A quota of {{ $labels.job }} refuses senders"
           description: Find the recipient, the cause and the remedy in `tandem status`.
           runbook_url: docs/operate/alerts.md#tandemquotarefusing
-        #| The limit is a [queue's size](retention.md#a-queues-size) or a [quota](retention.md#quotas).
+        #| The limit is a [queue's size](retention.md#a-queues-size), a [quota](retention.md#quotas) or a [share](retention.md#unhandled-messages).
 
       - alert: TandemSubjectRefused
         expr: max by (job) (tandem_notice{name="subject-refused"}) == 1
