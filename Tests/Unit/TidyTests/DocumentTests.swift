@@ -25,17 +25,20 @@ final class DocumentTests: XCTestCase {
         }
     }
 
-    func testArchitecturePageNamesAnEntryPointForEachTarget() throws {
-        let paragraphs = try SourceTree.file("docs/develop/architecture.md").text.split(separator: #/\n\n|\n\d+\. /#)
+    func testArchitecturePageLeadsToEachTarget() throws {
+        let map = try SourceTree.file("docs/develop/architecture.md").text.split(separator: "\n")
         let files = try SourceTree.files(in: "Sources", "swift", "h")
         let folders = Set(files.map { $0.path.split(separator: "/").dropFirst().prefix(2).joined(separator: "/") })
         for target in folders.sorted().map({ $0.hasPrefix("Console/") ? "Console" : $0 }) {
-            let paragraph = try XCTUnwrap(
-                paragraphs.first { $0.contains("(../../Sources/\(target))") },
+            // A small target needs no row of its own. A link to it, or to its folder, is enough.
+            let places = [target, String(target.prefix { $0 != "/" })]
+            let line = try XCTUnwrap(
+                places.lazy.compactMap { place in map.first { $0.contains("(../../Sources/\(place))") } }.first,
                 "docs/develop/architecture.md does not lead to Sources/\(target)"
             )
+            guard line.hasPrefix("|") else { continue }
             XCTAssertTrue(
-                paragraph.contains(try Regex("\\(\\.\\./\\.\\./Sources/\(target)/[^)]+\\.(swift|h)\\)")),
+                line.contains(try Regex("\\(\\.\\./\\.\\./Sources/\(target)/[^)]+\\.(swift|h)\\)")),
                 "docs/develop/architecture.md does not say with which file of Sources/\(target) to start"
             )
         }

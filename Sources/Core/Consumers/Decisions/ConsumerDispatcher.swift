@@ -336,7 +336,7 @@ package final class ConsumerDispatcher {
             context.beginHistory(of: name)
             drained.recordLeaseRequest(to: consumer)
             server.enqueue(call, for: consumer, max: max, duration: duration, mayWait: wait > .zero, worker: worker)
-            return nil
+            return nil  // `QueueServer.serveWaiters` or `endOverdueWaits` replies, in this turn or a later one.
         case .ack(let held, let payloads):
             // A repeated ack succeeds, unless it carries messages to send, which would be stored twice.
             let closedThrough = payloads.isEmpty ? context.frontier(of: consumer) : 0

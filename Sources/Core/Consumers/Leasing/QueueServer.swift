@@ -101,7 +101,8 @@ struct QueueServer {
         queue.callsToEnd = []
     }
 
-    /// Leases messages to the waiting requests, oldest first, until the requests or the messages run out.
+    /// Leases messages to the waiting requests, oldest first, until the requests or the messages run out. They are the
+    /// `.lease` requests that `ConsumerDispatcher.perform` has passed to `enqueue` without a reply.
     ///
     /// Returns false if a later turn must continue. No request may then end empty, because a message may exist.
     private func serveWaiters(of consumer: inout Consumer, _ queue: DeliveryQueue) -> Bool {
