@@ -89,6 +89,28 @@ final class BoundaryTests: XCTestCase {
         }
     }
 
+    /// Every node applies the state and judges retention, but only the primary has a dispatcher.
+    func testTheStateAndRetentionDoNotNameTheDispatcherOrItsParts() throws {
+        let consumers = "Sources/Core/Consumers"
+        // Not all parts inherit from `DispatcherPart`, but the dispatcher stores each one.
+        let dispatcher = try SourceTree.file("\(consumers)/Decisions/ConsumerDispatcher.swift")
+        let stored = dispatcher.code.lines.compactMap { $0.wholeMatch(of: /\s{4}(?:private )?\w+ \w+: (\w+)/)?.1 }
+        let forbidden = Set(stored).union(["ConsumerDispatcher", "DispatcherPart"])
+        XCTAssertTrue(forbidden.isSuperset(of: ["DispatchContext", "GroupLimits", "QueueServer"]))
+        let folders = [
+            "\(consumers)/Model", "\(consumers)/State", "\(consumers)/History", "Sources/Core/StateMachine",
+            "Sources/Core/Retention",
+        ]
+        for folder in folders {
+            let files = try SourceTree.files(in: folder, "swift")
+            XCTAssertFalse(files.isEmpty, folder)
+            for file in files {
+                let words = file.code.lines.flatMap { $0.split { !$0.isLetter && !$0.isNumber } }
+                XCTAssertEqual(forbidden.intersection(words), [], file.path)
+            }
+        }
+    }
+
     private static let pure = [
         "TandemCoding", "TandemConsumers", "TandemRaft", "Messaging", "TandemReplica", "TandemRetention",
         "TandemSimulation", "TandemStateMachine", "TandemCollections", "TandemCron", "TandemFormat", "TandemBroker",

@@ -193,17 +193,6 @@ final class GroupLimits: DispatcherPart {
     }
 }
 
-extension ConsumerSettings {
-    /// Whether a group's later messages replace its earlier ones.
-    func collapses(_ group: ExactText) -> Bool { collapse && !group.text.isEmpty }
-
-    /// How many jobs of a group may run at a time. An old job that ran beside its replacement could finish last.
-    func leaseLimit(in group: ExactText) -> Int? { collapses(group) ? 1 : groupLimit }
-
-    /// Whether leases depend on the leased and waiting messages of each group.
-    var tracksGroups: Bool { groupLimit != nil || collapse }
-}
-
 extension GroupLimits.Candidate {
     fileprivate var countsTowardsRate: Bool {
         switch self {

@@ -123,6 +123,15 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// How many messages of one group may be leased at a time, apart from batches; nil if only `maxLeased` applies.
     var groupLimit: Int? { ordered ? 1 : maxLeasedPerGroup }
 
+    /// Whether a group's later messages replace its earlier ones.
+    func collapses(_ group: ExactText) -> Bool { collapse && !group.text.isEmpty }
+
+    /// How many jobs of a group may run at a time. An old job that ran beside its replacement could finish last.
+    func leaseLimit(in group: ExactText) -> Int? { collapses(group) ? 1 : groupLimit }
+
+    /// Whether leases depend on the leased and waiting messages of each group.
+    var tracksGroups: Bool { groupLimit != nil || collapse }
+
     /// Whether a group may have to wait while others are served.
     var limitsGroups: Bool { tracksGroups || ratePerGroup != nil }
 
