@@ -188,11 +188,11 @@ final class ManyConsumersTests: XCTestCase {
         send(200, to: "other", on: dispatcher)
         dispatcher.sweep()
         dispatcher.advance()
-        XCTAssertEqual(dispatcher.context.state.keeping.count { $0.value == 200 }, Self.stepMax - 1)
+        XCTAssertEqual(dispatcher.context.state.keepHolds.count { $0.value == 200 }, Self.stepMax - 1)
         // The later steps stop at the same id, although a message has arrived.
         send(201, to: "busy", on: dispatcher)
         settle(dispatcher)
-        XCTAssertEqual(dispatcher.context.state.keeping.count { $0.value == 200 }, idle.count)
+        XCTAssertEqual(dispatcher.context.state.keepHolds.count { $0.value == 200 }, idle.count)
 
         // The busy consumer learns that it is idle through 200 only after the next round has visited it.
         send(300, to: "other", on: dispatcher)

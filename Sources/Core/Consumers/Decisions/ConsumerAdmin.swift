@@ -143,7 +143,7 @@ final class ConsumerAdmin: DispatcherPart {
     func check(_ settings: ConsumerSettings, replacing previous: ConsumerSettings?) throws(ConsumerError) {
         try settings.validate()
         if settings.keep, previous?.keep != true {
-            try require(context.state.keeping.count, below: ConsumerLimits.keepingMax, with: "keep")
+            try require(context.state.keepHolds.count, below: ConsumerLimits.keepingMax, with: "keep")
         }
         if settings.push != nil, previous?.push == nil {
             try require(context.state.pushing.count, below: ConsumerLimits.pushingMax, with: "push")
@@ -231,7 +231,7 @@ final class ConsumerAdmin: DispatcherPart {
 
     /// Writes a change that drops the consumer's position and all its open messages.
     private func reset(_ name: ExactText, by change: ConsumerChange) {
-        if context.state.keeping[name] != nil { context.batch.changesProtection = true }
+        if context.state.keepHolds[name] != nil { context.batch.changesProtection = true }
         tracker.close(through: .max, of: name, by: change)
         queues[name]?.restart(from: nil)
     }

@@ -138,7 +138,7 @@ final class DeadLetters: DispatcherPart {
         var moved: [UInt64] = []
         // Whether the message blocks retention. Only moving such a message may use the reserved disk space.
         func holdsRetention(_ id: UInt64) -> Bool {
-            guard context.state.keeping[queue.name] != nil, let open = context.state.open[queue.name] else {
+            guard context.state.keepHolds[queue.name] != nil, let open = context.state.open[queue.name] else {
                 return false
             }
             searchHold()

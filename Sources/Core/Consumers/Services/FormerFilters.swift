@@ -51,7 +51,7 @@ final class FormerFilters: DispatcherPart {
         let isBeforeCutover = context[former.consumer]?.filter.period(of: former.through) != nil
         if isBeforeCutover, context.state.retentionHold(of: former.consumer) < former.through { return true }
         return former.recipients.recipientNames.contains { recipient in
-            let names = receivers.keeping.values(including: recipient) + receivers.others.values(including: recipient)
+            let names = receivers.withKeep.values(including: recipient) + receivers.others.values(including: recipient)
             return names.contains { $0 != former.consumer && context.state.retentionHold(of: $0) < former.through }
         }
     }

@@ -12,7 +12,7 @@ struct HoldSearch {
     /// Continues the search, or starts another one.
     mutating func advance(in state: ConsumerState) {
         traversal.start()
-        lowest = lesser(lowest, traversal.next(in: state.keeping).map { state.retentionHold(of: $0.key) }.min())
+        lowest = lesser(lowest, traversal.next(in: state.keepHolds).map { state.retentionHold(of: $0.key) }.min())
         if !traversal.isRunning { found = lowest.take() }
     }
 }

@@ -4,7 +4,7 @@ import TandemCollections
 
 /// Advances the retention hold of each `keep` consumer to just before its first unread message.
 ///
-/// A hold is an id in `ConsumerState.keeping`. The consumer has no unread message up to it, so retention may remove
+/// A hold is an id in `ConsumerState.keepHolds`. The consumer has no unread message up to it, so retention may remove
 /// those messages, and the consumer skips them. A hold that is too low only protects more. One that is too high loses
 /// messages.
 ///
@@ -36,7 +36,7 @@ final class RetentionHolds: DispatcherPart {
         guard hasWork else { return }
         let last = target ?? context.log.lastMessage
         target = last
-        for (name, hold) in round.next(in: context.state.keeping) {
+        for (name, hold) in round.next(in: context.state.keepHolds) {
             // Keep the queue cached. Without it, only a read could show that the consumer has no messages.
             queues[name]?.wasUsed = true
             guard hold < last, var consumer = context.state[name] else { continue }
@@ -52,7 +52,7 @@ final class RetentionHolds: DispatcherPart {
             queue.checksHold = true
             if isRestored { releaseHold(of: &consumer, queue) }
             // If this hold still equals the shared one, the change below would move it past the consumer's messages.
-            guard let shared = sharedHold, shared < last, context.state.keeping[name] == shared else { continue }
+            guard let shared = sharedHold, shared < last, context.state.keepHolds[name] == shared else { continue }
             context.write(.releaseHold(name, through: shared - 1))
         }
         guard !round.isRunning else { return }

@@ -40,9 +40,9 @@ extension ConsumerSnapshot {
     /// The consumers whose filters include a recipient, starting with those that have `keep`.
     package func consumers(receiving recipient: ExactText, limit: Int) -> [Consumer] {
         let mailbox = state.table[recipient]?.isMailbox == true ? [recipient] : []
-        let keeping = state.receivers.keeping.values(including: recipient).sorted()
+        let withKeep = state.receivers.withKeep.values(including: recipient).sorted()
         let others = state.receivers.others.values(including: recipient).sorted()
-        return (keeping + mailbox + others).prefix(limit).compactMap { self[$0] }
+        return (withKeep + mailbox + others).prefix(limit).compactMap { self[$0] }
     }
 
     /// When the first of the consumer's waiting messages is or was due. Visits all of its open messages.

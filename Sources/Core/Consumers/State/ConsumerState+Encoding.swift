@@ -30,7 +30,7 @@ extension ConsumerState {
         table.encode(into: &bytes)
         bytes.append(list: monitored) {
             $0.append(name: $1.key)
-            $0.append(littleEndian: keeping[$1.key] ?? 0)
+            $0.append(littleEndian: keepHolds[$1.key] ?? 0)
         }
         bytes.append(list: open) {
             $0.append(name: $1.key)

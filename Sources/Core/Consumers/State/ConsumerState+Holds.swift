@@ -6,7 +6,7 @@ extension ConsumerState {
     ///
     /// It visits every `keep` consumer, so the replica's thread uses `HoldSearch` instead.
     package var retentionHold: (name: ExactText, after: UInt64)? {
-        keeping.lazy.map { (name: $0.key, after: retentionHold(of: $0.key)) }.min { $0.after < $1.after }
+        keepHolds.lazy.map { (name: $0.key, after: retentionHold(of: $0.key)) }.min { $0.after < $1.after }
     }
 
     /// The id through which a `keep` consumer has handled all its messages.

@@ -152,7 +152,7 @@ extension ConsumerState {
     /// For a filter that names no recipient, only the consumers with `keep`, `push` or a cutover.
     private func candidates(for filter: MessageFilter) -> [Consumer] {
         var names = filter.recipientNames.flatMap {
-            [$0] + receivers.keeping.values(including: $0) + receivers.others.values(including: $0)
+            [$0] + receivers.withKeep.values(including: $0) + receivers.others.values(including: $0)
         }
         if names.isEmpty { names = monitored.map { $0.key } + table.periods.map { $0.key } }
         return Set(names).sorted().compactMap { table[$0] }

@@ -12,7 +12,7 @@ package struct ConsumerState: Sendable {
     /// The cursors of the consumers whose lanes are at different positions. `after` is then the lowest of them.
     private(set) var lanes = SortedMap<ExactText, LaneCursors>()
     /// The consumers with `keep`, each with the id of its latest `releaseHold`.
-    private(set) var keeping = SortedMap<ExactText, UInt64>()
+    private(set) var keepHolds = SortedMap<ExactText, UInt64>()
     private(set) var receivers = Receivers()
     /// The totals by consumer. A consumer without any has no entry.
     private(set) var departures = SortedMap<ExactText, Departures>()
@@ -46,8 +46,8 @@ package struct ConsumerState: Sendable {
     }
     package var consumerCount: Int { table.count }
     package var scheduledCount: Int { schedules.count }
-    package var hasKeepingConsumer: Bool { !keeping.isEmpty }
-    package var hasConsumerWithoutKeep: Bool { table.count > keeping.count }
+    package var hasKeepingConsumer: Bool { !keepHolds.isEmpty }
+    package var hasConsumerWithoutKeep: Bool { table.count > keepHolds.count }
     /// Whether the losses of any consumer to a limit are reported.
     package var hasWatchedConsumer: Bool { receivers.watchedCount > 0 }
 
@@ -83,7 +83,7 @@ package struct ConsumerState: Sendable {
         max(unreadAfter(name, at: position), lanes[name]?.unreadAfter(in: lane) ?? 0)
     }
 
-    func unreadAfter(_ name: ExactText, at position: UInt64) -> UInt64 { max(position, keeping[name] ?? 0) }
+    func unreadAfter(_ name: ExactText, at position: UInt64) -> UInt64 { max(position, keepHolds[name] ?? 0) }
 
     /// Whether a message that matches the consumer's filter is unread or open.
     func isUnhandled(_ id: UInt64, in lane: LaneKey, by name: ExactText) -> Bool {
@@ -121,7 +121,7 @@ package struct ConsumerState: Sendable {
             closeAll(of: name)
             updateLanes(name) { $0 = LaneCursors() }
             table.update(name) { after, gap in (after, gap) = (id, false) }
-            if keeping[name] != nil { keeping.set(name, 0) }
+            if keepHolds[name] != nil { keepHolds.set(name, 0) }
             setMoved([], of: name)
         case .ackThrough(let name, let id):
             recordHandled(through: id, by: name)
@@ -135,8 +135,8 @@ package struct ConsumerState: Sendable {
             updateLanes(name) { $0.move(cursors, frontier: frontier) }
             let position = lanes[name]?.position ?? frontier
             table.update(name) { after, gap in (after, gap) = (max(after, position), gap || isGap) }
-        case .releaseHold(let name, let id): if keeping[name] != nil { keeping.set(name, id) }
-        case .releaseHolds(let from, let through): keeping.replace(from, with: through)
+        case .releaseHold(let name, let id): if keepHolds[name] != nil { keepHolds.set(name, id) }
+        case .releaseHolds(let from, let through): keepHolds.replace(from, with: through)
         case .open(let name, let messages):
             guard table.contains(name) else { return }
             recordReasons(of: messages, of: name)
@@ -233,7 +233,7 @@ package struct ConsumerState: Sendable {
             recordRemoval(of: ids, from: name, at: timeOfLoss ?? .latest)
             close(ids, of: name)
             // A `keep` consumer gets a gap only if it is in `losers`. Otherwise its removed messages have expired.
-            if keeping[name] == nil { table.update(name) { _, gap in gap = true } }
+            if keepHolds[name] == nil { table.update(name) { _, gap in gap = true } }
         }
         for name in removal.losers { table.update(name) { _, gap in gap = true } }
         for (name, added) in removal.departures { count(added, for: name) }
@@ -257,7 +257,7 @@ package struct ConsumerState: Sendable {
 
     private mutating func count(_ added: Departures, for name: ExactText) {
         // Millions of mailboxes can lose messages at once, and their totals must not fill the state.
-        let limit = keeping[name] == nil ? ConsumerLimits.stateBytesWarning : ConsumerLimits.stateBytesCeiling
+        let limit = keepHolds[name] == nil ? ConsumerLimits.stateBytesWarning : ConsumerLimits.stateBytesCeiling
         guard table.contains(name), departures[name] != nil || encodedSize < limit else { return }
         var total = departures[name] ?? Departures()
         total.add(added)
@@ -279,13 +279,13 @@ package struct ConsumerState: Sendable {
 
     private mutating func monitor(_ name: ExactText, _ settings: ConsumerSettings?) {
         let size = 10 + name.text.utf8.count
-        let released = keeping.remove(name)
+        let released = keepHolds.remove(name)
         if settings?.push == nil { pushing.remove(name) } else { pushing.set(name, ()) }
         if monitored.remove(name) != nil { variableBytes -= size }
         guard let settings, settings.isMonitored else { return }
         monitored.set(name, ())
         variableBytes += size
-        if settings.keep { keeping.set(name, released ?? 0) }
+        if settings.keep { keepHolds.set(name, released ?? 0) }
     }
 
     private mutating func setMoved(_ ids: [UInt64], of name: ExactText) {

@@ -46,7 +46,7 @@ extension ConsumerState {
         guard !filter.recipientNames.isEmpty else { return hasCleanup || !rules.isEmpty }
         return filter.recipientNames.contains { recipient in
             guard let rule = rules.rule(for: recipient.text) else { return hasCleanup(for: recipient) }
-            return rule.untilHandled && receivers.keeping.mayInclude(recipient)
+            return rule.untilHandled && receivers.withKeep.mayInclude(recipient)
         }
     }
 
@@ -105,12 +105,12 @@ package struct KeepingConsumers: Sendable {
     /// Whether any `keep` consumer receives the message.
     package func receive(_ envelope: Envelope, id: UInt64) -> Bool {
         var isReceived = false
-        state.receivers.keeping.forEach(matching: envelope, id: id) { _ in isReceived = true }
+        state.receivers.withKeep.forEach(matching: envelope, id: id) { _ in isReceived = true }
         return isReceived
     }
 
     /// False if the filter of every `keep` consumer names its recipients.
-    package var mayHavePrefix: Bool { !state.receivers.keeping.parts.isEmpty }
+    package var mayHavePrefix: Bool { !state.receivers.withKeep.parts.isEmpty }
 
     /// Whether a `keep` consumer may receive messages of this recipient.
     ///
@@ -122,7 +122,7 @@ package struct KeepingConsumers: Sendable {
             isFound = isFound || !byName || state.table[name]?.filter.variants.contains(where: namesRecipient) == true
         }
         let envelope = Envelope(sender: "", recipient: recipient.text)
-        state.receivers.keeping.forEach(matching: envelope, consider)
+        state.receivers.withKeep.forEach(matching: envelope, consider)
         state.receivers.selective.forEach(matching: envelope, consider)
         return isFound
     }
@@ -161,12 +161,12 @@ package struct KeepingConsumers: Sendable {
 
     private func names(keeping recipient: ExactText) -> [ExactText] {
         let formers = state.receivers.formersByRecipient.values(including: recipient).map(\.consumer)
-        return state.receivers.keeping.values(including: recipient) + formers.filter { state.keeping[$0] != nil }
+        return state.receivers.withKeep.values(including: recipient) + formers.filter { state.keepHolds[$0] != nil }
     }
 
     /// The `keep` consumers for which the message is unread or open.
     package func awaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
-        awaiting(id, envelope, in: state.receivers.keeping, keep: true)
+        awaiting(id, envelope, in: state.receivers.withKeep, keep: true)
     }
 
     /// The same for the consumers without `keep`.
@@ -174,14 +174,14 @@ package struct KeepingConsumers: Sendable {
         guard state.hasConsumerWithoutKeep else { return [] }
         let names = awaiting(id, envelope, in: state.receivers.others, keep: false)
         let recipient = ExactText(envelope.recipient)
-        let mayBeMailbox = state.keeping[recipient] == nil && !names.contains(recipient)
+        let mayBeMailbox = state.keepHolds[recipient] == nil && !names.contains(recipient)
         guard mayBeMailbox, state.table[recipient]?.isMailbox == true else { return names }
         return state.isUnhandled(id, in: envelope.lane, by: recipient) ? names + [recipient] : names
     }
 
     /// Those of `othersAwaiting` that workers or pushes have used.
     private func watchedOthersAwaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
-        guard state.receivers.watchedCount > state.keeping.count else { return [] }
+        guard state.receivers.watchedCount > state.keepHolds.count else { return [] }
         return othersAwaiting(id, envelope).filter { state.table[$0]?.isWatched == true }
     }
 
@@ -198,9 +198,9 @@ package struct KeepingConsumers: Sendable {
     package func awaitsOperator(_ id: UInt64, _ envelope: Envelope) -> Bool {
         guard let origin = envelope.deadLetterQueue else { return false }
         let recipient = ExactText(envelope.recipient)
-        guard state.keeping[origin] != nil || state.receivers.byDeadTo.mayInclude(recipient) else { return false }
+        guard state.keepHolds[origin] != nil || state.receivers.byDeadTo.mayInclude(recipient) else { return false }
         var names = state.table[recipient]?.isMailbox == true ? [recipient] : []
-        state.receivers.keeping.forEach(matching: envelope, id: id) { names.append($0) }
+        state.receivers.withKeep.forEach(matching: envelope, id: id) { names.append($0) }
         state.receivers.others.forEach(matching: envelope, id: id) { names.append($0) }
         return !names.contains { name in
             guard let queue = state.table[name], queue.isWatched, queue.filter.restrictsRecipients else { return false }
@@ -224,7 +224,7 @@ package struct KeepingConsumers: Sendable {
         state.receivers.formersByRecipient.forEach(matching: envelope) { former in
             let name = former.consumer
             let isOpen = state.open[name]?[id] != nil
-            if isOpen, (state.keeping[name] != nil) == keep, !names.contains(name) { names.append(name) }
+            if isOpen, (state.keepHolds[name] != nil) == keep, !names.contains(name) { names.append(name) }
         }
         return names
     }

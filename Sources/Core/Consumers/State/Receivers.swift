@@ -4,7 +4,7 @@ import TandemCollections
 
 /// Leads from a message to the consumers that concern its retention. All but `formers` is derived from the consumers.
 struct Receivers: Sendable {
-    private(set) var keeping = ConsumerIndex<ExactText>()
+    private(set) var withKeep = ConsumerIndex<ExactText>()
     /// The `keep` consumers that have a condition on the sender, attributes or ids, by their recipients alone.
     private(set) var selective = ConsumerIndex<ExactText>()
     /// The consumers without `keep`, except mailboxes. There can be millions of those, and their name finds them.
@@ -57,13 +57,13 @@ struct Receivers: Sendable {
     private mutating func replaceFilter(of old: Consumer?, with new: Consumer?) {
         if let old {
             let filter = old.filter
-            if old.settings.keep { keeping.remove(old.name, for: filter) }
+            if old.settings.keep { withKeep.remove(old.name, for: filter) }
             for recipients in old.selectivelyKept { selective.remove(old.name, for: recipients) }
             if !old.settings.keep, !old.isMailbox { others.remove(old.name, for: filter) }
         }
         if let new {
             let filter = new.filter
-            if new.settings.keep { keeping.insert(new.name, for: filter) }
+            if new.settings.keep { withKeep.insert(new.name, for: filter) }
             for recipients in new.selectivelyKept { selective.insert(new.name, for: recipients) }
             if !new.settings.keep, !new.isMailbox { others.insert(new.name, for: filter) }
         }
