@@ -44,6 +44,12 @@ struct ConsumerIndex<Value: Equatable & Sendable>: Sendable {
         for part in parts { part.forEach(matching: envelope, id: id, body) }
     }
 
+    func hasMatch(for envelope: Envelope, id: UInt64 = .max) -> Bool {
+        var isFound = false
+        forEach(matching: envelope, id: id) { _ in isFound = true }
+        return isFound
+    }
+
     /// False if no filter includes the recipient.
     func mayInclude(_ recipient: ExactText) -> Bool { !parts.isEmpty || byRecipient[recipient] != nil }
 

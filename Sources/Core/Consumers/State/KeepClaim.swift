@@ -56,18 +56,15 @@ extension ConsumerState {
     /// Whether `removeHandled` may cover any message of this recipient.
     package func hasCleanup(for recipient: ExactText) -> Bool {
         guard hasCleanup else { return false }
-        var isFound = hasUnconditionalCleanup(for: recipient)
         let envelope = Envelope(sender: "", recipient: recipient.text)
-        receivers.selectiveCleanups.forEach(matching: envelope) { _ in isFound = true }
+        var isFound = hasUnconditionalCleanup(for: recipient) || receivers.selectiveCleanups.hasMatch(for: envelope)
         receivers.formersByRecipient.forEach(matching: envelope) { isFound = isFound || $0.cleanup != nil }
         return isFound
     }
 
     /// Whether a queue with `removeHandled` gets this recipient's messages, whatever their senders and attributes.
     package func hasUnconditionalCleanup(for recipient: ExactText) -> Bool {
-        var isFound = false
-        receivers.cleanups.forEach(matching: Envelope(sender: "", recipient: recipient.text)) { _ in isFound = true }
-        return isFound
+        receivers.cleanups.hasMatch(for: Envelope(sender: "", recipient: recipient.text))
     }
 
     /// Whether the SQS API has created the queue with this name, or has given it a retention period.
@@ -104,9 +101,7 @@ package struct KeepingConsumers: Sendable {
 
     /// Whether any `keep` consumer receives the message.
     package func receive(_ envelope: Envelope, id: UInt64) -> Bool {
-        var isReceived = false
-        state.receivers.withKeep.forEach(matching: envelope, id: id) { _ in isReceived = true }
-        return isReceived
+        state.receivers.withKeep.hasMatch(for: envelope, id: id)
     }
 
     /// False if the filter of every `keep` consumer names its recipients.
@@ -129,10 +124,8 @@ package struct KeepingConsumers: Sendable {
 
     /// False if no consumer keeps or removes any message of this recipient, not even under a former filter.
     package func mayClaim(_ recipient: ExactText) -> Bool {
-        var isFound = include(recipient, byName: false) || state.hasCleanup(for: recipient)
-        let envelope = Envelope(sender: "", recipient: recipient.text)
-        state.receivers.formersByRecipient.forEach(matching: envelope) { _ in isFound = true }
-        return isFound
+        include(recipient, byName: false) || state.hasCleanup(for: recipient)
+            || state.receivers.formersByRecipient.hasMatch(for: Envelope(sender: "", recipient: recipient.text))
     }
 
     /// False if no consumer without `keep` awaits any message of the filter's recipients.
@@ -253,8 +246,7 @@ package struct KeepingConsumers: Sendable {
     /// that no queue gets this one.
     package func isRejected(_ id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp) -> Bool {
         guard !envelope.isDeadLetter else { return false }
-        var isFound = false
-        state.receivers.selectiveCleanups.forEach(matching: envelope) { _ in isFound = true }
+        var isFound = state.receivers.selectiveCleanups.hasMatch(for: envelope)
         state.receivers.formersByRecipient.forEach(matching: envelope) { former in
             if id <= former.through, former.cleanup?.covers(id, stamp: stamp) == true { isFound = true }
         }

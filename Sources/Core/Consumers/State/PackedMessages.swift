@@ -85,4 +85,6 @@ struct PackedMessages: Sendable {
 }
 
 /// The lesser of the values that are not nil.
-func lesser<Value: Comparable>(_ one: Value?, _ other: Value?) -> Value? { one.map { min($0, other ?? $0) } ?? other }
+@inlinable package func lesser<Value: Comparable>(_ one: Value?, _ other: Value?) -> Value? {
+    one.map { min($0, other ?? $0) } ?? other
+}

@@ -52,10 +52,10 @@ final class ChargeRules {
             charge.queues = terms.awaiting.filter { consumers.sizeLimits(of: $0) != nil }.map(TallyKey.queue)
         }
 
-        var end = earlier(expires?.millisecondsSinceEpoch, terms.tooOldAt)
+        var end = lesser(expires?.millisecondsSinceEpoch, terms.tooOldAt)
         // Only a cleanup gives a handled message a deadline. Under a rule it stays `handled`, so that a change of the
         // rule's `untilHandled` needs no recount.
-        if terms.category == .handled, terms.cleanupAge != nil { end = earlier(end, terms.releasedAt) }
+        if terms.category == .handled, terms.cleanupAge != nil { end = lesser(end, terms.releasedAt) }
         guard let end else { return charge }
         let lifetime = end - min(end, stamp.timestamp.millisecondsSinceEpoch)
         let step = step(forLifetime: lifetime)
@@ -90,10 +90,4 @@ final class ChargeRules {
         // Round down to a power of two.
         return 1 << (63 - limit.leadingZeroBitCount)
     }
-}
-
-/// The earlier of two times or ids, either of which may be missing.
-func earlier(_ one: UInt64?, _ other: UInt64?) -> UInt64? {
-    guard let one, let other else { return one ?? other }
-    return min(one, other)
 }

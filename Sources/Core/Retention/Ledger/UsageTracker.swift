@@ -214,7 +214,7 @@ final class UsageTracker: RetentionComponent {
         revisitedTallies = result.revisitedTallies
         if isCurrentRequested { refreshedAt = now }
         if wasIdle, !ledger.recount.isIdle { recountBegan = now }
-        firstReleased = earlier(firstReleased, result.firstReleased)
+        firstReleased = lesser(firstReleased, result.firstReleased)
 
         // Pause in proportion to the work done.
         let options = ledger.state.broker.compaction.options
