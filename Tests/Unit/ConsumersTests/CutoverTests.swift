@@ -86,18 +86,18 @@ final class CutoverTests: XCTestCase {
         let restored = try ConsumerState(decoding: dispatcher.state.encoded[...])
         XCTAssertEqual(restored, dispatcher.state)
         XCTAssertLessThanOrEqual(restored.encoded.count, restored.encodedSize)
-        let (keeping, job) = (KeepingConsumers(restored), Envelope(sender: "s", recipient: "x"))
-        XCTAssertEqual([10, 11, 20, 21, 31].map { keeping.awaiting($0, job) }, [["a"], ["b"], ["b"], ["a"], []])
-        XCTAssertEqual([30, 31].map { keeping.removalAge(of: $0, job, stamp: .zero) }, [.zero, nil])
+        let (claims, job) = (MessageClaims(restored), Envelope(sender: "s", recipient: "x"))
+        XCTAssertEqual([10, 11, 20, 21, 31].map { claims.awaiting($0, job) }, [["a"], ["b"], ["b"], ["a"], []])
+        XCTAssertEqual([30, 31].map { claims.removalAge(of: $0, job, stamp: .zero) }, [.zero, nil])
     }
 
     func testADrainingQueueResumesAtThePositionOfItsRemovedSuccessor() {
         commit(.request(.consumer("a", .put(queue("x")))), after: 0)
         commit(.drain("a"), .cutOver("b", queue("x")), after: 10)
         commit(.request(.consumer("b", .ackThrough(15))), .request(.consumer("b", .remove)), after: 20)
-        let (keeping, job) = (KeepingConsumers(dispatcher.state), Envelope(sender: "s", recipient: "x"))
-        XCTAssertEqual([10, 11, 15, 16, 30].map { keeping.awaiting($0, job) }, [["a"], [], [], ["a"], ["a"]])
-        XCTAssertEqual(keeping.removalAge(of: 16, job, stamp: .zero), .zero)
+        let (claims, job) = (MessageClaims(dispatcher.state), Envelope(sender: "s", recipient: "x"))
+        XCTAssertEqual([10, 11, 15, 16, 30].map { claims.awaiting($0, job) }, [["a"], [], [], ["a"], ["a"]])
+        XCTAssertEqual(claims.removalAge(of: 16, job, stamp: .zero), .zero)
     }
 
     func testASeekLeavesTheJobsOfARemovedQueueToItsOwnPredecessor() {
@@ -106,8 +106,8 @@ final class CutoverTests: XCTestCase {
         commit(.drain("b"), .cutOver("c", queue("x")), after: 20)
         commit(.request(.consumer("b", .ackThrough(20))), .request(.consumer("b", .seek(.after(0)))), after: 25)
         commit(.request(.consumer("c", .remove)), after: 30)
-        let (keeping, job) = (KeepingConsumers(dispatcher.state), Envelope(sender: "s", recipient: "x"))
-        XCTAssertEqual([15, 21, 31].map { keeping.awaiting($0, job) }, [["b"], ["b"], ["b"]])
+        let (claims, job) = (MessageClaims(dispatcher.state), Envelope(sender: "s", recipient: "x"))
+        XCTAssertEqual([15, 21, 31].map { claims.awaiting($0, job) }, [["b"], ["b"], ["b"]])
     }
 
     func testHiddenReplaysSurviveASnapshotUntilTheQueuePassesThem() throws {

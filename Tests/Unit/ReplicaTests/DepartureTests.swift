@@ -139,7 +139,7 @@ final class DepartureTests: XCTestCase {
 
         let state = fixture.replica.core.applier.consumers
         let decoded = try ConsumerState(decoding: state.encoded[...])
-        XCTAssertEqual(KeepingConsumers(decoded).awaiting(ids[1], Envelope(sender: "s", recipient: "q")), ["q"])
+        XCTAssertEqual(MessageClaims(decoded).awaiting(ids[1], Envelope(sender: "s", recipient: "q")), ["q"])
     }
 
     func testRemoveHandledNeedsKeepAndRecipients() throws {

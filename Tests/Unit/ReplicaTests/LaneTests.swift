@@ -236,7 +236,7 @@ final class LaneTests: LaneTestCase {
         XCTAssertEqual(state, queue.replica.core.consumers.snapshot.state)
         XCTAssertLessThanOrEqual(state.encoded.count, state.encodedSize)
         let unhandled = try queue.messages(to: "q").filter {
-            !KeepingConsumers(state).awaiting($0.id, $0.envelope).isEmpty
+            !MessageClaims(state).awaiting($0.id, $0.envelope).isEmpty
         }
         XCTAssertEqual(unhandled.map(\.content), ["a1", "a2"])
     }

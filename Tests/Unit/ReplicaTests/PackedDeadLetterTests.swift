@@ -32,7 +32,7 @@ final class PackedDeadLetterTests: XCTestCase {
 
         let state = queue.replica.core.applier.consumers
         XCTAssertEqual(state.retentionHold?.after, leases[0].id - 1)
-        XCTAssertEqual(KeepingConsumers(state).awaiting(leases[0].id, Envelope(sender: "s", recipient: "q")), ["q"])
+        XCTAssertEqual(MessageClaims(state).awaiting(leases[0].id, Envelope(sender: "s", recipient: "q")), ["q"])
 
         try queue.request(.deleteMessage(leases[0].id))
         XCTAssertEqual(try queue.run(.redrive(ids: [leases[1].id], discard: true)), .success(.count(1)))

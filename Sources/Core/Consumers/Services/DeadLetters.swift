@@ -120,7 +120,7 @@ final class DeadLetters: DispatcherPart {
     }
 
     private func hasQueue(_ recipient: ExactText) -> Bool {
-        context[recipient] != nil || KeepingConsumers(context.state).include(recipient, byName: true)
+        context[recipient] != nil || RecipientClaims(context.state).keepConsumerMayReceive(recipient, byName: true)
     }
 
     func exist(in queue: DeliveryQueue) -> Bool { tracker.hasDeadLetters(queue.name) }

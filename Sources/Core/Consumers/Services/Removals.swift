@@ -100,7 +100,7 @@ final class Removals: DispatcherPart {
 
     func delete(_ id: UInt64, _ envelope: Envelope?, hasExpired: Bool = false) {
         let withOpen = context.state.consumers(withOpen: id)
-        let awaiting = envelope.map { KeepingConsumers(context.state).watchedAwaiting(id, $0) }
+        let awaiting = envelope.map { MessageClaims(context.state).watchedAwaiting(id, $0) }
         for name in awaiting ?? withOpen {
             let isDead = context.state.open[name]?[id]?.state == .dead
             let expired = Departures(expired: 1, expiredDead: isDead ? 1 : 0)

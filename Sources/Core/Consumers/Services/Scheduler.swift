@@ -69,7 +69,7 @@ final class Scheduler: DispatcherPart {
         var counts: [ExactText: UInt64] = [:]
         for envelope in pending.compactMap(envelope) {
             // The message would have had an id that every consumer has yet to read.
-            let names = KeepingConsumers(context.state).watchedAwaiting(context.nextMessageID, envelope)
+            let names = MessageClaims(context.state).watchedAwaiting(context.nextMessageID, envelope)
             for name in names { counts[name, default: 0] += 1 }
         }
         for (name, count) in counts.sorted(by: { $0.key < $1.key }) {

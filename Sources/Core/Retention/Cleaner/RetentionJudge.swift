@@ -65,8 +65,6 @@ struct RetentionJudge: Sendable {
         expiredGracePeriod = state.broker.compaction.options.eraseWithin.map { min(grace, $0 / 8) } ?? grace
     }
 
-    private var keeping: KeepingConsumers { classifier.keeping }
-
     /// - Parameter payload: the encoded message or consumer record.
     func verdict(on id: UInt64, _ payload: [UInt8]) throws -> Verdict {
         guard let envelope = try Command.envelope(of: payload) else {
@@ -93,7 +91,7 @@ struct RetentionJudge: Sendable {
     /// Whether a filling disk removes a `held` message. A queue with workers loses it only to the policy.
     private func yieldsSpace(_ id: UInt64, _ envelope: Envelope, under terms: RemovalTerms) -> Bool {
         let isBeyondPolicy = terms.rule == nil && (id <= policyThrough || isOverBudget)
-        return isBeyondPolicy || !keeping.isAwaitedByWorkers(id, envelope)
+        return isBeyondPolicy || !classifier.claims.isAwaitedByWorkers(id, envelope)
     }
 
     /// The verdict on a deleted or expired message. The latest marker outlasts the earlier ones, which it hides.
@@ -135,8 +133,8 @@ struct RetentionJudge: Sendable {
         guard !isOrdinary, mayAffectConsumers, let envelope = try item.envelope else { return nil }
         let names =
             switch verdict.fate {
-            case .abandoned: keeping.othersAwaiting(item.id, envelope)
-            case .beyondLimit, .kept, .finished: keeping.watchedAwaiting(item.id, envelope)
+            case .abandoned: classifier.claims.othersAwaiting(item.id, envelope)
+            case .beyondLimit, .kept, .finished: classifier.claims.watchedAwaiting(item.id, envelope)
             }
         return names.isEmpty ? nil : (envelope, names)
     }

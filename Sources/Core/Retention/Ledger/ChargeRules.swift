@@ -69,7 +69,7 @@ final class ChargeRules {
     /// deleted.
     func isPlain(_ charge: Charge) -> Bool {
         guard charge.category == .unclaimed, charge.deadline == nil else { return false }
-        return !classifier.hasClaims || !classifier.keeping.mayClaim(charge.recipient)
+        return !classifier.hasClaims || !classifier.claims.recipients.mayClaim(charge.recipient)
     }
 
     /// The pool that may count a recipient's messages; nil if a size limit, a queue or a share needs its own tally.
@@ -79,7 +79,7 @@ final class ChargeRules {
         if let rule, rule.limitsSize { return nil }
         // A queue's recipient has its own tally if the filter names it. A prefix can cover millions of recipients, so
         // those get tallies only for their shares of the policy's `maxBytes`.
-        if classifier.keeping.include(recipient, byName: !hasShare) { return nil }
+        if classifier.claims.recipients.keepConsumerMayReceive(recipient, byName: !hasShare) { return nil }
         return .pool(of: recipient, under: rule)
     }
 

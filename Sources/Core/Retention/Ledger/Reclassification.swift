@@ -45,7 +45,7 @@ struct Reclassification {
         bytesLeft = bytesMax
         // Once the policy has `maxBytes`, each recipient of a `keep` consumer needs its own tally for its share.
         let addsShares = ledger.state.broker.retention?.maxBytes == nil && new.broker.retention?.maxBytes != nil
-        hasStalePools = addsShares && KeepingConsumers(new.consumers).mayHavePrefix && !ledger.pools.isEmpty
+        hasStalePools = addsShares && RecipientClaims(new.consumers).mayHavePrefix && !ledger.pools.isEmpty
     }
 
     /// Records that a consumer has begun or stopped to claim messages of this filter.

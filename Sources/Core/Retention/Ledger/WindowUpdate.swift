@@ -174,7 +174,7 @@ struct WindowUpdate {
         -> UInt64?
     {
         let hasJobs = (ledger.tallies[ledger.key(of: recipient)]?[.unhandled] ?? .zero) != .zero
-        guard hasJobs, KeepingConsumers(ledger.state.consumers).mayLimit(recipient) else { return target }
+        guard hasJobs, RecipientClaims(ledger.state.consumers).mayLimit(recipient) else { return target }
         // A lower cutoff makes jobs visible again, so they return to their queues.
         let restores = target < current
         let ids = min(current, target) + 1...max(current, target)

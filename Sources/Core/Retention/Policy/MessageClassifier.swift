@@ -8,14 +8,13 @@ import TandemStateMachine
 /// compares it with the time and the size limits, and the `UsageLedger` sums it.
 package final class MessageClassifier: Sendable {
     let rules: RetentionRules
-    /// Answers which consumers match a message, and which have yet to handle it.
-    package let keeping: KeepingConsumers
+    package let claims: MessageClaims
     /// Whether any consumer has `keep` or a cleanup. Otherwise all messages are `unclaimed`.
     let hasClaims: Bool
 
     package init(_ consumers: ConsumerState, _ rules: RetentionRules) {
         self.rules = rules
-        keeping = KeepingConsumers(consumers)
+        claims = MessageClaims(consumers)
         hasClaims = consumers.hasKeepingConsumer || consumers.hasCleanup
     }
 
@@ -26,7 +25,7 @@ package final class MessageClassifier: Sendable {
         if hasClaims { addClaims(on: id, envelope, stamp: stamp, to: &terms) }
         // A dead letter's category does not show this, so that a change of a queue needs no recount of its `deadTo`.
         if envelope.isDeadLetter, terms.followsPolicy, terms.category != .unhandled {
-            terms.awaitsOperator = keeping.awaitsOperator(id, envelope)
+            terms.awaitsOperator = claims.awaitsOperator(id, envelope)
         }
         // The sender of a job may ask for its result until that expires. So if another queue's prefix covers the
         // result, that queue's cleanup must not remove it earlier.
@@ -43,25 +42,25 @@ package final class MessageClassifier: Sendable {
     ///     it would be removed, but a consumer without `keep` waits     held
     ///     otherwise                                                    handled
     private func addClaims(on id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, to terms: inout RemovalTerms) {
-        let cleanupAge = keeping.removalAge(of: id, envelope, stamp: stamp)
+        let cleanupAge = claims.removalAge(of: id, envelope, stamp: stamp)
         // A rule replaces the cleanup. Unlike `== nil`, this does not copy the rule for each message.
         if case .none = terms.rule { terms.cleanupAge = cleanupAge }
-        terms.awaiting = keeping.awaiting(id, envelope)
+        terms.awaiting = claims.awaiting(id, envelope)
         guard terms.awaiting.isEmpty else {
             terms.category = .unhandled
             return
         }
-        let isClaimed = terms.cleanupAge != nil || keeping.receive(envelope, id: id)
+        let isClaimed = terms.cleanupAge != nil || claims.keepConsumerReceives(id, envelope)
         guard isClaimed else {
             // The recipient has a queue, but no queue's filter matches. Such a message must not fill the queue's quota.
             guard let rule = terms.rule, rule.isQueueQuota else { return }
-            if cleanupAge != nil || keeping.isRejected(id, envelope, stamp: stamp) { terms.category = .rejected }
+            if cleanupAge != nil || claims.isRejected(id, envelope, stamp: stamp) { terms.category = .rejected }
             return
         }
         terms.category = .handled
         // If being handled would remove the message, a consumer without `keep` can still hold it.
         guard terms.releaseAge != nil else { return }
-        if !keeping.othersAwaiting(id, envelope).isEmpty { terms.category = .held }
+        if !claims.othersAwaiting(id, envelope).isEmpty { terms.category = .held }
     }
 }
 

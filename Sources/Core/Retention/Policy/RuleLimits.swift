@@ -117,7 +117,7 @@ package final class RuleLimits: LeaseLimits, Sendable {
         let cutoffs = cutoffs(of: recipient, under: rule)
         // The limits hide a message for certain if no `keep` consumer awaits it, or if the rule drops it anyway.
         let beyondLimitsThrough = max(lastTooOld.lowerBound, cutoffs.regular)
-        let unprotectedThrough = min(beyondLimitsThrough, classifier.keeping.handledThrough(of: recipient))
+        let unprotectedThrough = min(beyondLimitsThrough, classifier.claims.recipients.handledThrough(of: recipient))
         let droppedThrough = windows.cutoff(ofUnhandled: recipient, under: rule)
         return Extent(
             allThrough: max(unprotectedThrough, droppedThrough),

@@ -157,7 +157,7 @@ private struct MovedRedrive: Sendable {
         let precedesCutover = queues.compactMap(\.periods.ended.first).contains {
             $0.filter == nil && copy.id <= $0.through
         }
-        return precedesCutover && KeepingConsumers(snapshot.state).watchedAwaiting(copy.id, copy.envelope).isEmpty
+        return precedesCutover && MessageClaims(snapshot.state).watchedAwaiting(copy.id, copy.envelope).isEmpty
     }
 
     private func isSelected(_ copy: Message) -> Bool {

@@ -109,8 +109,8 @@ struct EffectJudge {
 
     /// A queue that already awaits the message is no destination, because it runs its own job for it.
     private func handover(of id: UInt64, _ envelope: Envelope) -> (lost: [MessageEffect], destinations: [ExactText]) {
-        let old = before.keeping.awaiting(id, envelope) + before.keeping.othersAwaiting(id, envelope)
-        let new = after.keeping.awaiting(id, envelope) + after.keeping.othersAwaiting(id, envelope)
+        let old = before.claims.awaiting(id, envelope) + before.claims.othersAwaiting(id, envelope)
+        let new = after.claims.awaiting(id, envelope) + after.claims.othersAwaiting(id, envelope)
         let destinations = new.filter { changes[$0] != nil && !old.contains($0) }
         let sources = old.filter { changes[$0] != nil && !new.contains($0) }
         guard destinations.isEmpty, !sources.isEmpty else { return ([], destinations) }
@@ -216,7 +216,7 @@ struct EffectJudge {
             return new.isStricter(than: old) || (wasRetained && newLater.isStricter(than: oldLater))
         }
         if old.isKept, !new.isKept { return new.isStricter(than: old) }
-        let isHandledJob = new.isCleaned && after.keeping.receive(envelope, id: message.id) && hadQueue(message)
+        let isHandledJob = new.isCleaned && after.claims.keepConsumerReceives(message.id, envelope) && hadQueue(message)
         return !isHandledJob && exceeds(message, new, newer?.after)
     }
 

@@ -12,7 +12,7 @@ struct LimitPlan {
     /// No limit above this size is exceeded.
     private let logSize: RetentionPolicy
     /// Before and after the changes.
-    private let consumers: [KeepingConsumers]
+    private let consumers: [RecipientClaims]
 
     private var reachablePolicy: RetentionPolicy { after.policy.tightened(from: logSize) }
 
@@ -20,7 +20,7 @@ struct LimitPlan {
         before = difference.before
         after = difference.after
         self.logSize = logSize
-        consumers = [difference.before, difference.after].map { KeepingConsumers($0.consumers.state) }
+        consumers = [difference.before, difference.after].map { RecipientClaims($0.consumers.state) }
         if before.rules != after.rules { addRules(of: difference) }
         addPolicy()
         let sizeRules = after.rules.sorted.filter { $0.untilHandled && $0.limitsSize }

@@ -304,7 +304,7 @@ extension SetupNotices {
         private func include(_ recipient: ExactText) -> Bool {
             let state = setup.consumers.state
             guard let rule = setup.rules.rule(for: recipient.text) else { return state.hasCleanup(for: recipient) }
-            return rule.removesHandled && KeepingConsumers(state).include(recipient, byName: false)
+            return rule.removesHandled && RecipientClaims(state).keepConsumerMayReceive(recipient, byName: false)
         }
     }
 }
