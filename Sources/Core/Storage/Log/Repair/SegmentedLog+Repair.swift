@@ -9,15 +9,8 @@ extension SegmentedLog {
     /// All known corruption in the log.
     package var corruption: [Corruption] { positions.withLock { $0.corruption } }
 
-    /// Repairs as many entries as these copies allow. The copies must be contiguous and include payloads. Also repairs
-    /// segments in which only metadata is corrupt. Durable on return. If a segment needs further copies, those received
-    /// so far stay in memory for later calls.
-    ///
-    /// Throws `.mismatch` if the copies do not match the lost entries. Retry with another node's copies, or from an
-    /// earlier index.
-    ///
-    /// - Parameter withoutPayloads: whether to omit payloads, as a witness does.
-    /// - Returns: the remaining corruption.
+    /// The log's part of `DataDirectory.repair`, which states the contract. Also repairs segments in which only
+    /// metadata is corrupt. If a segment needs further copies, those received so far stay in memory for later calls.
     func repair(_ copies: [Entry], withoutPayloads: Bool) throws(StorageError) -> [Corruption] {
         for (entry, next) in zip(copies, copies.dropFirst()) {
             guard next.index == entry.index.next, next.follows(entry.chain) else {
