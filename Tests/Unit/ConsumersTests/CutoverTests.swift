@@ -110,6 +110,17 @@ final class CutoverTests: XCTestCase {
         XCTAssertEqual([15, 21, 31].map { claims.awaiting($0, job) }, [["b"], ["b"], ["b"]])
     }
 
+    func testThePreCheckAllowsForWhatTheNewFilterOfADrainingQueueRejects() {
+        var selective = queue("y")
+        selective.sender = "ann"
+        commit(.request(.consumer("a", .put(queue("x")))), after: 0)
+        commit(.drain("a"), after: 10)
+        commit(.refilter("a", selective, unread: Departures()), after: 20)
+        let claims = MessageClaims(dispatcher.state)
+        XCTAssertTrue(claims.isRejected(21, Envelope(sender: "s", recipient: "y"), stamp: .zero))
+        XCTAssertTrue(claims.recipients.mayReject(MessageFilter(recipient: "y")))
+    }
+
     func testHiddenReplaysSurviveASnapshotUntilTheQueuePassesThem() throws {
         commit(.request(.consumer("a", .put(queue("x")))), after: 0)
         commit(.request(.consumer("a", .seek(.after(0), hidden: (0, [3, 5])))), after: 10)

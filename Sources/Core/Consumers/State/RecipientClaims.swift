@@ -40,9 +40,10 @@ package struct RecipientClaims: Sendable {
             || state.receivers.formersByRecipient.mayOverlap(filter)
     }
 
-    /// False if a `keep` consumer receives each message of the filter's recipients that a cleanup covers.
+    /// False if a `keep` consumer receives each message of the filter's recipients that a cleanup covers or rejects.
     package func mayReject(_ filter: MessageFilter) -> Bool {
         state.receivers.selective.mayOverlap(filter) || state.receivers.formersByRecipient.mayOverlap(filter)
+            || state.receivers.selectiveCleanups.mayOverlap(filter)
     }
 
     /// No `keep` consumer awaits a message of this recipient up to this id.
