@@ -21,8 +21,8 @@ package struct HTTPServerConfiguration: Sendable {
     package var urlBytesMax = 8 * 1024
     /// The maximum size of a request body.
     package var bodyBytesMax = 8 * 1024 * 1024
-    /// Whether a request for this path is safe to handle without its body. It never gets ``Refusal/lengthRequired``.
-    package var mayIgnoreBody: @Sendable (_ path: String) -> Bool = { _ in false }
+    /// Whether a request with this head is safe to handle without its body. It never gets ``Refusal/lengthRequired``.
+    package var mayIgnoreBody: @Sendable (Request) -> Bool = { _ in false }
     /// The maximum size of a request body on the peers loop. A batch is replicated in one request, so the largest batch
     /// that any node accepts must fit: 96 MiB.
     package var peerBodyBytesMax = 144 * 1024 * 1024

@@ -27,8 +27,8 @@ extension Routes {
     private static func planning(_ queues: QueueContext) -> [Route] {
         let (previews, changes) = (PreviewHandler(queues: queues), ChangesHandler(queues: queues))
         return [
-            Route(.post, "/preview", needs: .receive, as: .routine, query: ["wait"], previews.preview),
-            Route(.post, "/changes", needs: .receive, query: ["copies"], changes.commit),
+            Route(.post, "/preview", needs: .receive, as: .routine, body: .messages, query: ["wait"], previews.preview),
+            Route(.post, "/changes", needs: .receive, body: .changes, query: ["copies"], changes.commit),
         ]
     }
 
@@ -73,8 +73,8 @@ extension Routes {
             Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], schedules.cancel),
 
             Route(.get, "/recurring", needs: .receive, query: listing + ["preview"], recurring.list),
-            Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], recurring.set),
-            Route(.patch, "/recurring/{name}", needs: .send, query: ["copies"], recurring.set),
+            Route(.put, "/recurring/{name}", needs: .send, body: .messages, query: ["copies"], recurring.set),
+            Route(.patch, "/recurring/{name}", needs: .send, body: .messages, query: ["copies"], recurring.set),
             Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], recurring.show),
             Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], recurring.remove),
             Route(.post, "/recurring/{name}/run", needs: .send, query: ["copies"], recurring.run),
@@ -84,7 +84,7 @@ extension Routes {
     private static func consumers(_ queues: QueueContext) -> [Route] {
         let (consumers, work) = (ConsumerHandler(queues: queues), WorkHandler(queues: queues))
         let (jobs, redrives) = (JobHandler(queues: queues), RedriveHandler(queues: queues))
-        let (path, copies) = ("/consumers/{name}", ["copies"])
+        let (path, ack, copies) = ("/consumers/{name}", "/consumers/{name}/ack", ["copies"])
         let openParameters = ["state", "group", "reason", "after", "limit", "preview"]
         let jobParameters = ["wait", "preview"]
         let polling = ["wait"] + copies
@@ -98,8 +98,8 @@ extension Routes {
             Route(.get, path + "/messages/{id}", needs: .receive, query: jobParameters, mayLast: ["wait"], jobs.show),
             Route(.get, path + "/recipients", needs: .receive, consumers.showRecipients),
             Route(.get, path + "/groups", needs: .receive, query: ["limit"], consumers.listGroups),
-            Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: ["wait"], work.lease),
-            Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, work.acknowledge),
+            Route(.post, path + "/lease", needs: .receive, as: .lease, query: polling, mayLast: ["wait"], work.lease),
+            Route(.post, ack, needs: .receive, as: .settlement, body: .messages, query: copies, work.acknowledge),
             Route(.post, path + "/nack", needs: .receive, as: .settlement, query: copies, work.change(.nack)),
             Route(.post, path + "/release", needs: .receive, as: .settlement, query: copies, work.change(.release)),
             Route(.post, path + "/extend", needs: .receive, as: .settlement, query: copies, work.change(.extend)),

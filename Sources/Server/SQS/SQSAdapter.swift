@@ -102,10 +102,10 @@ package final class SQSAdapter: ConsumerAdapter {
         "DeleteMessage", "DeleteMessageBatch", "ChangeMessageVisibility", "ChangeMessageVisibilityBatch",
     ]
 
-    package func isAudited(_ request: Request) -> Bool { Self.audited[request.header(.adapterOperation) ?? ""] != nil }
-
-    package func settlesLease(_ request: Request) -> Bool {
-        Self.settling.contains(request.header(.adapterOperation) ?? "")
+    package func kind(of request: Request) -> Route.Kind {
+        let operation = request.header(.adapterOperation) ?? ""
+        if Self.settling.contains(operation) { return .settlement }
+        return Self.audited[operation] == nil ? .routine : .standard
     }
 
     package func action(of request: Request) -> AuditedAction {

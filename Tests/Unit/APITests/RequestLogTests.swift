@@ -45,6 +45,19 @@ final class RequestLogTests: APITestCase {
         XCTAssertFalse("\(all)".contains("secret"))
     }
 
+    func testUnknownFieldOfARecurringMessageIsNotLogged() throws {
+        let lines = LogLines()
+        logger = lines.logger(level: .debug)
+        let body = #"{"cron":"30 2 * * *","message":{"secret":1}}"#
+        for method in [HTTPRequest.Method.put, .patch] {
+            let text = try exchange(method, "/recurring/x", Self.json, bytes: Array(body.utf8)).text
+            XCTAssertTrue(text.contains("secret"), text)
+        }
+        let all = lines.all.withLock { $0 }
+        XCTAssertEqual(all.map { $0["field"]?.description }, ["(unknown)", "(unknown)"])
+        XCTAssertFalse("\(all)".contains("secret"))
+    }
+
     func testRequestsAreNotLoggedAtInfoLevel() async throws {
         let lines = try await lines(at: .info)
         XCTAssertTrue(lines.isEmpty, "\(lines)")

@@ -8,7 +8,7 @@ extension JetStreamLog {
     package func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route] {
         let handler = QueueHandler(broker: QueueBroker(log: self), messages: messages, authorizer: authorizer)
         let (path, copies): (String, [String]) = ("/consumers/{name}", ["copies"])
-        let (polling, waits) = (["wait"] + copies, ["wait"])
+        let (polling, waits, ack) = (["wait"] + copies, ["wait"], path + "/ack")
         return [
             Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], handler.list),
             Route(.put, path, needs: .receive, query: copies, handler.set),
@@ -16,8 +16,8 @@ extension JetStreamLog {
             Route(.get, path, needs: .receive, handler.show),
             Route(.get, path + "/recipients", needs: .receive, handler.showRecipients),
             Route(.delete, path, needs: .receive, query: copies, handler.remove),
-            Route(.post, path + "/lease", needs: .receive, as: .routine, query: polling, mayLast: waits, handler.lease),
-            Route(.post, path + "/ack", needs: .receive, as: .settlement, query: copies, handler.acknowledge),
+            Route(.post, path + "/lease", needs: .receive, as: .lease, query: polling, mayLast: waits, handler.lease),
+            Route(.post, ack, needs: .receive, as: .settlement, body: .messages, query: copies, handler.acknowledge),
             Route(.post, path + "/nack", needs: .receive, as: .settlement, query: copies, handler.change(.nack)),
             Route(.post, path + "/release", needs: .receive, as: .settlement, query: copies, handler.change(.release)),
             Route(.post, path + "/extend", needs: .receive, as: .settlement, query: copies, handler.change(.extend)),

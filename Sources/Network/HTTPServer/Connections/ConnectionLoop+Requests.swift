@@ -113,7 +113,7 @@ extension ConnectionLoop {
     /// anyway, which the handler would not see.
     private func needsLength(_ head: RequestHead) -> Bool {
         [.post, .put, .patch].contains(head.method) && head.headers.value(.contentType) != nil
-            && !environment.configuration.mayIgnoreBody(head.target.path)
+            && !environment.configuration.mayIgnoreBody(Request(head: head, body: []))
     }
 
     /// Reserves memory for a body of this length. Returns the reason to refuse it, or nil on success.

@@ -3,7 +3,7 @@ package import TandemHTTPServer
 package import TandemSharedAPI
 
 /// A protocol adapter whose requests a node serves with its consumers.
-package protocol ConsumerAdapter: ProtocolAdapter {
+package protocol ConsumerAdapter: ProtocolAdapter, OperationClassifier {
     /// The number of messages that a normalized request sends, for the subject's limits.
     func messageCount(of request: Request) -> Int
 
@@ -16,7 +16,8 @@ package protocol ConsumerAdapter: ProtocolAdapter {
 
 extension ConsumerAdapter {
     func route(using queues: QueueContext) -> Route {
-        Route(.post, "/", needs: .receive, as: .routine, query: ["wait"], mayLast: ["wait"]) { call throws(Problem) in
+        Route(.post, "/", needs: .receive, body: .messages, query: ["wait"], mayLast: ["wait"], operations: self) {
+            call throws(Problem) in
             let request = call.exchange.request
             if let authorizer = queues.node.authorizer, call.caller.isLimited {
                 let count = messageCount(of: request)

@@ -27,7 +27,7 @@ package struct AuditedAction: Sendable {
         if request.method == .delete {
             names += request.query.filter { Self.targetParameters.contains($0.name) }.map { "\($0.name)=\($0.value)" }
         }
-        if request.path == "/changes" { names = Self.targets(ofChanges: request.body) }
+        if route.body == .changes { names = Self.targets(ofChanges: request.body) }
         // Other bodies may contain messages.
         if names.isEmpty, route.requirement.isAdministrative,
             case .object(let members)? = try? JSONScanner.document(request.body, membersMax: 16)

@@ -15,7 +15,7 @@ extension HTTPServer {
         server.bodyCopies = APIConfiguration.bodyCopies
         server.probePaths = ["/health", "/livez", "/readyz", "/metrics", "/status"]
         server.costlyParameter = "contains"
-        server.mayIgnoreBody = { $0.hasPrefix("/consumers/") && $0.hasSuffix("/lease") }
+        server.mayIgnoreBody = { router.lookUp($0).route?.mayIgnoreBody == true }
         // Serve long polls and streams on separate loops, because a loop visits all its waiting connections after each
         // response.
         server.isStream = { target, accept in router.mayLast(target, accept: accept) }

@@ -16,15 +16,15 @@ struct RequestLog: Sendable {
     }
 
     /// - Returns: the responder that the handler must use.
-    func follow(_ exchange: any Responder) -> any Responder {
+    func follow(_ exchange: any Responder, on route: Route) -> any Responder {
         guard isEnabled else { return exchange }
-        let begun = ContinuousClock.now
-        return TransformingResponder(exchange: exchange) { record($0, to: exchange.request, after: .now - begun) }
+        let (request, begun) = (exchange.request, ContinuousClock.now)
+        return TransformingResponder(exchange: exchange) { record($0, to: request, on: route, after: .now - begun) }
     }
 
-    func record(_ response: Response, to request: Request, after duration: Duration) {
+    func record(_ response: Response, to request: Request, on route: Route?, after duration: Duration) {
         guard isEnabled else { return }
-        var metadata = Self.cause(of: response, path: request.path)
+        var metadata = Self.cause(of: response, hasMessages: route?.body != .settings)
         metadata["method"] = "\(request.method)"
         // Cut the path at "=", because a mistyped URL can have access_token=... in it.
         metadata["path"] = "\(JWT.redacting(request.path).prefix { $0 != "=" })"
@@ -36,7 +36,7 @@ struct RequestLog: Sendable {
     /// Why a request was refused. It is read from the response, which may come from the primary.
     ///
     /// The detail and the names of unknown message fields are omitted, because they can quote the content.
-    private static func cause(of response: Response, path: String) -> Logger.Metadata {
+    private static func cause(of response: Response, hasMessages: Bool) -> Logger.Metadata {
         guard response.header(.contentType) == Problem.mediaType,
             case .object(let members)? = try? JSONScanner.document(response.body, membersMax: .max)
         else { return [:] }
@@ -45,7 +45,6 @@ struct RequestLog: Sendable {
             switch (member.name, member.value) {
             case ("type", .string(let type)): metadata["problem"] = .string(type)
             case ("field", .string(let name)):
-                let hasMessages = ["/messages", "/messages/batch", "/"].contains(path) || path.hasSuffix("/ack")
                 let isSafe = !hasMessages || (MessageFields.names + MessageFields.serverNames).contains(name)
                 metadata["field"] = .string(isSafe ? name : "(unknown)")
             case ("parameter", .string(let text)), ("position", .number(let text)):

@@ -1,5 +1,5 @@
 package import HTTPTypes
-import TandemHTTPServer
+package import TandemHTTPServer
 
 /// An entry in the `Routes` table: a method and path, its query parameters, and its handler.
 package final class Route: Sendable {
@@ -14,10 +14,19 @@ package final class Route: Sendable {
         case routine
         /// A routine write whose response is free, because it only repeats what the subject has paid for.
         case send
+        /// A routine write that is safe to handle without its body, because every field has a default.
+        case lease
         /// A routine write that ends or extends leases. See `RoutedRequest.settlesLease`.
         case settlement
         /// A read that ignores unknown parameters, such as the cache buster of a monitor.
         case monitor
+    }
+
+    /// What a request's body holds. The logs must not quote messages.
+    package enum Body: Sendable {
+        case settings, messages
+        /// A list of requests, which are the audit targets. They can define recurring messages.
+        case changes
     }
 
     let method: HTTPRequest.Method
@@ -28,8 +37,8 @@ package final class Route: Sendable {
     let lastingParameters: [String]
     let kind: Kind
     let requirement: Requirement
-    /// Whether the audit log has a line for every call, and not only for denials.
-    let isAudited: Bool
+    let body: Body
+    private let operations: (any OperationClassifier)?
     /// Whether the subject pays for the response.
     let isMetered: Bool
     let handler: Handler
@@ -42,8 +51,10 @@ package final class Route: Sendable {
         _ path: String,
         needs requirement: Requirement,
         as kind: Kind = .standard,
+        body: Body = .settings,
         query parameters: [String] = [],
         mayLast lastingParameters: [String] = [],
+        operations: (any OperationClassifier)? = nil,
         _ handler: @escaping Handler
     ) {
         self.method = method
@@ -52,12 +63,33 @@ package final class Route: Sendable {
         self.lastingParameters = lastingParameters
         self.kind = kind
         self.requirement = requirement
-        let isWrite = method != .get && method != .options
-        isAudited = kind == .auditedRead || (kind == .standard && isWrite && requirement != .peer)
+        self.body = body
+        self.operations = operations
         isMetered = requirement != .nothing && kind != .send
         self.handler = handler
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }
+
+    var mayIgnoreBody: Bool { kind == .lease }
+
+    /// Whether the audit log has a line for this call, even if it is not denied.
+    func isAudited(_ request: Request) -> Bool {
+        let kind = operations?.kind(of: request) ?? kind
+        let isWrite = method != .get && method != .options
+        return kind == .auditedRead || (kind == .standard && isWrite && requirement != .peer)
+    }
+
+    func settlesLease(_ request: Request) -> Bool { (operations?.kind(of: request) ?? kind) == .settlement }
+
+    func action(of request: Request, pathValues: [String: String] = [:]) -> AuditedAction {
+        operations?.action(of: request) ?? AuditedAction(self, request, pathValues: pathValues)
+    }
+}
+
+/// Describes each request of a route that serves several operations, as that of a protocol adapter does.
+package protocol OperationClassifier: Sendable {
+    func kind(of request: Request) -> Route.Kind
+    func action(of request: Request) -> AuditedAction
 }
 
 /// A request that has been matched to a route.

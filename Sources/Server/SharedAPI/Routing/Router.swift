@@ -9,13 +9,8 @@ package struct Router: Sendable {
     let authorizer: Authorizer?
     /// The protocol adapter, the route for its requests, and the cluster's clock.
     package var adapted: (adapter: any ProtocolAdapter, route: Route, now: @Sendable () -> Timestamp)? {
-        didSet {
-            adapterRoute = adapted?.route
-            measuredRoutes = routes + (adapted.map { [$0.route] } ?? [])
-        }
+        didSet { measuredRoutes = routes + (adapted.map { [$0.route] } ?? []) }
     }
-    /// Each request compares its route with this, which is cheaper than reading `adapted`.
-    private var adapterRoute: Route?
     /// Returns a more specific problem than 404 or 405 for a request that matches no route, if there is one.
     var unsupported: (@Sendable (Request) -> Problem?)?
     /// Is told the path's values of each request to a signed route that is refused before its handler runs.
@@ -76,19 +71,19 @@ package struct Router: Sendable {
         "The main routes are /messages, /status, /health (for monitors), /livez and /readyz (probes), /consumers "
         + "(queues), and /openapi.yaml, which lists all."
 
-    private typealias Match = (routes: [Route], pathValues: [String: String])
+    typealias Match = (routes: [Route], pathValues: [String: String])
 
+    /// Selects a route of the table, or the adapter's.
     private func dispatch(_ exchange: any Responder) throws(Problem) {
         let request = exchange.request
-        let found = find(request)
-        let method = request.routedMethod
-        let route = found?.routes.first { $0.method == method }
-        guard isForAdapter(request, route), let (adapter, adapterRoute, now) = adapted else {
-            return try dispatch(exchange, to: route, found, received: request)
+        let (route, found) = lookUp(request)
+        guard isForAdapter(request, route), let adapted else {
+            return try check(exchange, for: route, found, received: request)
         }
-        guard let exchange = adapter.adapt(exchange, now: now(), audit: audit) else { return }
+        let (adapter, now) = (adapted.adapter, adapted.now())
+        guard let exchange = adapter.adapt(exchange, for: adapted.route, now: now, audit: audit) else { return }
         do throws(Problem) {
-            try dispatch(exchange, to: adapterRoute, ([adapterRoute], [:]), received: request)
+            try check(exchange, for: adapted.route, ([adapted.route], [:]), received: request)
         } catch {
             exchange.refuse(error)
         }
@@ -99,9 +94,10 @@ package struct Router: Sendable {
         (route == nil || request.path == "/") && adapted?.adapter.recognizes(request) == true
     }
 
+    /// Checks the caller, the host and the cluster. Then it serves the route, or responds to a request without one.
+    ///
     /// - Parameter received: the request as it arrived, before an adapter normalized it.
-    private func dispatch(_ exchange: any Responder, to route: Route?, _ found: Match?, received: Request)
-        throws(Problem)
+    private func check(_ exchange: any Responder, for route: Route?, _ found: Match?, received: Request) throws(Problem)
     {
         let request = exchange.request
         let method = request.routedMethod
@@ -114,9 +110,7 @@ package struct Router: Sendable {
         }
         if route == nil, let problem = unsupported?(request) { throw problem }
         guard let (candidates, pathValues) = found else {
-            if request.path == "*", request.method == .options {
-                return exchange.respond(routes.options)
-            }
+            if request.path == "*", request.method == .options { return exchange.respond(routes.options) }
             throw Problem(.noSuchPath, "No endpoint matches \(request.path). \(Self.mainRoutes)")
         }
         // A preflight must succeed even where OPTIONS is a health check that fails.
@@ -133,19 +127,26 @@ package struct Router: Sendable {
                 headers: [.allow: allowed.joined(separator: ", ")]
             )
         }
-        // From here on, every response is counted, and logged if request logging is enabled.
+        serve(exchange, route, (candidates, pathValues), by: caller, received: received)
+    }
+
+    /// Checks the query, and runs the handler. Every response is counted, and logged if request logging is enabled.
+    private func serve(_ exchange: any Responder, _ route: Route, _ found: Match, by caller: Caller, received: Request)
+    {
+        let request = exchange.request
         exchange.observe(with: route.observer)
-        let (answering, unaudited) = watch(log.follow(exchange), route, pathValues, by: caller, received: received)
+        let logged = log.follow(exchange, on: route)
+        let (answering, unaudited) = watch(logged, route, found.pathValues, by: caller, received: received)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
             try request.requireNoLeadingPlus(for: route)
             let call = RoutedRequest(
                 exchange: answering,
-                pathValues: pathValues,
+                pathValues: found.pathValues,
                 query: query,
                 caller: caller,
-                settlesLease: settlesLease(request, route),
-                siblings: candidates,
+                settlesLease: route.settlesLease(request),
+                siblings: found.routes,
                 table: measuredRoutes
             )
             if !route.lastingParameters.isEmpty {
@@ -154,7 +155,7 @@ package struct Router: Sendable {
                     exchange.observe(with: RouteMetrics.Observer(route.metrics, isLongPoll: true))
                 }
             }
-            if route.requirement != .peer, method != .get, method != .options {
+            if route.requirement != .peer, route.method != .get, route.method != .options {
                 try call.checkWritePreconditions()
             }
             guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else {
@@ -164,14 +165,6 @@ package struct Router: Sendable {
         } catch {
             answering.refuse(error)
         }
-    }
-
-    private func adapter(of route: Route?) -> (any ProtocolAdapter)? {
-        route != nil && route === adapterRoute ? adapted?.adapter : nil
-    }
-
-    private func settlesLease(_ request: Request, _ route: Route?) -> Bool {
-        adapter(of: route)?.settlesLease(request) ?? (route?.kind == .settlement)
     }
 
     /// Charges and audits the response, whichever thread or node produces it.
@@ -186,15 +179,12 @@ package struct Router: Sendable {
     ) -> (any Responder, unaudited: Request?) {
         guard let authorizer, let audit else { return (exchange, nil) }
         let request = exchange.request
-        let adapter = self.adapter(of: route)
-        let isAudited = adapter?.isAudited(request) ?? route.isAudited
+        let isAudited = route.isAudited(request)
         // Other calls, such as an operator's sends, can be denied only before their handlers return.
         let mayBeDeniedLater =
             route.requirement == .signature || caller.isLimited || (route.isMetered && caller.token != nil)
         guard isAudited || mayBeDeniedLater else { return (exchange, received) }
-        let action: @Sendable () -> AuditedAction = {
-            adapter?.action(of: request) ?? AuditedAction(route, request, pathValues: pathValues)
-        }
+        let action: @Sendable () -> AuditedAction = { route.action(of: request, pathValues: pathValues) }
         let followed = isAudited ? audit.follow(exchange, action(), by: caller, from: received.remoteAddress) : exchange
         let watched = TransformingResponder(exchange: followed) { response in
             if route.isMetered { authorizer.charge(response, to: request, of: caller) }
@@ -213,7 +203,7 @@ package struct Router: Sendable {
         } catch {
             if let unaudited {
                 let request = call.exchange.request
-                let action = AuditedAction(route, request, pathValues: call.pathValues)
+                let action = route.action(of: request, pathValues: call.pathValues)
                 audit?.record(error, of: request, action, by: call.caller, from: unaudited.remoteAddress)
             }
             call.exchange.refuse(error)
@@ -222,26 +212,24 @@ package struct Router: Sendable {
 
     /// Authorizes a request by its head, so that the server never buffers a body for an unauthorized client.
     func admit(_ head: Request) -> Admission {
-        let method = head.routedMethod
-        let found = find(head)
-        let route = found?.routes.first { $0.method == method }
-        if isForAdapter(head, route), let adapter = adapted?.adapter {
-            return adapter.admit(head, by: authorizer, audit: audit)
+        let (route, found) = lookUp(head)
+        if isForAdapter(head, route), let adapted {
+            return adapted.adapter.admit(head, for: adapted.route, by: authorizer, audit: audit)
         }
         do throws(Problem) {
             let caller = try caller(of: head, route, found, received: head)
-            let readsBody = route != nil && method != .get && method != .options
+            let readsBody = route.map { $0.method != .get && $0.method != .options } ?? false
             var share = caller.memoryShare
             // A share for each request makes them compete within their group, so that stalled uploads are disconnected.
             if route?.requirement == .signature { share = MemoryShare(limit: 0, group: authorizer?.unverifiedMemory) }
-            let admitted = AdmittedCaller(caller, memoryShare: share)
+            let admitted = AdmittedRequest(caller: caller, memoryShare: share)
             return readsBody ? .accept(admitted) : .acceptWithoutBody(admitted)
         } catch {
             report(error, method: head.method.rawValue, target: head.originForm)
             var response = error.response(to: head)
             origins.admit(&response, to: head)
             route?.metrics.count(status: response.status.code, after: .zero, isLongPoll: false)
-            log.record(response, to: head, after: .zero)
+            log.record(response, to: head, on: route, after: .zero)
             return .refuse(response)
         }
     }
@@ -250,20 +238,14 @@ package struct Router: Sendable {
         -> Caller
     {
         guard let authorizer else { return .unrestricted }
-        if let admitted = request.attachment as? AdmittedCaller { return admitted.caller }
+        if let caller = (request.attachment as? AdmittedRequest)?.caller { return caller }
         do throws(Problem) {
-            let requirement = route?.requirement ?? .nothing
-            return try authorizer.admit(request, for: requirement, settlesLease: settlesLease(request, route))
+            let settlesLease = route?.settlesLease(request) ?? false
+            return try authorizer.admit(request, for: route?.requirement ?? .nothing, settlesLease: settlesLease)
         } catch {
             guard let route else { throw error }
-            audit?.record(
-                error,
-                of: request,
-                adapter(of: route)?.action(of: request)
-                    ?? AuditedAction(route, request, pathValues: found?.pathValues ?? [:]),
-                by: authorizer.identify(request),
-                from: received.remoteAddress
-            )
+            let action = { route.action(of: request, pathValues: found?.pathValues ?? [:]) }
+            audit?.record(error, of: request, action(), by: authorizer.identify(request), from: received.remoteAddress)
             throw error
         }
     }
@@ -280,6 +262,12 @@ package struct Router: Sendable {
         }
         let names = target.dropFirst(path.count + 1).split(separator: "&").map { $0.prefix { $0 != "=" } }
         return accept.contains(MediaType.events) || names.contains { route.lastingParameters.contains(String($0)) }
+    }
+
+    /// The request's route, and all routes of its path.
+    func lookUp(_ request: Request) -> (route: Route?, found: Match?) {
+        let (found, method) = (find(request), request.routedMethod)
+        return (found?.routes.first { $0.method == method }, found)
     }
 
     private func find(_ request: Request) -> Match? {
@@ -316,11 +304,12 @@ package struct Router: Sendable {
 }
 
 /// Passes the result of `Router.admit` on to the complete request. It is a class because that makes the cast cheap.
-private final class AdmittedCaller: MemoryOwner {
-    let caller: Caller
+final class AdmittedRequest: MemoryOwner {
+    /// Nil for an adapter's request, which is authenticated once it is complete.
+    let caller: Caller?
     let memoryShare: MemoryShare?
 
-    init(_ caller: Caller, memoryShare: MemoryShare?) {
+    init(caller: Caller?, memoryShare: MemoryShare?) {
         self.caller = caller
         self.memoryShare = memoryShare
     }

@@ -13,11 +13,11 @@ package enum Routes {
         let (listing, lasting) = (ListParameter.all.map(\.name), ["min_id", "wait", "follow"])
         let showing = ["consistency", "content", "pretty"]
         return [
-            Route(.post, "/messages", needs: .append, as: .send, query: sending, send),
+            Route(.post, "/messages", needs: .append, as: .send, body: .messages, query: sending, send),
             Route(.get, "/messages", needs: .receive, query: listing, mayLast: lasting, handler.indenting(receive)),
             Route(.get, "/messages/{id}", needs: .receive, query: showing, handler.indenting(receiveOne)),
             // A generated client supports only one type of body for each operation.
-            Route(.post, "/messages/batch", needs: .append, as: .send, query: ["copies"], send),
+            Route(.post, "/messages/batch", needs: .append, as: .send, body: .messages, query: ["copies"], send),
         ]
     }
 

@@ -33,6 +33,17 @@ class MalformedRequestTests: AcceptanceTestCase {
         try await assertRefused(post + "Accept: */*", 411)
     }
 
+    func testOnlyALeaseMayHaveATypeButNoLength() async throws {
+        let rest = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json"
+        try await assertRefused("PUT /consumers/lease" + rest, 411)
+        for name in ["missing", "missing%2Fqueue"] {
+            let connection = try RawConnection(to: node.url)
+            connection.send("POST /consumers/\(name)/lease" + rest + "\r\n\r\n")
+            let reply = try connection.reply()
+            XCTAssertTrue(reply.body.contains("no-such-consumer"), reply.body)
+        }
+    }
+
     func testMalformedHeadersAre400() async throws {
         try await assertRefused(post + "Content-Length : LENGTH", 400)
         try await assertRefused(post + "Content-Length: LENGTH\r\nA(b): c", 400)

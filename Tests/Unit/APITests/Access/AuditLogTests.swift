@@ -32,14 +32,18 @@ final class AuditLogTests: SecuredTestCase {
     }
 
     func testEveryWriteExceptEverydayWorkIsAudited() throws {
-        let routine = router.routes.filter { $0.requirement != .peer && $0.method != .get && !$0.isAudited }
+        func isAudited(_ route: Route) -> Bool {
+            route.isAudited(Request(method: route.method, target: "/", path: "/"))
+        }
+        let routine = router.routes.filter { $0.requirement != .peer && $0.method != .get && !isAudited($0) }
         let work = ["lease", "ack", "nack", "release", "extend"].map { "POST /consumers/{name}/\($0)" }
         let sends = ["POST /messages", "POST /messages/batch"]
         XCTAssertEqual(
             Set(routine.map { "\($0.method) \($0.path)" }),
             Set(work + sends + ["POST /hooks/{name}", "POST /preview", "OPTIONS /readyz", "OPTIONS /health"])
         )
-        XCTAssertEqual(router.routes.filter { $0.method == .get && $0.isAudited }.map(\.path.description), ["/backup"])
+        let auditedReads = router.routes.filter { $0.method == .get && isAudited($0) }
+        XCTAssertEqual(auditedReads.map(\.path.description), ["/backup"])
         XCTAssertEqual(try post("/messages", user("alice")).outcome, "201")
         XCTAssertEqual(try get("/messages/1", user("bob")).outcome, "200")
         XCTAssertEqual(lines, [])
