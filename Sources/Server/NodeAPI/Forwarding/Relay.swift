@@ -185,8 +185,7 @@ extension HTTPResponse.Status {
 extension Response {
     /// Whether the responding node is not this cluster's primary. A 421 can also have other causes.
     fileprivate var saysNotPrimary: Bool {
-        guard status == .misdirectedRequest else { return false }
-        let text = String(decoding: body, as: UTF8.self)
-        return text.contains(ProblemType.notPrimary.path) || text.contains(ProblemType.anotherCluster.path)
+        guard status == .misdirectedRequest, let type = Problem(self)?.type else { return false }
+        return type == .notPrimary || type == .anotherCluster
     }
 }
