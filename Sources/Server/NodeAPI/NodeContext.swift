@@ -2,6 +2,7 @@ package import Logging
 import TandemMessageQueries
 import TandemNodeRuntime
 import TandemRaft
+import TandemReplica
 package import TandemSharedAPI
 
 /// What the handlers of a node's routes share. It is a class because each request retains it until the response.
@@ -39,6 +40,13 @@ package final class NodeContext: Sendable {
     package func servesStale(_ call: RoutedRequest) throws(Problem) -> Bool {
         let consistency: Consistency? = try call.query.word("consistency")
         return consistency == .stale && replica.status.kind != .witness
+    }
+
+    /// Sets the request's timeout, and makes its first attempt. A stopping node serves only reads.
+    package func start(_ pending: PendingRequest, wait: Duration = .zero, isRead: Bool = false) {
+        guard isRead || !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
+        messages.park(pending.exchange, longer: wait)
+        pending.attempt(pending)
     }
 
     package func requireSameHistory() throws(Problem) { if replica.status.historyDiffers { throw .historyDiffers } }

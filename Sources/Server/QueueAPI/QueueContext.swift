@@ -29,6 +29,7 @@ final class QueueContext: Sendable {
         _ call: RoutedRequest,
         isRepeatable: Bool = false,
         alwaysForwards: Bool = false,
+        extraHeaders: ExtraHeaders? = nil,
         attempt: @escaping @Sendable (ConsumerAttempt) throws -> Void
     ) throws(Problem) {
         let isRead = [.get, .head].contains(call.exchange.request.method)
@@ -46,9 +47,8 @@ final class QueueContext: Sendable {
         }
         pending.isIdempotent = isRead || isRepeatable
         pending.alwaysForwards = alwaysForwards
-        guard isRead || !node.lifecycle.isStopping else { return node.relay.settle(pending, after: .stopping) }
-        node.messages.park(pending.exchange, longer: wait)
-        pending.attempt(pending)
+        pending.extraHeaders = extraHeaders
+        node.start(pending, wait: wait, isRead: isRead)
     }
 
     /// Like `begin`, for a JSON route whose attempts are written as `async` code.

@@ -22,9 +22,7 @@ extension NodeContext {
         let pending = PendingRequest(call.exchange, configuration: configuration) { [self] in
             attempt(AdministrativeAttempt(node: self, pending: $0))
         }
-        guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
-        messages.park(call.exchange)
-        pending.attempt(pending)
+        start(pending)
     }
 
     /// Like `beginAdministration`, for attempts that are written as `async` code.

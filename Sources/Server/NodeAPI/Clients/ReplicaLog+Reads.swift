@@ -95,7 +95,7 @@ extension ReplicaLog {
                     }
                 }
             }
-        }
+        }.readingMessages()
     }
 
     private func whenApplied(_ index: UInt64, _ pending: PendingRequest, then body: @escaping @Sendable () -> Void) {

@@ -38,12 +38,15 @@ package struct Forwarder: Sendable {
 
     /// - Parameters:
     ///   - place: replaces the client's own `Last-Event-ID`.
+    ///   - omitted: the query parameters that this node handles itself.
     ///   - isPiece: whether to request a chunk of a stream.
     ///   - limit: the timeout for the response.
     /// - Returns: a function that cancels the request.
     package func send(
         _ request: Request,
         after place: EventID? = nil,
+        adding extraHeaders: ExtraHeaders? = nil,
+        omitting omitted: [Substring] = [],
         isPiece: Bool = false,
         isRepeatable: Bool = true,
         to primary: Primary,
@@ -52,14 +55,12 @@ package struct Forwarder: Sendable {
     ) -> @Sendable () -> Void {
         var headers = headers(of: request)
         if let place { headers[.lastEventID] = place.description }
-        if request.path == "/messages" { headers[.clientWait] = request.query.first { $0.name == "wait" }?.value }
-        var target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
-        if isPiece { target = Self.removing(["lastEventId", "positions"], from: target) }
-        let isMessageRead = request.method != .post && request.path.hasPrefix("/messages")
-        if isMessageRead { target = Self.removing(["pretty"], from: target) }
+        extraHeaders?(request, &headers)
+        let target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
+        let omitted = isPiece ? ["lastEventId", "positions", "pretty"] : omitted
         var outgoing = HTTPClientRequest(
             method: request.method == .head ? .get : request.method,
-            url: primary.url + target,
+            url: primary.url + Self.removing(omitted, from: target),
             headers: headers,
             body: request.body,
             timeout: limit,
@@ -76,22 +77,24 @@ package struct Forwarder: Sendable {
                 completion(result.map { Self.response(from: $0, of: primaryURL) }, wasResent)
             }
         }
-        let memory = ResponseMemory(
-            budget: configuration.server.memory,
-            use: isPiece ? .streams : .responses,
-            share: isPiece ? nil : request.memoryShare
-        )
-        outgoing.admitsResponse = memory.admits
+        // Reserve the memory for the primary's response before its body is received.
+        let memory = Mutex<(isRefused: Bool, reservation: MemoryReservation?)>((false, nil))
+        let (budget, share) = (configuration.server.memory, isPiece ? nil : request.memoryShare)
+        outgoing.admitsResponse = { bytes in
+            guard bytes > MemoryBudget.exemptBytesMax else { return true }
+            let reservation = budget.reserve(bytes, for: isPiece ? .streams : .responses, share: share)
+            memory.withLock { $0 = (reservation == nil, reservation) }
+            return reservation != nil
+        }
         return sender.start(outgoing) { result in
-            let (isRefused, reservation) = memory.state.withLock { ($0.isRefused, $0.reservation.take()) }
+            let (isRefused, reservation) = memory.withLock { ($0.isRefused, $0.reservation.take()) }
             if isRefused { return completion(.success(Problem(Refusal.overloaded).response(to: request)), false) }
             completion(result.map { Self.response(from: $0, of: primaryURL, holding: reservation) }, false)
         }
     }
 
-    /// Removes query parameters that this node handles itself.
     private static func removing(_ names: [Substring], from target: String) -> String {
-        guard let mark = target.firstIndex(of: "?") else { return target }
+        guard !names.isEmpty, let mark = target.firstIndex(of: "?") else { return target }
         let kept = target[mark...].dropFirst().split(separator: "&").filter { !names.contains($0.prefix { $0 != "=" }) }
         return target[...mark] + kept.joined(separator: "&")
     }
@@ -113,25 +116,14 @@ package struct Forwarder: Sendable {
         var headers: HTTPFields = [.forwardedBy: node.rawValue]
         headers[.cluster] = cluster()?.description
         headers[.authorization] = request.authorization
-        if request.path == "/" {
-            for name in [HTTPField.Name.adapterOperation, .adapterOrigin, .adapterTrace] {
-                headers[name] = request.header(name)
-            }
-        }
-        let mayLease = request.path == "/" || request.path.hasSuffix("/lease") || request.path.hasSuffix("/ack")
-        if mayLease { headers[.leases] = "1" }
         if request.usesHTTPS { headers[.forwardedHTTPS] = "1" }
         if request.isFromPeer { headers[.forwardedForPeer] = "1" }
         for name in Self.passedRequestHeaders {
             if let value = request.header(name) { headers[name] = value }
         }
-        // Only the primary is sure to know which headers a hook uses.
-        let isHookEvent = request.method == .post && request.path.hasPrefix("/hooks/")
-        let named =
-            isHookEvent
-            ? request.headers.map(\.name.rawName)
-            : request.query.filter { $0.name == KeptHeaders.parameter }.map(\.value)
-        for name in named.compactMap(KeptHeaders.name) { headers[name] = request.header(name) }
+        for parameter in request.query where parameter.name == KeptHeaders.parameter {
+            if let name = KeptHeaders.name(parameter.value) { headers[name] = request.header(name) }
+        }
         return headers
     }
 
@@ -144,26 +136,5 @@ package struct Forwarder: Sendable {
         for field in answer.headers where !ownResponseHeaders.contains(field.name) { headers.append(field) }
         headers[.primary] = primaryURL
         return Response(status: answer.status, headers: headers, body: answer.body, reservation: reservation)
-    }
-}
-
-/// Reserves the memory for the primary's response before its body is received.
-private final class ResponseMemory: Sendable {
-    let state = Mutex<(isRefused: Bool, reservation: MemoryReservation?)>((false, nil))
-    private let budget: MemoryBudget
-    private let use: MemoryBudget.Use
-    private let share: MemoryShare?
-
-    init(budget: MemoryBudget, use: MemoryBudget.Use, share: MemoryShare?) {
-        self.budget = budget
-        self.use = use
-        self.share = share
-    }
-
-    func admits(_ bytes: Int) -> Bool {
-        guard bytes > MemoryBudget.exemptBytesMax else { return true }
-        let reservation = budget.reserve(bytes, for: use, share: share)
-        state.withLock { $0 = (reservation == nil, reservation) }
-        return reservation != nil
     }
 }

@@ -8,8 +8,8 @@ extension PendingRequest {
     /// Whether the first step is due.
     var needsPosition: Bool {
         let request = exchange.request
-        return latestAtArrival == nil && request.query.contains { $0 == ("after", "latest") }
-            && request.query.contains { $0.name == "wait" } && request.path == "/messages"
+        return readsMessages && latestAtArrival == nil && request.query.contains { $0 == ("after", "latest") }
+            && request.query.contains { $0.name == "wait" }
     }
 
     /// The request to send to the primary now.

@@ -1,8 +1,11 @@
-import HTTPTypes
+package import HTTPTypes
 package import TandemHTTPServer
 import TandemHTTPTransport
 package import TandemSharedAPI
 package import TandemThreads
+
+/// Adds the headers that the primary needs for one route. It runs only if the request is forwarded.
+package typealias ExtraHeaders = @Sendable (Request, inout HTTPFields) -> Void
 
 /// A client request that only the primary can serve.
 package struct PendingRequest: Sendable {
@@ -16,6 +19,11 @@ package struct PendingRequest: Sendable {
     var isInDoubt = false
     /// Whether the request is safe to retry. If set, it overrides what the method and headers imply.
     package var isIdempotent: Bool?
+    package var extraHeaders: ExtraHeaders?
+    /// The query parameters that this node handles itself.
+    var omittedParameters: [Substring] = []
+    /// Whether `after=latest` names a position in the log. See `needsPosition`.
+    var readsMessages = false
     /// Set for clients that can't follow a redirect to the primary.
     package var alwaysForwards = false
     /// The request to forward instead of the client's own.
@@ -41,6 +49,14 @@ package struct PendingRequest: Sendable {
         // Reject a forwarded request at once if this node is not the primary. The forwarding node does the waiting.
         holdUntil = exchange.request.isForwarded ? begun : begun + configuration.hold
         answerBy = begun + configuration.requestTimeout + wait
+    }
+
+    /// The same request, set up as a read of messages.
+    package consuming func readingMessages() -> PendingRequest {
+        extraHeaders = { request, headers in headers[.clientWait] = request.query.first { $0.name == "wait" }?.value }
+        omittedParameters = ["pretty"]
+        readsMessages = true
+        return self
     }
 
     var isRepeatable: Bool { isIdempotent ?? exchange.request.isRepeatable }

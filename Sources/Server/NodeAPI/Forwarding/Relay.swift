@@ -108,9 +108,14 @@ package struct Relay: Sendable {
         let hangUp = [.get, .head].contains(request.method) || request.waitsForMessages ? CancellationToken() : nil
         if let hangUp { pending.exchange.onHangUp { hangUp.cancel() } }
         let hold = pending.hold
-        let cancel = forwarder.send(request, isRepeatable: pending.isRepeatable, to: primary, within: left) {
-            result,
-            isResentWrite in
+        let cancel = forwarder.send(
+            request,
+            adding: pending.extraHeaders,
+            omitting: pending.omittedParameters,
+            isRepeatable: pending.isRepeatable,
+            to: primary,
+            within: left
+        ) { result, isResentWrite in
             var pending = pending
             if isResentWrite { pending.isInDoubt = true }
             if let failover { forwardingTracker.end(failover) }

@@ -25,9 +25,16 @@ extension ConsumerAdapter {
                 if count > 0 { try authorizer.charge(call, storedBytes: request.body.count, messages: count) }
             }
             let isRepeatable = request.waitsForMessages || request.header(.idempotencyKey) != nil
-            try queues.begin(call, isRepeatable: isRepeatable, alwaysForwards: true) { step in
+            try queues.begin(call, isRepeatable: isRepeatable, alwaysForwards: true, extraHeaders: addHeaders) { step in
                 step.onPrimary { try handle(step) }
             }
         }
     }
+}
+
+private func addHeaders(of request: Request, to headers: inout HTTPFields) {
+    for name in [HTTPField.Name.adapterOperation, .adapterOrigin, .adapterTrace] {
+        headers[name] = request.header(name)
+    }
+    LeaseReturn.askForLeases(request, headers: &headers)
 }

@@ -32,6 +32,9 @@ final class LeaseReturn: Sendable {
         self.logger = logger
     }
 
+    /// Asks the primary to list the leases of its response.
+    static func askForLeases(_: Request, headers: inout HTTPFields) { headers[.leases] = "1" }
+
     /// The receipt for a response with leases that this node has granted.
     func receipt(for leases: [Lease], of name: ExactText, request: Request) -> DeliveryReceipt {
         let authorization = request.authorization

@@ -22,7 +22,8 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
         with ack: SchedulingAck? = nil,
         for call: RoutedRequest
     ) throws(Problem) {
-        try queues.begin(call, isRepeatable: key != nil) { step in
+        let headers: ExtraHeaders? = if ack == nil { nil } else { LeaseReturn.askForLeases }
+        try queues.begin(call, isRepeatable: key != nil, extraHeaders: headers) { step in
             step.writer.schedule(drafts, key: key, with: ack) { step, scheduled, copies, isReplay in
                 guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
                     throw Problem(

@@ -15,7 +15,7 @@ struct WorkHandler: QueueRouteHandler {
         let (count, duration) = try messages.leaseRequest(in: call)
         let worker = try call.workerName()
         // Safe to repeat: the leases of a lost response are released or expire, and the messages are delivered again.
-        try queues.begin(call, isRepeatable: true) { step in
+        try queues.begin(call, isRepeatable: true, extraHeaders: LeaseReturn.askForLeases) { step in
             step.leases.lease(from: name, max: count, for: duration, wait: step.wait, worker: worker) { deliveries in
                 let isHeldBack = deliveries.isEmpty && step.replica.recentConsumers.isHeldBack(name)
                 return .object { json in
@@ -50,7 +50,8 @@ struct WorkHandler: QueueRouteHandler {
         guard let source = ack.send else {
             let name = try call.consumerName()
             let visible = call.caller.usableConsumers
-            return try queues.begin(call, isRepeatable: ack.from == nil) { step in
+            return try queues.begin(call, isRepeatable: ack.from == nil, extraHeaders: LeaseReturn.askForLeases) {
+                step in
                 step.skipped.countLost(of: name, through: handled.lastID) { lost in
                     let ack = ConsumerRequest.consumer(name, handled.ack(lost: lost), visible: visible)
                     step.acks.acknowledge(.ignoringResult(of: ack), next: next) { step, _, copies in
@@ -89,7 +90,7 @@ struct WorkHandler: QueueRouteHandler {
         let payloads = Command.adding(key, to: body.payloads)
         let visible = call.caller.usableConsumers
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
-        try queues.begin(call, isRepeatable: key != nil) { step in
+        try queues.begin(call, isRepeatable: key != nil, extraHeaders: LeaseReturn.askForLeases) { step in
             step.skipped.countLost(of: name, through: handled.lastID) { lost in
                 let change = TypedOperation.ack(handled, sending: payloads, lost: lost).on(name, visible: visible)
                 step.acks.acknowledge(change, key: key, next: next) { step, result, copies in

@@ -27,8 +27,10 @@ struct HookEventHandler: QueueRouteHandler {
             throw error
         }
         if let localEvent { try charge(localEvent) }
-        // Providers don't follow redirects.
-        try queues.begin(call, isRepeatable: localEvent?.key != nil, alwaysForwards: true) { step in
+        let isRepeatable = localEvent?.key != nil
+        // Providers don't follow redirects. Only the primary is sure to know which headers a hook uses.
+        try queues.begin(call, isRepeatable: isRepeatable, alwaysForwards: true, extraHeaders: KeptHeaders.copy) {
+            step in
             step.onPrimary {
                 step.read { snapshot in
                     guard let hook = snapshot.state.hooks[name] else { throw Hook.missing }

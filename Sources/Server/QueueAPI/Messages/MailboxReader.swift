@@ -76,7 +76,7 @@ struct MailboxReader: QueueRouteHandler {
                 case .notAccepted(let reason): exchange.refuse(stream, because: reason)
                 }
             }
-        }
+        }.readingMessages()
         pending.attempt(pending)
     }
 

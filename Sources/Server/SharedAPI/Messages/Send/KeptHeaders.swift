@@ -21,6 +21,11 @@ package enum KeptHeaders {
         for name in names.compactMap(Self.name) { attributes[name.canonicalName] = request.header(name) }
         return attributes
     }
+
+    /// Copies every header that a message could keep.
+    package static func copy(from request: Request, to headers: inout HTTPFields) {
+        for name in request.headers.compactMap({ Self.name($0.name.rawName) }) { headers[name] = request.header(name) }
+    }
 }
 
 extension HTTPField.Name {
