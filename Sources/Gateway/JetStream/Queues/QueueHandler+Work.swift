@@ -120,15 +120,7 @@ extension QueueHandler {
         let size = response.body.count
         guard size > MemoryBudget.exemptBytesMax else { return response }
         let memory = messages.configuration.server.memory
-        if let reservation = memory.reserve(size, for: .responses, share: caller.memoryShare) {
-            return response.holding(reservation)
-        }
-        guard memoryWait > .zero else { return nil }
-        let reservation = await withCheckedContinuation { continuation in
-            memory.reserve(size, for: .responses, share: caller.memoryShare, within: memoryWait) {
-                continuation.resume(returning: $0)
-            }
-        }
+        let reservation = await memory.reserve(size, for: .responses, share: caller.memoryShare, orWait: memoryWait)
         return reservation.map(response.holding)
     }
 

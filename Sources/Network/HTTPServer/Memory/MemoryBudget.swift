@@ -140,6 +140,17 @@ package final class MemoryBudget: Sendable {
         }
     }
 
+    /// Reserves memory now if possible, and otherwise waits for it. Returns nil after the timeout.
+    package func reserve(_ bytes: Int, for use: Use, share: MemoryShare?, orWait timeout: Duration) async
+        -> MemoryReservation?
+    {
+        if let reservation = reserve(bytes, for: use, share: share) { return reservation }
+        guard timeout > .zero else { return nil }
+        return await withCheckedContinuation { continuation in
+            reserve(bytes, for: use, share: share, within: timeout) { continuation.resume(returning: $0) }
+        }
+    }
+
     /// Accounts for memory that is already allocated, even if that exceeds the budget.
     package func charge(_ bytes: Int, to use: Use, share: MemoryShare? = nil) -> MemoryReservation {
         adjust(by: bytes, for: use, share: share)

@@ -39,12 +39,8 @@ extension ConsumerAttempt {
 
     /// Waits until the memory budget has space for a response.
     package func reserve(responseBytes bytes: Int = MessageQuery.usualBytesMax) async throws -> MemoryReservation {
-        let (memory, share) = (node.configuration.server.memory, caller.memoryShare)
-        if let reservation = memory.reserve(bytes, for: .responses, share: share) { return reservation }
-        let timeout = (pending.answerBy - .now) / 2
-        let reservation = try await awaiting {
-            memory.reserve(bytes, for: .responses, share: share, within: timeout, completion: $0)
-        }
+        let (memory, timeout) = (node.configuration.server.memory, (pending.answerBy - .now) / 2)
+        let reservation = await memory.reserve(bytes, for: .responses, share: caller.memoryShare, orWait: timeout)
         guard let reservation else { throw Problem(Refusal.overloaded) }
         return reservation
     }
