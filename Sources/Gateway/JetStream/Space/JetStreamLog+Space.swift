@@ -6,33 +6,33 @@ extension JetStreamLog {
     /// By how much a result may exceed its job and still count as small. It covers the longer envelope.
     private static let resultAllowanceBytes: Int = 256
 
-    /// Admits a result to the reserve.
+    /// Allocates space for a result in the reserve.
     ///
     /// Removing a job frees the space of a small result. Large ones accumulate until they expire, so they must leave
     /// the end of the reserve to other queues.
     func requireSpace(for publication: Publication, of result: JobResult) async throws(Problem) {
         do throws(Problem) {
-            try space.admit(publication, as: .outcome)
+            try space.allocate(publication, as: .outcome)
         } catch {
             guard let queue = try await QueueDirectory(log: self).current(result.queue) else { throw error }
             let partition = queue.mailbox.partition
             let job = try await streams[partition.number].message(partition.sequence(through: result.job))
             let isSmall = publication.messages[0].data.count <= (job?.data.count ?? 0) + Self.resultAllowanceBytes
             if try await oldestOpenJob(in: queue) == result.job {
-                return try space.admit(publication, as: isSmall ? .oldestOutcome : .oldestLargeResult)
+                return try space.allocate(publication, as: isSmall ? .oldestOutcome : .oldestLargeResult)
             }
             guard isSmall else { throw error }
-            try space.admit(publication, as: .smallResult)
+            try space.allocate(publication, as: .smallResult)
         }
     }
 
-    /// Admits the dead letter of a job to the reserve.
+    /// Allocates space for the dead letter of a job in the reserve.
     func requireSpace(for outcome: Publication, ofJob id: UInt64, in name: ExactText) async throws(Problem) {
         do throws(Problem) {
-            try space.admit(outcome, as: .outcome)
+            try space.allocate(outcome, as: .outcome)
         } catch {
             guard try await oldestOpenJob(in: name) == id else { throw error }
-            try space.admit(outcome, as: .oldestOutcome)
+            try space.allocate(outcome, as: .oldestOutcome)
         }
     }
 

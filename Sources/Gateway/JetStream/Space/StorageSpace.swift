@@ -7,8 +7,8 @@ import TandemThreads
 final class StorageSpace: Sendable {
     private struct State {
         var budget: SpaceBudget
-        /// What this gateway has admitted since the latest measurement began.
-        var admittedBytes: [Partition: Int] = [:]
+        /// What this gateway has allocated since the latest measurement began.
+        var allocatedBytes: [Partition: Int] = [:]
         /// The size of the latest new message, if it was refused.
         var refusedBytes: [Partition: Int] = [:]
         var earlyRemovals: [Partition: MonotonicInstant] = [:]
@@ -38,14 +38,14 @@ final class StorageSpace: Sendable {
     }
 
     /// Counts the publication as stored, or throws if it does not fit.
-    func admit(_ publication: Publication, as purpose: SpaceBudget.Purpose) throws(Problem) {
+    func allocate(_ publication: Publication, as purpose: SpaceBudget.Purpose) throws(Problem) {
         let (bytes, partition) = (publication.storedBytes, publication.partition)
         let shortage = state.withLock { state in
             let shortage = state.budget.shortage(adding: bytes, to: partition, for: purpose)
             if purpose == .newMessage { state.refusedBytes[partition] = shortage == nil ? nil : bytes }
             if shortage == nil {
                 state.budget.use(bytes, in: partition)
-                state.admittedBytes[partition, default: 0] += bytes
+                state.allocatedBytes[partition, default: 0] += bytes
             }
             return shortage
         }
@@ -92,7 +92,7 @@ final class StorageSpace: Sendable {
 
     /// Asks for the account's usage. Measurements must not overlap.
     func beginMeasurement(completion: @escaping @Sendable () -> Void) {
-        state.withLock { $0.admittedBytes = [:] }
+        state.withLock { $0.allocatedBytes = [:] }
         account.refresh(completion: completion)
     }
 
@@ -107,7 +107,7 @@ final class StorageSpace: Sendable {
         let budget = SpaceBudget(placements: placements, serverBytes: serverBytes, account: usage)
         state.withLock { state in
             state.budget = budget
-            for (partition, bytes) in state.admittedBytes { state.budget.use(bytes, in: partition) }
+            for (partition, bytes) in state.allocatedBytes { state.budget.use(bytes, in: partition) }
             state.setupWarnings = account.isKnown ? [] : [Self.unknownAccount]
         }
     }

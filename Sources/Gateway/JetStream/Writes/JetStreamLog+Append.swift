@@ -35,7 +35,7 @@ extension JetStreamLog {
         }
         guard !write.isExpired else { return replay(write, publication, orRefuseWith: write.expiryProblem(at: time)) }
         do throws(Problem) {
-            if result == nil { try space.admit(publication, as: .newMessage) }
+            if result == nil { try space.allocate(publication, as: .newMessage) }
         } catch {
             return replay(write, publication, orRefuseWith: error)
         }

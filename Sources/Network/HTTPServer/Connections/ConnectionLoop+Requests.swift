@@ -62,7 +62,7 @@ extension ConnectionLoop {
         )
         connection.phase = .receiving
         do throws(Refusal) {
-            let head = try admit(connection, method: line.parsedMethod, inspected)
+            let head = try validHead(connection, method: line.parsedMethod, inspected)
             connection.head = head
             if inspected.announcedBytes == nil, !inspected.isChunked, needsLength(head) { throw .lengthRequired }
             // Reject a health check with a body, which could hold a slot reserved for peers by sending slowly.
@@ -97,7 +97,7 @@ extension ConnectionLoop {
         }
     }
 
-    private func admit(
+    private func validHead(
         _ connection: Connection,
         method: HTTPRequest.Method?,
         _ inspected: InspectedHead

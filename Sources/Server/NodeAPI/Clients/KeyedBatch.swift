@@ -35,7 +35,7 @@ struct KeyedBatch: Sendable {
         guard !positions.isEmpty else { return respond(isReplay: true) }
         let payloads = positions.map { body.payloads[$0] }
         let expired = body.overdue(at: log.replica.time) { receipts[$0] == nil }
-        log.admit(bytes: payloads.reduce(0) { $0 + $1.count }, of: pending) { admission in
+        log.reserveWindow(bytes: payloads.reduce(0) { $0 + $1.count }, of: pending) { reservation in
             log.replica.propose(
                 payloads,
                 keys: positions.map { write.messageKeys[$0] },
@@ -43,7 +43,7 @@ struct KeyedBatch: Sendable {
                 copies: copiesWanted,
                 hold: pending.hold
             ) { outcome in
-                admission?.correct(to: 0)
+                reservation?.correct(to: 0)
                 if case .notAccepted(.expired) = outcome, let expired { return pending.refuse(expired) }
                 handle(outcome, of: positions)
             }

@@ -12,7 +12,7 @@ package final class ReplicaLog: MessageLog {
     let replica: any ReplicaService
     let relay: Relay
     private let lifecycle: Lifecycle
-    /// Admits 16 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
+    /// Passes 16 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
     private let proposalWindow = MemoryBudget(limit: 16 << 20)
 
     init(relay: Relay, lifecycle: Lifecycle) {
@@ -79,10 +79,10 @@ package final class ReplicaLog: MessageLog {
         then next: @escaping @Sendable (StoredWrite) -> Void,
         onRefusal: @escaping @Sendable (NotAccepted) -> Problem? = { _ in nil }
     ) {
-        admit(bytes: payloads.reduce(0) { $0 + $1.count }, of: pending) { [self] admission in
+        reserveWindow(bytes: payloads.reduce(0) { $0 + $1.count }, of: pending) { [self] reservation in
             replica.propose(payloads, key: key, isRepetition: isRepetition, copies: copies, hold: pending.hold) {
                 [relay] outcome in
-                admission?.correct(to: 0)
+                reservation?.correct(to: 0)
                 switch StoredWrite.result(of: outcome) {
                 case .success(let stored): next(stored)
                 case .failure(let reason):
@@ -107,16 +107,16 @@ package final class ReplicaLog: MessageLog {
     }
 
     /// Waits until large messages fit into the primary's window for proposals.
-    package func admit(
+    package func reserveWindow(
         bytes: Int,
         of pending: PendingRequest,
         then next: @escaping @Sendable (MemoryReservation?) -> Void
     ) {
         guard needsWindow(bytes: bytes) else { return next(nil) }
-        if let admission = proposalWindow.reserve(bytes, for: .requests) { return next(admission) }
-        proposalWindow.reserve(bytes, for: .requests, within: (pending.answerBy - .now) / 2) { admission in
-            guard let admission else { return pending.refuse(Problem(NotAccepted.overloaded)) }
-            next(admission)
+        if let reservation = proposalWindow.reserve(bytes, for: .requests) { return next(reservation) }
+        proposalWindow.reserve(bytes, for: .requests, within: (pending.answerBy - .now) / 2) { reservation in
+            guard let reservation else { return pending.refuse(Problem(NotAccepted.overloaded)) }
+            next(reservation)
         }
     }
 

@@ -21,7 +21,7 @@ struct HookEventHandler: QueueRouteHandler {
         let localEvent = try? verified?.get()
         var call = received
         do throws(Problem) {
-            if localEvent == nil { call.exchange = try unverifiedRate.admit(call.exchange) }
+            if localEvent == nil { call.exchange = try unverifiedRate.charge(call.exchange) }
         } catch {
             if let known, case .failure(let cause)? = verified { recordHook(.rejected(cause.detail), of: known) }
             throw error

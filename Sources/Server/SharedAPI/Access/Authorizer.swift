@@ -72,7 +72,7 @@ package final class Authorizer: Sendable {
     }
 
     /// Identifies the caller, checks the requirement and charges the request. Uses only the request's head.
-    func admit(_ request: Request, for requirement: Requirement, settlesLease: Bool) throws(Problem) -> Caller {
+    func checkHead(_ request: Request, for requirement: Requirement, settlesLease: Bool) throws(Problem) -> Caller {
         let caller = try authorize(request, for: requirement)
         guard requirement != .nothing else { return caller }
         let lacksToken = caller.token == nil && requirement != .signature && !request.isFromPeer

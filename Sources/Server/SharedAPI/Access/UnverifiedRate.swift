@@ -15,7 +15,7 @@ package final class UnverifiedRate: Sendable {
     /// Charges a request.
     ///
     /// - Returns: a responder that refunds the charge if the request succeeds after all.
-    package func admit(_ exchange: any Responder) throws(Problem) -> any Responder {
+    package func charge(_ exchange: any Responder) throws(Problem) -> any Responder {
         let cost = RateLimiter.cost(bodyBytes: exchange.request.body.count)
         do throws(Problem) {
             try limiter.withLock { limiter throws(Problem) in

@@ -32,7 +32,7 @@ extension HTTPServer {
                 if refusal == .tooManyConnections, request?.opensEventStream == true {
                     response = StreamFormat.retryLater
                 }
-                router.origins.admit(&response, from: request?.origin)
+                router.origins.addHeaders(to: &response, for: request?.origin)
                 return response
             }
         )

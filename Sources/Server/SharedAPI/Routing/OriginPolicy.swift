@@ -24,26 +24,22 @@ package struct OriginPolicy: Sendable {
         + "Tandem-Cluster, traceparent, tracestate"
 
     /// Returns the responder to use. It adds CORS headers for an allowed origin, also to error responses.
-    func admit(_ exchange: any Responder) -> any Responder {
+    func addingHeaders(to exchange: any Responder) -> any Responder {
         let origin = exchange.request.header(.origin)
         guard !allowed.isEmpty || isMember(origin) else { return exchange }
-        return TransformingResponder(exchange: exchange) { addHeaders(to: &$0, for: origin) }
+        return TransformingResponder(exchange: exchange) { setHeaders(of: &$0, for: origin) }
     }
 
     /// Adds CORS headers to a response from the HTTP server itself. If the server has not read the request's origin,
     /// this works only if a single origin is allowed.
-    func admit(_ response: inout Response, from origin: String?) {
+    func addHeaders(to response: inout Response, for origin: String?) {
         guard !allowed.isEmpty || isMember(origin) else { return }
-        addHeaders(to: &response, for: origin ?? (allowed.count == 1 ? allowed.first : nil))
-    }
-
-    func admit(_ response: inout Response, to request: Request) {
-        admit(&response, from: request.header(.origin))
+        setHeaders(of: &response, for: origin ?? (allowed.count == 1 ? allowed.first : nil))
     }
 
     private func isMember(_ origin: String?) -> Bool { origin.map(isMemberOrigin) ?? false }
 
-    private func addHeaders(to response: inout Response, for origin: String?) {
+    private func setHeaders(of response: inout Response, for origin: String?) {
         // Vary by origin, so that a browser does not reuse a cached response for another origin.
         if !allowsAll { response.headers.append(HTTPField(name: .vary, value: "Origin")) }
         guard allowsAll || origin.map({ allowed.contains($0.lowercased()) }) == true || isMember(origin) else { return }

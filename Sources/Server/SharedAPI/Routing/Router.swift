@@ -49,7 +49,7 @@ package struct Router: Sendable {
 
     /// Handles one request. The response may be sent later.
     func handle(_ exchange: any Responder) {
-        let exchange = origins.admit(exchange)
+        let exchange = origins.addingHeaders(to: exchange)
         do throws(Problem) {
             try dispatch(exchange)
         } catch {
@@ -227,7 +227,7 @@ package struct Router: Sendable {
         } catch {
             report(error, method: head.method.rawValue, target: head.originForm)
             var response = error.response(to: head)
-            origins.admit(&response, to: head)
+            origins.addHeaders(to: &response, for: head.header(.origin))
             route?.metrics.count(status: response.status.code, after: .zero, isLongPoll: false)
             log.record(response, to: head, on: route, after: .zero)
             return .refuse(response)
@@ -241,7 +241,7 @@ package struct Router: Sendable {
         if let caller = (request.attachment as? AdmittedRequest)?.caller { return caller }
         do throws(Problem) {
             let settlesLease = route?.settlesLease(request) ?? false
-            return try authorizer.admit(request, for: route?.requirement ?? .nothing, settlesLease: settlesLease)
+            return try authorizer.checkHead(request, for: route?.requirement ?? .nothing, settlesLease: settlesLease)
         } catch {
             guard let route else { throw error }
             let action = { route.action(of: request, pathValues: found?.pathValues ?? [:]) }

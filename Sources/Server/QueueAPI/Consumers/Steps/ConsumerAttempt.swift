@@ -111,21 +111,21 @@ package struct ConsumerAttempt: RequestAttempt {
     /// Continuations may run inside a replica turn, so they must not block.
     ///
     /// - Parameters:
-    ///   - admission: the share of the window for proposals that large messages have been granted.
+    ///   - reservation: the share of the window for proposals that large messages have been granted.
     ///   - submitted: gets the identifier with which to cancel a lease request.
     package func perform(
         _ change: ConsumerRequest,
         key: IdempotencyKey? = nil,
         leasing lease: NextLease? = nil,
-        admission: MemoryReservation? = nil,
+        reservation: MemoryReservation? = nil,
         then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void,
         otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
         submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
         let bytes = change.messageSizes.reduce(0, +)
-        if admission == nil, node.log.needsWindow(bytes: bytes) {
-            return node.log.admit(bytes: bytes, of: pending) {
-                perform(change, key: key, leasing: lease, admission: $0, then: next, otherwise: recover)
+        if reservation == nil, node.log.needsWindow(bytes: bytes) {
+            return node.log.reserveWindow(bytes: bytes, of: pending) {
+                perform(change, key: key, leasing: lease, reservation: $0, then: next, otherwise: recover)
             }
         }
         access.authorize(change, alsoLeases: lease != nil) { permitted, mayLease in
@@ -139,7 +139,7 @@ package struct ConsumerAttempt: RequestAttempt {
                 next: allowed,
                 forwarder: request.header(.forwardedBy)
             ) { outcome in
-                admission?.correct(to: 0)
+                reservation?.correct(to: 0)
                 queues.activity.record(change, outcome, holder: caller.token?.claims.slotHolder, at: now)
                 switch outcome {
                 case .success(let result, let copies): run { try next(result, copies) }

@@ -18,7 +18,7 @@ extension MessageHandler {
         let isDeclaredJSON: Bool
     }
 
-    private struct AdmittedSend {
+    private struct AuthorizedSend {
         let parsed: ParsedSend
         let key: IdempotencyKey?
         let messageKeys: [IdempotencyKey]
@@ -33,9 +33,9 @@ extension MessageHandler {
 
     package func send(_ call: RoutedRequest, scheduler: (any MessageScheduler)?) throws(Problem) {
         let parsed = try parse(call, chargingTo: authorizer)
-        let admitted = try admit(parsed, of: call, chargingTo: authorizer)
+        let authorized = try authorize(parsed, of: call, chargingTo: authorizer)
         switch reserveMemory(for: parsed, of: call) {
-        case .reserved(let reservation): try append(admitted, of: call, holding: reservation, scheduler: scheduler)
+        case .reserved(let reservation): try append(authorized, of: call, holding: reservation, scheduler: scheduler)
         case .lacking(let bytes): send(call, scheduler: scheduler, afterReserving: bytes)
         }
     }
@@ -49,8 +49,8 @@ extension MessageHandler {
             do throws(Problem) {
                 guard let reservation else { throw Problem(Refusal.overloaded) }
                 let parsed = try parse(call, chargingTo: nil)
-                let admitted = try admit(parsed, of: call, chargingTo: nil)
-                try append(admitted, of: call, holding: reservation, scheduler: scheduler)
+                let authorized = try authorize(parsed, of: call, chargingTo: nil)
+                try append(authorized, of: call, holding: reservation, scheduler: scheduler)
             } catch {
                 call.exchange.refuse(error)
             }
@@ -84,10 +84,10 @@ extension MessageHandler {
         return try result.get()
     }
 
-    // MARK: Admit
+    // MARK: Authorize
 
-    private func admit(_ parsed: ParsedSend, of call: RoutedRequest, chargingTo authorizer: Authorizer?)
-        throws(Problem) -> AdmittedSend
+    private func authorize(_ parsed: ParsedSend, of call: RoutedRequest, chargingTo authorizer: Authorizer?)
+        throws(Problem) -> AuthorizedSend
     {
         let body = parsed.body
         try call.caller.requireSend(body)
@@ -104,12 +104,12 @@ extension MessageHandler {
         guard body.keys.isEmpty else {
             let keys = try IdempotencyKey.read(from: body, scope: scope)
             let (key, messageKeys) = body.isBatch ? (nil, keys) : (keys.first, [])
-            return AdmittedSend(parsed: parsed, key: key, messageKeys: messageKeys, isExpired: isExpired)
+            return AuthorizedSend(parsed: parsed, key: key, messageKeys: messageKeys, isExpired: isExpired)
         }
         let key = try IdempotencyKey.read(from: call.exchange.request, scope: scope)
         // With a key, this may be the retry of a write that was stored in time.
         if isExpired, key == nil { throw body.expiryProblem(at: source.time) }
-        return AdmittedSend(parsed: parsed, key: key, messageKeys: [], isExpired: isExpired)
+        return AuthorizedSend(parsed: parsed, key: key, messageKeys: [], isExpired: isExpired)
     }
 
     /// A compressed body or many short messages need more memory than was reserved for the request's size.
@@ -128,19 +128,19 @@ extension MessageHandler {
     // MARK: Append
 
     private func append(
-        _ admitted: AdmittedSend,
+        _ authorized: AuthorizedSend,
         of call: RoutedRequest,
         holding reservation: MemoryReservation?,
         scheduler: (any MessageScheduler)?
     ) throws(Problem) {
-        let parsed = admitted.parsed
+        let parsed = authorized.parsed
         let preference = Preferences(call.exchange.request.header(.prefer)).return
         let write = MessageWrite(
             call,
             reply: SendResponse(body: parsed.body, preference: preference, reservation: reservation),
-            key: admitted.key,
-            messageKeys: admitted.messageKeys,
-            isExpired: admitted.isExpired,
+            key: authorized.key,
+            messageKeys: authorized.messageKeys,
+            isExpired: authorized.isExpired,
             isPlainJSON: parsed.isDeclaredJSON && !parsed.isCompressed
         )
         if parsed.body.isScheduled {
