@@ -73,11 +73,11 @@ final class Acceptor {
     static func run(_ environment: Environment, isReady: () -> Void) throws(HTTPServerError) {
         let acceptor = try Acceptor(environment)
         isReady()
-        while !environment.control.isStopping { acceptor.turn() }
+        while !environment.control.isStopping { acceptor.runOnce() }
         acceptor.finish()
     }
 
-    private func turn() {
+    private func runOnce() {
         let next = [deadlines.first, pausedUntil].compactMap { $0 }.min()
         let keys = watcher.wait(milliseconds: next.map { ($0 - .now).millisecondsRoundedUp } ?? -1)
         now = .now

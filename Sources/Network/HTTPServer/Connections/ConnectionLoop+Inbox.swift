@@ -117,7 +117,7 @@ extension ConnectionLoop {
         expireRequests(olderThan: .zero)
         let limit = now + .seconds(1)
         while slots.count > 0 || !tunnels.isEmpty, now < limit || suspendedCount > 0 {
-            turn(daemon, waitingAtMost: .milliseconds(20))
+            runOnce(daemon, waitingAtMost: .milliseconds(20))
         }
         precondition(suspendedCount == 0, "stopping with \(suspendedCount) suspended connections")
         daemon.stop()

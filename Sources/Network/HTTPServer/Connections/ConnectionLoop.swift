@@ -66,12 +66,12 @@ final class ConnectionLoop {
             throw .noResources("a libmicrohttpd daemon", reason: "initialization failed")
         }
         isReady()
-        while !loop.isStopping { loop.turn(daemon, waitingAtMost: nil) }
+        while !loop.isStopping { loop.runOnce(daemon, waitingAtMost: nil) }
         loop.finish(daemon)
     }
 
     /// Runs one iteration: waits for events, then handles all of them.
-    func turn(_ daemon: MHDDaemon, waitingAtMost limit: Duration?) {
+    func runOnce(_ daemon: MHDDaemon, waitingAtMost limit: Duration?) {
         let ready = daemon.wait(event: environment.inbox.event, watcher: watcher, milliseconds: timeout(daemon, limit))
         now = .now
         if ready.event { environment.inbox.event.clear() }

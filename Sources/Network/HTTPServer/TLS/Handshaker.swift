@@ -51,11 +51,11 @@ final class Handshaker {
     {
         let handshaker = try Handshaker(inbox, dispatcher)
         isReady()
-        while !handshaker.isStopping { handshaker.turn() }
+        while !handshaker.isStopping { handshaker.runOnce() }
         for handshake in handshaker.handshakes.values { handshaker.close(handshake) }
     }
 
-    private func turn() {
+    private func runOnce() {
         let timeout = ready.isEmpty ? deadlines.first.map { ($0 - .now).millisecondsRoundedUp } ?? -1 : 0
         for key in watcher.wait(milliseconds: timeout) {
             if key == Self.wakeKey { readInbox() }

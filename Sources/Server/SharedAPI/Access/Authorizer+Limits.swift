@@ -199,14 +199,14 @@ extension Authorizer {
     /// A subject gets one more concurrent read for each multiple of this rate.
     private static let ratePerRead: UInt64 = 500
 
-    /// Starts a disk read in the caller's turn. One that had to wait gets 429 if those before it have left a debt.
+    /// Starts a disk read once it has a permit. One that had to wait gets 429 if those before it have left a debt.
     ///
-    /// - Parameter read: must call `end` on its argument when the read is complete.
-    func inTurn(of caller: Caller, for exchange: any Responder, _ read: @escaping @Sendable (ReadTurns?) -> Void) {
+    /// - Parameter read: must call `release` on its argument when the read is complete.
+    func withPermit(of caller: Caller, for exchange: any Responder, read: @escaping @Sendable (ReadPermits?) -> Void) {
         guard let token = caller.token, let account = token.account else { return read(nil) }
         let rate = rate(of: token)
         guard rate > 0 else { return read(nil) }
-        account.reads.begin(limit: 1 + Int(rate / Self.ratePerRead)) {
+        account.reads.acquire(limit: 1 + Int(rate / Self.ratePerRead)) {
             read(account.reads)
         } delayed: { [self] in
             let now = uptime
@@ -218,7 +218,7 @@ extension Authorizer {
             } catch {
                 rateRejections.add(1, ordering: .relaxed)
                 exchange.refuse(counting(error, against: token))
-                account.reads.end()
+                account.reads.release()
             }
         }
     }

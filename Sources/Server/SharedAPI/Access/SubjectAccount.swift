@@ -57,7 +57,7 @@ final class SubjectAccount: Sendable {
     }
 
     let memory: MemoryShare
-    let reads = ReadTurns()
+    let reads = ReadPermits()
     let debts = Debts()
     let issuer: IssuerAccount
     private let names: (issuer: String, subject: String)

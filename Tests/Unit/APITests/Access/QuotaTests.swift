@@ -45,12 +45,12 @@ final class QuotaTests: SecuredTestCase {
         configuration.subjectLimits.rate = 1
         replica.store(String(repeating: "x", count: 1 << 20))
         let head = try Request.reading(.get, "/messages", headers: user("bob"), body: [], transport: .tls)
-        let turns = try XCTUnwrap(router.authorizer?.authenticate(head).token?.account?.reads)
-        turns.begin(limit: 1, {}, delayed: { XCTFail("the first turn is free") })
+        let permits = try XCTUnwrap(router.authorizer?.authenticate(head).token?.account?.reads)
+        permits.acquire(limit: 1, {}, delayed: { XCTFail("the first permit is free") })
         let reads = try ["/messages?recipient=bob", "/messages/1"].map { try get($0, user("bob")) }
         XCTAssertEqual(reads.map(\.outcome), ["waiting", "waiting"])
         XCTAssertEqual(try get("/messages?recipient=carol", user("carol")).outcome, "200")
-        turns.end()
+        permits.release()
         eventually { reads[1].response != nil }
         XCTAssertEqual(reads.map(limit(of:)), ["200", "rate"])
     }

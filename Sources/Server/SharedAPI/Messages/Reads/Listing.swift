@@ -9,8 +9,8 @@ struct Listing: Sendable {
     let view: LogView
     /// The memory for a page that is read a second time, because none was free at first.
     var reservation: MemoryReservation?
-    /// The subject's turn to read the disk. `readPage` ends it.
-    var turn: ReadTurns?
+    /// The subject's permit to read the disk. `readPage` releases it.
+    var permit: ReadPermits?
 
     /// Responds to an authorized read.
     static func serve(_ read: MessageRead, with handler: MessageHandler) {
@@ -25,7 +25,7 @@ struct Listing: Sendable {
     }
 
     private func list() {
-        awaitTurn { listing in
+        awaitPermit { listing in
             listing.readPage(listing.query(for: listing.read.selection)) { page, action in
                 listing.perform(action, with: page, readAgain: { $0.list() })
             }
@@ -101,9 +101,9 @@ struct Listing: Sendable {
     }
 
     /// Limits the subject's concurrent reads.
-    func awaitTurn(_ proceed: @escaping @Sendable (Listing) -> Void) {
-        handler.inTurn(of: read.caller, for: read.exchange) {
-            proceed(Listing(handler: handler, read: read, view: view, reservation: reservation, turn: $0))
+    func awaitPermit(_ proceed: @escaping @Sendable (Listing) -> Void) {
+        handler.withPermit(of: read.caller, for: read.exchange) {
+            proceed(Listing(handler: handler, read: read, view: view, reservation: reservation, permit: $0))
         }
     }
 
@@ -117,7 +117,7 @@ struct Listing: Sendable {
     /// Reads from the disk. If a consumer's filter has changed meanwhile, the request starts again instead.
     func readPage(_ query: MessageQuery, _ proceed: @escaping @Sendable (QueryResult, PageAction) -> Void) {
         handler.source.page(query) { result in
-            defer { turn?.end() }
+            defer { permit?.release() }
             if let watch = read.filterWatch, watch.hasChanged() { return watch.restart(read) }
             switch result.map({ read.caller.view(of: $0) }) {
             case .success(let page): proceed(page, PageAction(for: page, of: query, waits: read.selection.wait != nil))

@@ -68,12 +68,12 @@ extension MessageHandler {
 
     private func list(_ read: ConversationRead, in view: LogView, granted: MemoryReservation?) {
         let (exchange, caller) = (read.call.exchange, read.call.caller)
-        inTurn(of: caller, for: exchange) { [self] turn in
+        withPermit(of: caller, for: exchange) { [self] permit in
             var query = read.query
             query.through = view.through
             query.showsLatestState = view.consistency == .linearizable
             read.source.conversations(query) { [self] result in
-                defer { turn?.end() }
+                defer { permit?.release() }
                 switch result {
                 case .success(let page?):
                     respond(to: exchange, of: caller, size: page.approximateBytes, granted: granted) {

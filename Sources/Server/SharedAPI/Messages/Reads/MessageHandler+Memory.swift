@@ -1,10 +1,10 @@
 package import TandemHTTPServer
 
 extension MessageHandler {
-    /// Starts a disk read in the caller's turn. `read` must end the turn when the read is complete.
-    func inTurn(of caller: Caller, for exchange: any Responder, _ read: @escaping @Sendable (ReadTurns?) -> Void) {
+    /// Starts a disk read once it has a permit. `read` must release the permit when the read is complete.
+    func withPermit(of caller: Caller, for exchange: any Responder, read: @escaping @Sendable (ReadPermits?) -> Void) {
         guard let authorizer else { return read(nil) }
-        authorizer.inTurn(of: caller, for: exchange, read)
+        authorizer.withPermit(of: caller, for: exchange, read: read)
     }
 
     /// Responds with messages that were read from disk, within the memory budget.

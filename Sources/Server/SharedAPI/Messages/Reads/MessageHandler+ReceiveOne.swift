@@ -54,10 +54,10 @@ extension MessageHandler {
         granted: MemoryReservation? = nil,
         otherwise absent: @escaping @Sendable () -> Void
     ) {
-        inTurn(of: caller, for: exchange) { [self] turn in
+        withPermit(of: caller, for: exchange) { [self] permit in
             source.message(id: id) { [self] result in
-                // End the turn first, because `absent` may read again.
-                turn?.end()
+                // Release the permit first, because `absent` may read again.
+                permit?.release()
                 switch result {
                 case .success(let message?)
                 where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):

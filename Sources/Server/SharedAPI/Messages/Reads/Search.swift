@@ -5,7 +5,7 @@ import TandemMessageQueries
 import TandemThreads
 
 /// `GET /messages?contains=TEXT`. It reads short pages ("steps") as if it followed `next`, and responds with their
-/// matches. Each step queues for the subject's turn and for a reader thread again, so that other reads can pass.
+/// matches. Each step queues for a read permit and for a reader thread again, so that other reads can pass.
 final class Search: Sendable {
     private static let timeMax = Duration.seconds(1)
 
@@ -39,10 +39,10 @@ final class Search: Sendable {
     /// - Parameter rest: what remains to be searched, with the number of messages that the page still needs.
     private func step(_ listing: Listing, over rest: MessageSelection) {
         let (authorizer, caller) = (listing.handler.authorizer, listing.read.caller)
-        listing.awaitTurn { [self] listing in
+        listing.awaitPermit { [self] listing in
             // A read with a reservation repeats a step that has already passed this check.
             if listing.reservation == nil, let refusal = authorizer?.refusalOfScan(by: caller) {
-                listing.turn?.end()
+                listing.permit?.release()
                 return listing.read.exchange.refuse(refusal)
             }
             var query = listing.query(for: rest)

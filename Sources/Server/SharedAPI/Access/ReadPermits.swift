@@ -5,7 +5,7 @@ import Synchronization
 /// large ones would otherwise queue ahead of everyone's reads.
 ///
 /// The subject's rate bounds the queue.
-final class ReadTurns: Sendable {
+final class ReadPermits: Sendable {
     private struct State {
         var running: Int = 0
         var waiting: [@Sendable () -> Void] = []
@@ -13,8 +13,8 @@ final class ReadTurns: Sendable {
 
     private let state = Mutex(State())
 
-    /// Runs `read` now, or `delayed` later. Either must be followed by one call of `end`.
-    func begin(limit: Int, _ read: () -> Void, delayed: @escaping @Sendable () -> Void) {
+    /// Runs `read` now, or `delayed` later. Either must be followed by one call of `release`.
+    func acquire(limit: Int, _ read: () -> Void, delayed: @escaping @Sendable () -> Void) {
         let mayRun = state.withLock { state in
             let isFree = state.running < limit
             if isFree { state.running += 1 } else { state.waiting.append(delayed) }
@@ -23,7 +23,7 @@ final class ReadTurns: Sendable {
         if mayRun { read() }
     }
 
-    func end() {
+    func release() {
         let next: (@Sendable () -> Void)? = state.withLock { state in
             guard state.waiting.isEmpty else { return state.waiting.removeFirst() }
             state.running -= 1
