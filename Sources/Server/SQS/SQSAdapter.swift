@@ -63,15 +63,9 @@ package final class SQSAdapter: ConsumerAdapter {
         }
         // Assume the longest wait, because only the primary knows the queue's actual setting.
         let wait = operation == "ReceiveMessage" ? "\(Queue.Setting.wait.range.upperBound)s" : nil
-        return Request(
-            method: .post,
-            target: wait.map { "/?wait=\($0)" } ?? "/",
-            path: "/",
-            query: wait.map { [("wait", $0)] } ?? [],
-            headers: headers,
-            body: request.body,
-            transport: request.transport
-        )
+        let uri = wait.map { "/?wait=\($0)" } ?? "/"
+        let query = wait.map { [(name: "wait", value: $0)] } ?? []
+        return request.replacing(target: uri, path: "/", query: query, headers: headers, body: request.body)
     }
 
     /// Verifies the signature, and returns the token that its access key encodes. An unknown key counts as no token.

@@ -62,6 +62,21 @@ package final class Request: Sendable {
         self.init(head: head, body: body, transport: transport, attachment: attachment)
     }
 
+    /// A copy with the given parts replaced. New headers drop the attachment, which was derived from the old ones.
+    package func replacing(
+        target: String? = nil,
+        path: String? = nil,
+        query: [(name: String, value: String)]? = nil,
+        headers: HTTPFields? = nil,
+        body: [UInt8]
+    ) -> Request {
+        let raw = target ?? self.target
+        let parts = RequestTarget(raw: raw, path: path ?? self.path, authority: nil, query: query ?? self.query)
+        let head = RequestHead(method: method, target: parts, headers: HeaderBlock(headers ?? self.headers))
+        let attachment = headers == nil ? attachment : nil
+        return Request(head: head, body: body, transport: transport, attachment: attachment, address: address)
+    }
+
     /// All headers in the order received. They are decoded on every access.
     package var headers: HTTPFields { head.headers.fields }
 

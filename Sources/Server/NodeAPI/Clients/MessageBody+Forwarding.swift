@@ -22,14 +22,7 @@ extension MessageBody {
         headers[.contentEncoding] = nil
         headers[.authorization] = request.authorization
         let copies = request.query.filter { $0.name == "copies" }
-        return Request(
-            method: request.method,
-            target: request.path + (copies.first.map { "?copies=\($0.value)" } ?? ""),
-            path: request.path,
-            query: copies,
-            headers: headers,
-            body: json,
-            transport: request.transport
-        )
+        let target = request.path + (copies.first.map { "?copies=\($0.value)" } ?? "")
+        return request.replacing(target: target, query: copies, headers: headers, body: json)
     }
 }

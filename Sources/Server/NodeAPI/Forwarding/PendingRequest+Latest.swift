@@ -23,15 +23,7 @@ extension PendingRequest {
 
 extension Request {
     fileprivate func replacingQuery(_ query: [(name: String, value: String)]) -> Request {
-        Request(
-            method: method,
-            target: originForm(with: query),
-            path: path,
-            query: query,
-            headers: headers,
-            transport: transport,
-            attachment: attachment
-        )
+        replacing(target: originForm(with: query), query: query, body: [])
     }
 }
 

@@ -87,10 +87,8 @@ final class AuditLog: Sendable {
     init(logger: Logger) { self.logger = logger }
 
     /// - Returns: the responder that the handler must use.
-    func follow(_ exchange: any Responder, _ action: AuditedAction, by caller: Caller, from address: String?)
-        -> any Responder
-    {
-        let entry = Entry(Self.fields(action, caller, exchange.request, address), in: self)
+    func follow(_ exchange: any Responder, _ action: AuditedAction, by caller: Caller) -> any Responder {
+        let entry = Entry(Self.fields(action, caller, exchange.request), in: self)
         return TransformingResponder(exchange: exchange) { entry.finish(with: $0) }
     }
 
@@ -99,13 +97,10 @@ final class AuditLog: Sendable {
         _ response: Response,
         to request: Request,
         _ action: @autoclosure () -> AuditedAction,
-        by caller: @autoclosure () -> Caller,
-        from address: @autoclosure () -> String?
+        by caller: @autoclosure () -> Caller
     ) {
         guard Self.denialStatuses.contains(response.status.code) else { return }
-        write(status: response.status.code, problem: Problem(response)) {
-            Self.fields(action(), caller(), request, address())
-        }
+        write(status: response.status.code, problem: Problem(response)) { Self.fields(action(), caller(), request) }
     }
 
     /// The same for a problem that has not become a response yet.
@@ -113,23 +108,20 @@ final class AuditLog: Sendable {
         _ problem: Problem,
         of request: Request,
         _ action: @autoclosure () -> AuditedAction,
-        by caller: @autoclosure () -> Caller,
-        from address: String?
+        by caller: @autoclosure () -> Caller
     ) {
         let status = problem.type.status.code
         guard Self.denialStatuses.contains(status) else { return }
-        write(status: status, problem: problem) { Self.fields(action(), caller(), request, address) }
+        write(status: status, problem: problem) { Self.fields(action(), caller(), request) }
     }
 
-    private static func fields(_ action: AuditedAction, _ caller: Caller, _ request: Request, _ address: String?)
-        -> Logger.Metadata
-    {
+    private static func fields(_ action: AuditedAction, _ caller: Caller, _ request: Request) -> Logger.Metadata {
         var fields: Logger.Metadata = ["action": .string(action.name)]
         let target = JWT.redacting(action.target).truncatedInTheMiddle(toBytes: targetBytesMax)
         fields["target"] = target.isEmpty ? nil : .string(target)
         fields["issuer"] = caller.token.map { .string($0.claims.issuer) }
         fields["subject"] = caller.token.map { .string($0.claims.subject) }
-        fields["address"] = address.map { .string($0) }
+        fields["address"] = request.remoteAddress.map { .string($0) }
         if request.isFromPeer { fields["peer"] = "true" }
         if request.isForwardedByPeer { fields["via"] = request.header(.forwardedBy).map { .string($0) } }
         return fields

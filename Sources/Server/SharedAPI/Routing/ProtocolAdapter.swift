@@ -12,7 +12,7 @@ package protocol ProtocolAdapter: Sendable {
     func mayLast(_ target: String) -> Bool
 
     /// Rewrites a request as `POST /` with a bearer token, so that the API can authorize and forward it. The
-    /// parameter `wait` marks a long poll.
+    /// parameter `wait` marks a long poll. It uses `Request.replacing`, because the audit log needs the address.
     ///
     /// - Parameter now: nil if only the head has arrived, in which case a signature can't be verified yet.
     func normalize(_ request: Request, now: Timestamp?) throws(Failure) -> Request
@@ -31,7 +31,7 @@ extension ProtocolAdapter {
             return TransformingResponder(exchange: exchange, replacement: request, amend: translate)
         } catch {
             let response = error.response(to: exchange.request)
-            record(response, to: exchange.request, on: route, in: audit) { _ in .anonymous }
+            audit?.record(response, to: exchange.request, route.action(of: audited(exchange.request)), by: .anonymous)
             TransformingResponder(exchange: exchange, amend: translate).respond(response)
             return nil
         }
@@ -48,22 +48,15 @@ extension ProtocolAdapter {
             return .accept(AdmittedRequest(caller: nil, memoryShare: share))
         } catch {
             var response = (error as? any ResponseError ?? Problem(.tokenInvalid, "\(error)")).response(to: head)
-            record(response, to: head, on: route, in: audit) { authorizer?.identify($0) ?? .anonymous }
+            let caller = { authorizer?.identify(audited(head)) ?? .anonymous }
+            audit?.record(response, to: head, route.action(of: audited(head)), by: caller())
             if !head.isForwarded { translate(&response) }
             return .refuse(response)
         }
     }
 
-    /// Logs the denial of a request that has not reached its route.
-    private func record(
-        _ denial: Response,
-        to received: Request,
-        on route: Route,
-        in audit: AuditLog?,
-        caller: (Request) -> Caller
-    ) {
-        guard let audit else { return }
-        let request = (received.isForwarded ? nil : try? normalize(received, now: nil)) ?? received
-        audit.record(denial, to: received, route.action(of: request), by: caller(request), from: received.remoteAddress)
+    /// How the audit log sees a request that is denied before it reaches its route: normalized, if possible.
+    private func audited(_ received: Request) -> Request {
+        (received.isForwarded ? nil : try? normalize(received, now: nil)) ?? received
     }
 }

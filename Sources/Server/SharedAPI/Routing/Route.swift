@@ -70,12 +70,12 @@ package final class Route: Sendable {
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }
 
+    var isWrite: Bool { method != .get && method != .options }
     var mayIgnoreBody: Bool { kind == .lease }
 
     /// Whether the audit log has a line for this call, even if it is not denied.
     func isAudited(_ request: Request) -> Bool {
         let kind = operations?.kind(of: request) ?? kind
-        let isWrite = method != .get && method != .options
         return kind == .auditedRead || (kind == .standard && isWrite && requirement != .peer)
     }
 

@@ -77,13 +77,12 @@ package struct Router: Sendable {
     private func dispatch(_ exchange: any Responder) throws(Problem) {
         let request = exchange.request
         let (route, found) = lookUp(request)
-        guard isForAdapter(request, route), let adapted else {
-            return try check(exchange, for: route, found, received: request)
+        guard isForAdapter(request, route), let (adapter, route, now) = adapted else {
+            return try check(exchange, for: route, found)
         }
-        let (adapter, now) = (adapted.adapter, adapted.now())
-        guard let exchange = adapter.adapt(exchange, for: adapted.route, now: now, audit: audit) else { return }
+        guard let exchange = adapter.adapt(exchange, for: route, now: now(), audit: audit) else { return }
         do throws(Problem) {
-            try check(exchange, for: adapted.route, ([adapted.route], [:]), received: request)
+            try check(exchange, for: route, ([route], [:]))
         } catch {
             exchange.refuse(error)
         }
@@ -95,13 +94,10 @@ package struct Router: Sendable {
     }
 
     /// Checks the caller, the host and the cluster. Then it serves the route, or responds to a request without one.
-    ///
-    /// - Parameter received: the request as it arrived, before an adapter normalized it.
-    private func check(_ exchange: any Responder, for route: Route?, _ found: Match?, received: Request) throws(Problem)
-    {
+    private func check(_ exchange: any Responder, for route: Route?, _ found: Match?) throws(Problem) {
         let request = exchange.request
         let method = request.routedMethod
-        let caller = try caller(of: request, route, found, received: received)
+        let caller = try caller(of: request, route, found)
         var exchange = exchange
         // Peers are identified by the contents of their requests, and not by a host name.
         if found?.routes.first?.requirement != .peer {
@@ -127,16 +123,16 @@ package struct Router: Sendable {
                 headers: [.allow: allowed.joined(separator: ", ")]
             )
         }
-        serve(exchange, route, (candidates, pathValues), by: caller, received: received)
+        serve(exchange, route, (candidates, pathValues), by: caller)
     }
 
     /// Checks the query, and runs the handler. Every response is counted, and logged if request logging is enabled.
-    private func serve(_ exchange: any Responder, _ route: Route, _ found: Match, by caller: Caller, received: Request)
-    {
+    private func serve(_ exchange: any Responder, _ route: Route, _ found: Match, by caller: Caller) {
         let request = exchange.request
         exchange.observe(with: route.observer)
         let logged = log.follow(exchange, on: route)
-        let (answering, unaudited) = watch(logged, route, found.pathValues, by: caller, received: received)
+        let watched = watch(logged, route, found, by: caller)
+        let (answering, isWatched) = (watched ?? logged, watched != nil)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
             try request.requireNoLeadingPlus(for: route)
@@ -155,13 +151,11 @@ package struct Router: Sendable {
                     exchange.observe(with: RouteMetrics.Observer(route.metrics, isLongPoll: true))
                 }
             }
-            if route.requirement != .peer, route.method != .get, route.method != .options {
-                try call.checkWritePreconditions()
-            }
+            if route.requirement != .peer, route.isWrite { try call.checkWritePreconditions() }
             guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else {
-                return run(route, call, unaudited: unaudited)
+                return run(route, call, isWatched: isWatched)
             }
-            authorizer.awaitRevocations(for: answering) { run(route, call, unaudited: unaudited) }
+            authorizer.awaitRevocations(for: answering) { run(route, call, isWatched: isWatched) }
         } catch {
             answering.refuse(error)
         }
@@ -169,42 +163,36 @@ package struct Router: Sendable {
 
     /// Charges and audits the response, whichever thread or node produces it.
     ///
-    /// - Returns: the responder that the handler must use, and the argument `unaudited` of `run`.
-    private func watch(
-        _ exchange: any Responder,
-        _ route: Route,
-        _ pathValues: [String: String],
-        by caller: Caller,
-        received: Request
-    ) -> (any Responder, unaudited: Request?) {
-        guard let authorizer, let audit else { return (exchange, nil) }
+    /// - Returns: the responder that the handler must use; nil if the response needs neither.
+    private func watch(_ exchange: any Responder, _ route: Route, _ found: Match, by caller: Caller) -> (any Responder)?
+    {
+        guard let authorizer, let audit else { return nil }
         let request = exchange.request
         let isAudited = route.isAudited(request)
         // Other calls, such as an operator's sends, can be denied only before their handlers return.
         let mayBeDeniedLater =
             route.requirement == .signature || caller.isLimited || (route.isMetered && caller.token != nil)
-        guard isAudited || mayBeDeniedLater else { return (exchange, received) }
-        let action: @Sendable () -> AuditedAction = { route.action(of: request, pathValues: pathValues) }
-        let followed = isAudited ? audit.follow(exchange, action(), by: caller, from: received.remoteAddress) : exchange
-        let watched = TransformingResponder(exchange: followed) { response in
+        guard isAudited || mayBeDeniedLater else { return nil }
+        let action: @Sendable () -> AuditedAction = { route.action(of: request, pathValues: found.pathValues) }
+        let followed = isAudited ? audit.follow(exchange, action(), by: caller) : exchange
+        return TransformingResponder(exchange: followed) { response in
             if route.isMetered { authorizer.charge(response, to: request, of: caller) }
             guard response.status.code >= 400 else { return }
             authorizer.noteRefusal(in: response, of: caller)
-            if !isAudited { audit.record(response, to: request, action(), by: caller, from: received.remoteAddress) }
+            if !isAudited { audit.record(response, to: request, action(), by: caller) }
         }
-        return (watched, nil)
     }
 
-    /// - Parameter unaudited: the request as it arrived, unless the audit log already follows its response.
-    private func run(_ route: Route, _ call: RoutedRequest, unaudited: Request?) {
+    /// - Parameter isWatched: whether the audit log already follows the response.
+    private func run(_ route: Route, _ call: RoutedRequest, isWatched: Bool) {
         do throws(Problem) {
             try authorizer?.confirm(call)
             try route.handler(call)
         } catch {
-            if let unaudited {
+            if !isWatched, let audit {
                 let request = call.exchange.request
                 let action = route.action(of: request, pathValues: call.pathValues)
-                audit?.record(error, of: request, action, by: call.caller, from: unaudited.remoteAddress)
+                audit.record(error, of: request, action, by: call.caller)
             }
             call.exchange.refuse(error)
         }
@@ -217,13 +205,12 @@ package struct Router: Sendable {
             return adapted.adapter.admit(head, for: adapted.route, by: authorizer, audit: audit)
         }
         do throws(Problem) {
-            let caller = try caller(of: head, route, found, received: head)
-            let readsBody = route.map { $0.method != .get && $0.method != .options } ?? false
+            let caller = try caller(of: head, route, found)
             var share = caller.memoryShare
             // A share for each request makes them compete within their group, so that stalled uploads are disconnected.
             if route?.requirement == .signature { share = MemoryShare(limit: 0, group: authorizer?.unverifiedMemory) }
             let admitted = AdmittedRequest(caller: caller, memoryShare: share)
-            return readsBody ? .accept(admitted) : .acceptWithoutBody(admitted)
+            return route?.isWrite == true ? .accept(admitted) : .acceptWithoutBody(admitted)
         } catch {
             report(error, method: head.method.rawValue, target: head.originForm)
             var response = error.response(to: head)
@@ -234,9 +221,7 @@ package struct Router: Sendable {
         }
     }
 
-    private func caller(of request: Request, _ route: Route?, _ found: Match?, received: Request) throws(Problem)
-        -> Caller
-    {
+    private func caller(of request: Request, _ route: Route?, _ found: Match?) throws(Problem) -> Caller {
         guard let authorizer else { return .unrestricted }
         if let caller = (request.attachment as? AdmittedRequest)?.caller { return caller }
         do throws(Problem) {
@@ -245,7 +230,7 @@ package struct Router: Sendable {
         } catch {
             guard let route else { throw error }
             let action = { route.action(of: request, pathValues: found?.pathValues ?? [:]) }
-            audit?.record(error, of: request, action(), by: authorizer.identify(request), from: received.remoteAddress)
+            audit?.record(error, of: request, action(), by: authorizer.identify(request))
             throw error
         }
     }

@@ -103,8 +103,8 @@ final class AuditLogTests: SecuredTestCase {
 
     func testCallThatGetsNoResponseIsLoggedAsUnknown() throws {
         let exchange = FakeExchange(Request(method: .delete, target: "/", path: "/"))
-        _ = AuditLog(logger: logger).follow(exchange, AuditedAction("a", target: "b"), by: .anonymous, from: "c")
-        XCTAssertEqual(lines, [["action": "a", "target": "b", "address": "c", "outcome": "unknown"]])
+        _ = AuditLog(logger: logger).follow(exchange, AuditedAction("a", target: "b"), by: .anonymous)
+        XCTAssertEqual(lines, [["action": "a", "target": "b", "outcome": "unknown"]])
     }
 
     func testFloodOfDenialsIsLimitedAndHidesNoOtherStatus() throws {

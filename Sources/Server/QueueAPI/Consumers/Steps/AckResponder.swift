@@ -81,24 +81,14 @@ extension AckRequest {
     /// Makes the ack proceed without its `next`, even on a primary that does not know why. The response has no
     /// deliveries.
     func withholdingNext(from exchange: any Responder) -> any Responder {
-        let original = exchange.request
         let body = [UInt8].object { json in
             json.add("leases", leases.map(\.description))
             guard let send else { return }
             json.append(jsonKey: "send")
             json += send
         }
-        let request = Request(
-            method: original.method,
-            target: original.target,
-            path: original.path,
-            query: original.query,
-            headers: original.headers,
-            body: body,
-            transport: original.transport
-        )
-        return TransformingResponder(exchange: exchange, replacement: request) { response in
-            if response.status.kind == .successful { response.add([], size: 0) }
+        return TransformingResponder(exchange: exchange, replacement: exchange.request.replacing(body: body)) {
+            if $0.status.kind == .successful { $0.add([], size: 0) }
         }
     }
 }
