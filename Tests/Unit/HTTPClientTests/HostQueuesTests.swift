@@ -6,31 +6,31 @@ import XCTest
 final class HostQueuesTests: XCTestCase {
     func testRequestsBeyondTheLimitAreQueuedInOrder() {
         var queues = HostQueues(connectionsMax: 2)
-        XCTAssertTrue(queues.admit(1, to: "http://a"))
-        XCTAssertTrue(queues.admit(2, to: "http://a"))
-        XCTAssertFalse(queues.admit(3, to: "http://a"))
-        XCTAssertFalse(queues.admit(4, to: "http://a"))
+        XCTAssertTrue(queues.takeSlot(1, to: "http://a"))
+        XCTAssertTrue(queues.takeSlot(2, to: "http://a"))
+        XCTAssertFalse(queues.takeSlot(3, to: "http://a"))
+        XCTAssertFalse(queues.takeSlot(4, to: "http://a"))
         XCTAssertEqual(queues.release("http://a"), 3)
         XCTAssertEqual(queues.release("http://a"), 4)
         XCTAssertNil(queues.release("http://a"))
         XCTAssertNil(queues.release("http://a"))
-        XCTAssertTrue(queues.admit(5, to: "http://a"))
+        XCTAssertTrue(queues.takeSlot(5, to: "http://a"))
     }
 
     func testOriginsDoNotShareALimit() {
         var queues = HostQueues(connectionsMax: 1)
-        XCTAssertTrue(queues.admit(1, to: "http://a"))
-        XCTAssertTrue(queues.admit(2, to: "http://b"))
-        XCTAssertFalse(queues.admit(3, to: "http://b"))
+        XCTAssertTrue(queues.takeSlot(1, to: "http://a"))
+        XCTAssertTrue(queues.takeSlot(2, to: "http://b"))
+        XCTAssertFalse(queues.takeSlot(3, to: "http://b"))
         XCTAssertNil(queues.release("http://a"))
         XCTAssertEqual(queues.release("http://b"), 3)
     }
 
     func testWithdrawnRequestIsNeverStarted() {
         var queues = HostQueues(connectionsMax: 1)
-        XCTAssertTrue(queues.admit(1, to: "http://a"))
-        XCTAssertFalse(queues.admit(2, to: "http://a"))
-        XCTAssertFalse(queues.admit(3, to: "http://a"))
+        XCTAssertTrue(queues.takeSlot(1, to: "http://a"))
+        XCTAssertFalse(queues.takeSlot(2, to: "http://a"))
+        XCTAssertFalse(queues.takeSlot(3, to: "http://a"))
         queues.withdraw(2, from: "http://a")
         XCTAssertEqual(queues.release("http://a"), 3)
         XCTAssertNil(queues.release("http://a"))

@@ -22,40 +22,44 @@ final class WriteDeduplicatorTests: XCTestCase {
 
     func testDuplicateWaitsForTheOriginalAndGetsItsIDs() throws {
         var keys = primary()
-        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 10), .new)
-        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
-        XCTAssertEqual(keys.admit(try key("other"), 3, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.register(try key("k"), 1, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.register(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
+        XCTAssertEqual(keys.register(try key("other"), 3, leadingSince: 10, applied: 10), .new)
         XCTAssertEqual(try keys.apply(try payload("k", count: 3), at: 11), [2], "the duplicate is released")
         XCTAssertEqual(keys.appliedCount, 1)
-        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 13), .stored(11...13))
+        XCTAssertEqual(keys.register(try key("k"), 2, leadingSince: 10, applied: 13), .stored(11...13))
     }
 
     func testKeyOfRejectedWriteCanBeReused() throws {
         var keys = primary()
-        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 10), .new)
-        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
+        XCTAssertEqual(keys.register(try key("k"), 1, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.register(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
         XCTAssertEqual(keys.refuse(try key("k")), [2])
-        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.register(try key("k"), 2, leadingSince: 10, applied: 10), .new)
     }
 
     /// The log may contain unapplied keys that the previous primary accepted.
     func testIdempotencyKeysAreUnknownUntilThePrimaryAppliesItsFirstEntry() throws {
         var keys = primary()
-        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 9), .unknown)
-        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 12, applied: 12), .unknown, "another leadership")
-        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: nil, applied: 12), .unknown)
+        XCTAssertEqual(keys.register(try key("k"), 1, leadingSince: 10, applied: 9), .unknown)
+        XCTAssertEqual(keys.register(try key("k"), 1, leadingSince: 12, applied: 12), .unknown, "another leadership")
+        XCTAssertEqual(keys.register(try key("k"), 1, leadingSince: nil, applied: 12), .unknown)
         var started = WriteDeduplicator<Int>()
         XCTAssertEqual(started.lead(since: 10), [])
-        XCTAssertEqual(started.admit(try key("k"), 1, leadingSince: 10, applied: 10), .unknown, "keys are still read")
+        XCTAssertEqual(
+            started.register(try key("k"), 1, leadingSince: 10, applied: 10),
+            .unknown,
+            "keys are still read"
+        )
     }
 
     func testLeaderChangeReleasesWaitingDuplicates() throws {
         var keys = primary()
-        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 10), .new)
-        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
+        XCTAssertEqual(keys.register(try key("k"), 1, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.register(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
         XCTAssertEqual(keys.lead(since: nil), [2])
         XCTAssertEqual(keys.lead(since: 20), [])
-        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 20, applied: 20), .new, "it was never committed")
+        XCTAssertEqual(keys.register(try key("k"), 2, leadingSince: 20, applied: 20), .new, "it was never committed")
     }
 
     /// Otherwise a client would get the ids of deleted messages.
@@ -65,8 +69,8 @@ final class WriteDeduplicatorTests: XCTestCase {
             XCTAssertEqual(try keys.apply(try payload(text, count: 2), at: id), [])
         }
         keys.forget(through: 12)
-        XCTAssertEqual(keys.admit(try key("one"), 1, leadingSince: 10, applied: 14), .new)
-        XCTAssertEqual(keys.admit(try key("two"), 1, leadingSince: 10, applied: 14), .stored(13...14))
+        XCTAssertEqual(keys.register(try key("one"), 1, leadingSince: 10, applied: 14), .new)
+        XCTAssertEqual(keys.register(try key("two"), 1, leadingSince: 10, applied: 14), .stored(13...14))
     }
 
     func testFullTableKeepsTheLatestKeys() throws {

@@ -31,17 +31,17 @@ package final class KeyTracker: ReplicaComponent {
         unloadedThrough = applied
     }
 
-    func admit(_ write: ClientWrite?, under key: IdempotencyKey, applied: UInt64)
+    func register(_ write: ClientWrite?, under key: IdempotencyKey, applied: UInt64)
         -> WriteDeduplicator<ClientWrite>.KeyStatus
     {
-        let status = writes.admit(key, write, leadingSince: node.leadingSince, applied: applied)
+        let status = writes.register(key, write, leadingSince: node.leadingSince, applied: applied)
         guard case .stored(let ids) = status, ids.lowerBound <= contents.floor else { return status }
-        guard storedIDs(under: key) != nil else { return admit(write, under: key, applied: applied) }
+        guard storedIDs(under: key) != nil else { return register(write, under: key, applied: applied) }
         return confirm([KeyLookup.Place(key: key, id: ids.lowerBound)], for: write) ? status : .inFlight
     }
 
     /// Takes all of the write's `messageKeys`, or none.
-    func admit(batch write: ClientWrite, applied: UInt64) -> BatchStatus {
+    func register(batch write: ClientWrite, applied: UInt64) -> BatchStatus {
         guard writes.isReady(leadingSince: node.leadingSince, applied: applied) else { return .unknown }
         guard !writes.queue(write, behindAnyOf: write.messageKeys) else { return .waiting }
         var stored: [Int: ClosedRange<UInt64>] = [:]

@@ -71,8 +71,8 @@ package final class RequestCoordinator: ReplicaComponent {
 
     func propose(_ write: ClientWrite) {
         guard node.role == .leader, !node.isTransferring, !awaitsMembers else { return wait(for: write) }
-        if let key = write.key, !admit(write, under: key) { return }
-        if !write.messageKeys.isEmpty, !admit(batch: write) { return }
+        if let key = write.key, !mayPropose(write, under: key) { return }
+        if !write.messageKeys.isEmpty, !mayPropose(batch: write) { return }
         switch admission.check(write, as: .messages, mayWait: waiting.heldCount < settings.heldMax) {
         case .admit: break
         case .refuse(let reason): return refuse(write, reason)
@@ -98,8 +98,8 @@ package final class RequestCoordinator: ReplicaComponent {
     }
 
     /// Whether to propose the write. If not, this method has already queued or completed it.
-    private func admit(_ write: ClientWrite, under key: IdempotencyKey) -> Bool {
-        switch keys.admit(write, under: key, applied: applier.broker.appliedIndex) {
+    private func mayPropose(_ write: ClientWrite, under key: IdempotencyKey) -> Bool {
+        switch keys.register(write, under: key, applied: applier.broker.appliedIndex) {
         case .new:
             guard write.isRepetition else { return true }
             refuse(write, .expired)
@@ -114,8 +114,8 @@ package final class RequestCoordinator: ReplicaComponent {
     }
 
     /// The same for a write whose messages have their own keys.
-    private func admit(batch write: ClientWrite) -> Bool {
-        switch keys.admit(batch: write, applied: applier.broker.appliedIndex) {
+    private func mayPropose(batch write: ClientWrite) -> Bool {
+        switch keys.register(batch: write, applied: applier.broker.appliedIndex) {
         case .new:
             guard let reason = write.isRepetition ? .expired : batchKeys.refusal(now: now) else { return true }
             refuse(write, reason)

@@ -63,7 +63,7 @@ package struct WriteDeduplicator<Waiting> {
     /// Looks up a write's key, and marks a new key as in flight.
     ///
     /// - Parameter write: queued if another write with the same key is in flight.
-    package mutating func admit(
+    package mutating func register(
         _ key: IdempotencyKey,
         _ write: Waiting?,
         leadingSince index: LogIndex?,

@@ -193,7 +193,7 @@ final class ConsumerSession: ReplicaComponent {
         if case .setup(let transaction) = call.request { return take(transaction, of: call) }
         if dispatcher.isBatchFull || call.messageBytes >= Self.largeBytes { propose() }
         guard !wasRejected else { return call }
-        switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
+        switch call.key.map({ applier.keys.register(nil, under: $0, applied: observed) }) ?? .new {
         case .inFlight, .unknown: return call
         case .stored(let ids) where dispatcher.mayBeRetry(call.request): replies.replay(ids, to: call)
         case .stored:

@@ -14,7 +14,7 @@ extension DiskSpaceMonitor {
     static let refusedAppendLifetime = Duration.seconds(5)
 
     /// Returns whether the append fits, and records a refusal.
-    func admit(_ append: AppendEntries, isLogSynced: Bool) -> Bool {
+    func checkSpace(for append: AppendEntries, isLogSynced: Bool) -> Bool {
         // Raft stores nothing of an append that leaves a gap, and its rejection tells the primary where the log ends.
         guard !diskSpace.hasPlenty, append.previous.index <= node.lastIndex else { return true }
         let stored = log.summary
@@ -41,7 +41,7 @@ extension DiskSpaceMonitor {
 
     /// Returns whether this node may install the snapshot, and records a refusal. Only the backup of a pair refuses
     /// one. Any other node makes space with a `FullLogTrim`.
-    func admit(_ snapshot: Snapshot) -> Bool {
+    func checkSpace(for snapshot: Snapshot) -> Bool {
         guard node.membership.isInPair(context.identity.id) else { return true }
         let fits = fitsSnapshot(bytes: snapshot.state.count)
         refusedWrite = fits ? nil : .snapshot(bytes: snapshot.state.count)

@@ -27,13 +27,13 @@ package final class RPCReceiver: ReplicaComponent {
     }
 
     func receive(_ request: InboundRPC, isLogSynced: Bool) {
-        admit(request, isLogSynced: isLogSynced)
-        while let next = early.takeNext(after: node.lastIndex) { admit(next, isLogSynced: isLogSynced) }
+        acceptFromKnownSender(request, isLogSynced: isLogSynced)
+        while let next = early.takeNext(after: node.lastIndex) { acceptFromKnownSender(next, isLogSynced: isLogSynced) }
     }
 
     func endTurn() { early.rejectOverdue(now: now) }
 
-    private func admit(_ request: InboundRPC, isLogSynced: Bool) {
+    private func acceptFromKnownSender(_ request: InboundRPC, isLogSynced: Bool) {
         let sender = request.from
         let isMember = node.membership.recognizes(sender)
         if let url = request.url {
@@ -79,12 +79,12 @@ package final class RPCReceiver: ReplicaComponent {
     private func reasonToRefuse(_ request: InboundRPC, _ isLogSynced: Bool) -> String? {
         switch request.request {
         case .appendEntries(let append):
-            return disk.admit(append, isLogSynced: isLogSynced) ? nil : "this node's disk is full"
+            return disk.checkSpace(for: append, isLogSynced: isLogSynced) ? nil : "this node's disk is full"
         case .installSnapshot(let install):
             // Validate the snapshot before it replaces this node's log.
             do {
                 _ = try request.snapshot?.state.get()
-                return disk.admit(install.snapshot) ? nil : "this node's disk has no space for the snapshot"
+                return disk.checkSpace(for: install.snapshot) ? nil : "this node's disk has no space for the snapshot"
             } catch {
                 return "can't read the snapshot: \(error)"
             }

@@ -55,7 +55,7 @@ struct ClientLoop {
     private mutating func processCommands() {
         for command in commands {
             switch command {
-            case .start(let job): admit(job)
+            case .start(let job): startOrQueue(job)
             case .cancel(let id):
                 if let transfer = transfers[id] { giveUp(transfer, .cancelled, "cancelled by the caller") }
             case .resume(let id):
@@ -67,7 +67,7 @@ struct ClientLoop {
         commands.removeAll(keepingCapacity: true)
     }
 
-    private mutating func admit(_ job: Job) {
+    private mutating func startOrQueue(_ job: Job) {
         guard let origin = job.request.origin else {
             var error = HTTPClientError(.invalidURL, "not an absolute http or https URL", mayHaveBeenReceived: false)
             error.message = "\(job.request.url) is \(error.cause)"
@@ -75,7 +75,7 @@ struct ClientLoop {
         }
         let transfer = HTTPTransfer(job: job, origin: origin, call: HTTPClientCall(id: job.id, inbox: inbox), now: .now)
         transfers[job.id] = transfer
-        if transfer.bypassesQueue || queues.admit(job.id, to: origin) { start(transfer) } else { watch(transfer) }
+        if transfer.bypassesQueue || queues.takeSlot(job.id, to: origin) { start(transfer) } else { watch(transfer) }
     }
 
     private mutating func start(_ transfer: HTTPTransfer) {

@@ -16,11 +16,11 @@ struct HostQueues {
     }
 
     /// Returns true if the request may start now. If not, it waits until `release` returns it.
-    mutating func admit(_ id: UInt64, to origin: Substring) -> Bool {
-        admit(id, to: &hosts[origin, default: Host()])
+    mutating func takeSlot(_ id: UInt64, to origin: Substring) -> Bool {
+        takeSlot(id, to: &hosts[origin, default: Host()])
     }
 
-    private func admit(_ id: UInt64, to host: inout Host) -> Bool {
+    private func takeSlot(_ id: UInt64, to host: inout Host) -> Bool {
         guard host.running < connectionsMax else {
             host.waiting.append(id)
             return false
