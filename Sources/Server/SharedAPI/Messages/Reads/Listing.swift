@@ -3,6 +3,17 @@ import TandemHTTPServer
 import TandemMessageQueries
 
 /// A `GET /messages` in progress whose response is one page: a plain list, a long poll or a search.
+///
+/// Each stage continues with the next in a callback:
+/// 1. `serve` waits for the read barrier, which fixes `view`.
+/// 2. `findRange` turns the selection's times into IDs.
+/// 3. `awaitPermit` waits until the subject may read the disk. A `Search` repeats the stages 3 and 4 for each step.
+/// 4. `readPage` reads a page, and chooses a `PageAction`.
+/// 5. `perform` reports a gap, hands an empty long poll to `MessageHandler.wait`, or passes the page on.
+/// 6. `MessageHandler.respond` reserves memory, and renders the page.
+///
+/// If a consumer's filter has changed during stage 4, the request restarts before stage 1 with the new filter. If no
+/// memory is free in stage 5 or 6, the page is dropped, and the request restarts at stage 3 once it has a reservation.
 struct Listing: Sendable {
     let handler: MessageHandler
     var read: MessageRead
