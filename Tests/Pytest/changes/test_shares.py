@@ -75,5 +75,6 @@ def test_the_status_names_the_queue_that_holds_a_share(node: Node, dead: int, ta
     wait_until("the refusal", lambda: send(node, "jobs", content="small").status_code == 507)
     detail = send(node, "jobs").json()["detail"]
     assert "/status" in detail and "workers" not in detail
-    [notice] = wait_until("the notice", lambda: [n for n in node.status()["notices"] if n["name"] == "recipient-full"])
-    assert cause in notice["detail"] and "Add workers" not in notice["detail"]
+    # The status shows the queues as they were up to 50 ms ago, which can be before the acks above.
+    [notice] = wait_until("the cause", lambda: [n for n in node.status()["notices"] if cause in n["detail"]])
+    assert notice["name"] == "recipient-full" and "Add workers" not in notice["detail"]
