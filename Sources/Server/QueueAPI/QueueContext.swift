@@ -38,6 +38,7 @@ final class QueueContext: Sendable {
         let isStale = isRead ? try node.servesStale(call) : false
         let guarded = isRead || wait > .zero ? try node.authorizer?.guardRead(call, staysOpen: wait > .zero) : nil
         let exchange = guarded ?? call.exchange
+        // If this node forwards the request, it must confirm or release the leases in the primary's response.
         let responder = isRead ? exchange : leaseReturn.watching(exchange)
         var pending = PendingRequest(responder, configuration: node.configuration, wait: wait) { [self] in
             var step = ConsumerAttempt(queues: self, pending: $0, caller: call.caller, copies: copies, wait: wait)

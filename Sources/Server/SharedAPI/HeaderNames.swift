@@ -4,7 +4,7 @@ package import HTTPTypes
 extension HTTPField.Name {
     static let accelBuffering = name("X-Accel-Buffering")
     package static let amzTarget = name("X-Amz-Target")
-    /// The client's own `wait` in a forwarded request, whose URL has only the remaining time.
+    /// The client's own `wait` in a forwarded read of messages, whose URL has only the remaining time.
     package static let clientWait = name("Tandem-Wait")
     package static let cluster = name("Tandem-Cluster")
     package static let consistency = name("Consistency")
@@ -19,7 +19,7 @@ extension HTTPField.Name {
     package static let idempotencyKey = name("Idempotency-Key")
     package static let idempotencyReplayed = name("Idempotency-Replayed")
     package static let lastEventID = name("Last-Event-ID")
-    /// In a forwarded request, asks the primary to list the leases of its response. See `LeaseReturn`.
+    /// In a forwarded request, asks for the leases of the response. In the response, lists them. See `LeaseReturn`.
     package static let leases = name("Tandem-Leases")
     package static let link = name("Link")
     package static let prefer = name("Prefer")

@@ -11,7 +11,7 @@ final class FateTests: XCTestCase {
         /// The message's age in milliseconds; nil if the clock is not trusted.
         var age: UInt64? = 0
         var isDisplaced = false
-        var isShortOfSpace = false
+        var mustYield = false
         /// The other categories are kept.
         let fates: [RetentionCategory: Fate]
     }
@@ -41,11 +41,11 @@ final class FateTests: XCTestCase {
                 isDisplaced: true,
                 fates: [.unhandled: .beyondPolicy, .handled: .beyondPolicy, .unclaimed: .beyondPolicy]
             ),
-            Case(cleanup: .seconds(1), age: 999, isDisplaced: true, isShortOfSpace: true, fates: [:]),
+            Case(cleanup: .seconds(1), age: 999, isDisplaced: true, mustYield: true, fates: [:]),
             Case(cleanup: .seconds(1), age: 1000, fates: [.handled: .finished]),
             Case(cleanup: .seconds(1), age: nil, fates: [:]),
             Case(cleanup: .zero, age: nil, fates: [.handled: .finished]),
-            Case(cleanup: .zero, isShortOfSpace: true, fates: released),
+            Case(cleanup: .zero, mustYield: true, fates: released),
             Case(rule: rule(), age: 1 << 40, isDisplaced: true, fates: [:]),
             Case(rule: rule(age: 1000), age: 1000, fates: [:]),
             Case(rule: rule(age: 1000), age: 1001, fates: unprotected),
@@ -90,7 +90,7 @@ final class FateTests: XCTestCase {
             for category in categories {
                 terms.category = category
                 let now = each.age.map { Timestamp(millisecondsSinceEpoch: 5 + $0) }
-                let fate = terms.fate(at: now, isDisplaced: each.isDisplaced, isShortOfSpace: each.isShortOfSpace)
+                let fate = terms.fate(at: now, isDisplaced: each.isDisplaced, mustYield: each.mustYield)
                 XCTAssertEqual(fate, each.fates[category] ?? .kept, "case \(number), \(category)")
             }
         }

@@ -37,8 +37,8 @@ package struct MessageClaims: Sendable {
         return othersAwaiting(id, envelope).filter { state.table[$0]?.isWatched == true }
     }
 
-    /// Whether one of those names the recipient. A cleanup waits for such a queue even if the disk is filling.
-    package func isAwaitedByWorkers(_ id: UInt64, _ envelope: Envelope) -> Bool {
+    /// Whether one of those names the recipient. Within the policy, a filling disk spares the jobs of such a queue.
+    package func isAwaitedByName(_ id: UInt64, _ envelope: Envelope) -> Bool {
         watchedOthersAwaiting(id, envelope).contains { name in
             let filters = (state.table[name]?.filter.variants ?? []) + state.formerFilters(of: name).map(\.filter)
             return filters.contains { $0.recipientNames.contains(ExactText(envelope.recipient)) }

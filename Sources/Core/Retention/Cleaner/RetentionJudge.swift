@@ -84,14 +84,14 @@ struct RetentionJudge: Sendable {
         let terms = classifier.terms(of: id, envelope, stamp: try Command.messageStamp(of: payload), expires: expires)
         let message = Facts(recipient: ExactText(envelope.recipient), expires: expires, terms: terms)
         let mustYield = isShortOfSpace && terms.category == .held && yieldsSpace(id, envelope, under: terms)
-        let fate = terms.fate(of: id, to: message.recipient, at: now, isShortOfSpace: mustYield, cutoff: cutoff)
+        let fate = terms.fate(of: id, to: message.recipient, at: now, mustYield: mustYield, cutoff: cutoff)
         return Verdict(fate: fate, message: message)
     }
 
-    /// Whether a filling disk removes a `held` message. A queue with workers loses it only to the policy.
+    /// Whether a filling disk removes a `held` message. If it is awaited by name, it must be beyond the policy.
     private func yieldsSpace(_ id: UInt64, _ envelope: Envelope, under terms: RemovalTerms) -> Bool {
         let isBeyondPolicy = terms.rule == nil && (id <= policyThrough || isOverBudget)
-        return isBeyondPolicy || !classifier.claims.isAwaitedByWorkers(id, envelope)
+        return isBeyondPolicy || !classifier.claims.isAwaitedByName(id, envelope)
     }
 
     /// The verdict on a deleted or expired message. The latest marker outlasts the earlier ones, which it hides.

@@ -36,9 +36,9 @@ extension RemovalTerms {
         of id: UInt64,
         to recipient: ExactText,
         at now: Timestamp?,
-        isShortOfSpace: Bool = false,
+        mustYield: Bool = false,
         cutoff: (LimitScope) -> UInt64
     ) -> Fate {
-        fate(at: now, isDisplaced: id <= cutoff(scope(for: recipient)), isShortOfSpace: isShortOfSpace)
+        fate(at: now, isDisplaced: id <= cutoff(scope(for: recipient)), mustYield: mustYield)
     }
 }

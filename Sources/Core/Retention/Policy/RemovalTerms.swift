@@ -36,8 +36,8 @@ package struct RemovalTerms: Sendable {
     /// - Parameters:
     ///   - now: nil while the clock may be wrong, which suspends removal by age.
     ///   - isDisplaced: whether the message is beyond the cutoff of its `LimitScope`.
-    ///   - isShortOfSpace: whether the consumers without `keep` must give up the message to free disk space.
-    package func fate(at now: Timestamp?, isDisplaced: Bool, isShortOfSpace: Bool = false) -> Fate {
+    ///   - mustYield: whether the consumers without `keep` must give up the message to free disk space.
+    package func fate(at now: Timestamp?, isDisplaced: Bool, mustYield: Bool = false) -> Fate {
         // 1. Under the cluster's policy, the cutoff alone decides.
         guard !followsPolicy else { return isDisplaced ? .beyondPolicy : .kept }
         // At time 0 no message has aged, and only those with a `releaseAge` of zero are released.
@@ -50,7 +50,7 @@ package struct RemovalTerms: Sendable {
             assert(awaiting.isEmpty, "a job is never released while a keep consumer awaits it")
             guard releasedAt <= time else { return .kept }
             guard category == .held else { return .finished }
-            return isShortOfSpace || exceedsLimit ? .abandoned : .kept
+            return mustYield || exceedsLimit ? .abandoned : .kept
         }
         // 3. Any other message stays until it exceeds a limit of its rule.
         guard let rule, exceedsLimit else { return .kept }

@@ -25,7 +25,7 @@ package protocol ConsumerService: Sendable {
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64
 
-    /// Completes a waiting lease request with no messages. Has no effect once messages are leased.
+    /// Completes a lease request with no messages, and withdraws leases whose response has not been sent yet.
     func cancelLease(_ call: UInt64)
 
     /// Tells the primary that this node has sent the leases of a forwarded request to their worker.

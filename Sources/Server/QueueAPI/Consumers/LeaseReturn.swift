@@ -13,7 +13,7 @@ import TandemThreads
 ///
 /// The primary can't see the client's connection if the request was forwarded. It therefore lists the leases in a
 /// header, and the forwarding node releases them if the client has disconnected. Otherwise it confirms the delivery,
-/// without which the primary counts no attempt.
+/// without which the primary counts no attempt, unless the lease is too short for a confirmation.
 final class LeaseReturn: Sendable {
     private let relay: Relay
     private let replica: any QueueReplica
