@@ -41,6 +41,32 @@ final class ScanPlanTests: XCTestCase {
         XCTAssertGreaterThan(harmful, 500)
     }
 
+    func testAQueueThatContinuesARemovedQueuesCleanupNeedsNoScanOfTheWholeLog() {
+        let replica = FakeReplica()
+        var settings = ConsumerSettings(recipient: "y", sender: nil)
+        (settings.keep, settings.removeHandled) = (true, .zero)
+        func create(_ settings: ConsumerSettings, in snapshot: ConsumerSnapshot) -> ConsumerSnapshot {
+            applying(.consumer("a", .set(start: .after(0)) { _ in .success(settings) }), to: snapshot)
+        }
+        for _ in 0..<3 { replica.store(from: "s", to: "y", "job") }
+        var before = Setup(replica.recentConsumers, replica.status)
+        before.policy = RetentionPolicy(maxMessages: 2)
+        before.consumers = applying(.consumer("a", .remove), to: create(settings, in: before.consumers))
+
+        func scansWholeLog(_ settings: ConsumerSettings) -> Bool {
+            var after = before
+            after.consumers = create(settings, in: before.consumers)
+            let change = QueueChange(name: "a", old: nil, new: after.consumers["a"], isReset: false)
+            let difference = SetupDifference(before: before, after: after, queues: [change])
+            return ScanPlan(difference, logSize: RetentionPolicy(maxMessages: 3)).scans.contains {
+                if case .newestFirst(let filter) = $0 { filter == MessageFilter() } else { false }
+            }
+        }
+        XCTAssertFalse(scansWholeLog(settings))
+        settings.removeHandled = nil
+        XCTAssertTrue(scansWholeLog(settings))
+    }
+
     private func harms(of difference: SetupDifference, in messages: [Message], by scans: [ScanPlan.Scan]) -> Set<String>
     {
         var judge = EffectJudge(difference, for: .unrestricted, now: Self.now)

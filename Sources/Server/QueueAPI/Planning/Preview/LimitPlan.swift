@@ -32,11 +32,12 @@ struct LimitPlan {
         if widensPolicy, reachablePolicy.maxMessages != nil { scans.append(.newestFirst(MessageFilter())) }
     }
 
-    /// The cleanup of a removed queue ends where another queue takes its messages over.
+    /// The cleanup of a removed queue ends where another queue takes its messages over, unless that cleans them all up.
     private func mayEndCleanupOfRemovedQueue(_ queue: QueueChange) -> Bool {
-        guard let filter = queue.new?.settings.filter, filter != queue.old?.settings.filter else { return false }
-        let removed = before.consumers.state.removedQueues(overlapping: filter)
-        return removed.contains { $0.consumer.settings.removeHandled != nil }
+        guard let new = queue.new?.settings, new.filter != queue.old?.settings.filter else { return false }
+        return before.consumers.state.removedQueues(overlapping: new.filter).map(\.consumer.settings).contains {
+            $0.removeHandled != nil && (new.removeHandled == nil || $0.filter.subtracting(new.filter) != nil)
+        }
     }
 
     private mutating func addRules(of difference: SetupDifference) {
