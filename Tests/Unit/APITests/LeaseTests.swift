@@ -147,6 +147,22 @@ final class LeaseTests: SecuredTestCase {
         XCTAssertEqual(released.map(\.id), [1])
     }
 
+    func testAForwardingNodeAsksForTheLeasesOfEveryRequestThatCanGrantSome() throws {
+        let ack = #""leases":["7-a1"],"next":{}"#
+        let message = #""sender":"bob","recipient":"bob","content":"x""#
+        let requests = [
+            ("lease", "{}"), ("ack", "{\(ack)}"), ("ack", #"{\#(ack),"send":[{\#(message)}]}"#),
+            ("ack", #"{\#(ack),"send":[{\#(message),"deliver":"1h"}]}"#),
+        ]
+        replica.follow(.b)
+        for (action, body) in requests {
+            replica.update { $0.consumers.outcomes = [.notAccepted(.notPrimary(.b))] }
+            primaryResponds(.noContent)
+            XCTAssertEqual(try post("/consumers/bob/\(action)", user("bob"), body).outcome, "204", body)
+        }
+        XCTAssertEqual(sender.sent.map { $0.headers[.leases] }, ["1", "1", "1", "1"])
+    }
+
     func testAForwardingNodeReleasesOnlyTheLeasesThatItsClientDidNotGet() throws {
         let leases = try ["7-a1", "9-a1", "12-b2"].map { try XCTUnwrap(Lease($0)) }
         let headers: HTTPFields = [.leases: LeaseReturn.header(for: leases, of: "b/. b", until: .latest)]

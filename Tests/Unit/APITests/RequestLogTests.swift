@@ -53,8 +53,13 @@ final class RequestLogTests: APITestCase {
             let text = try exchange(method, "/recurring/x", Self.json, bytes: Array(body.utf8)).text
             XCTAssertTrue(text.contains("secret"), text)
         }
+        let changes = #"{"changes":[{"method":"PUT","path":"/recurring/x","body":\#(body)}]}"#
+        for path in ["/changes", "/preview"] {
+            let text = try exchange(.post, path, Self.json, bytes: Array(changes.utf8)).text
+            XCTAssertTrue(text.contains("secret"), text)
+        }
         let all = lines.all.withLock { $0 }
-        XCTAssertEqual(all.map { $0["field"]?.description }, ["(unknown)", "(unknown)"])
+        XCTAssertEqual(all.map { $0["field"]?.description }, Array(repeating: "(unknown)", count: 4))
         XCTAssertFalse("\(all)".contains("secret"))
     }
 
