@@ -115,7 +115,11 @@ final class SQSAccessTests: SecuredClusterTestCase {
         try shell("tandem token revoke reader --secret tandem.secret")
         assertHas(try call("ReceiveMessage", queue, at: primary, key: "reader"), "#InvalidClientTokenId", " 403")
         // The nodes write their logs asynchronously.
-        for denial in ["SQS SendMessage.*denied.*subject=reader target=jobs", "token-revoked.*subject=reader"] {
+        let denials = [
+            "SQS SendMessage.* address=127.0.0.1 .*denied.*subject=reader target=jobs",
+            "address=127.0.0.1 .*token-revoked.*subject=reader",
+        ]
+        for denial in denials {
             try shell("until grep -q 'audit .*\(denial)' a.log b.log; do sleep 0.05; done")
         }
     }
