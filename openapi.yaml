@@ -91,7 +91,8 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Send a message or a batch.
       description: |
-        Scope: `append:SENDER` for each message.
+        Scope: `append:SENDER` for each message. `work:SENDER` is enough for a job's result, whatever the claim `to`
+        says: a message to `SENDER.results.ID` that has `expires` and no `deliver`.
 
         Returns 201 once the message is on disk on a majority of the voters, and on at least `copies` and `--min-copies`
         of them. A pair with a witness writes to both voters. If one is unavailable for longer than `--degrade-after`,

@@ -155,6 +155,19 @@ def test_work_stays_inside_the_prefix(server: Node, secret: Secret) -> None:
         assert worker.status("GET", f"/consumers/{name}") == status
 
 
+def test_work_permits_sending_only_results(server: Node, secret: Secret) -> None:
+    worker = User(server, secret, "--scope=work:thumbs", "--to=log")
+    assert worker.status("POST", "/messages", draft("thumbs", "thumbs.results.7", expires="1h")) == 201
+    for refused in [
+        draft("thumbs", "thumbs.results.7"),
+        draft("thumbs", "thumbs.results.7", expires="2h", deliver="1h"),
+        draft("thumbs", "thumbs.results.7.dead", expires="1h"),
+        draft("thumbs", "thumbs", expires="1h"),
+        draft("other", "other.results.7", expires="1h"),
+    ]:
+        assert worker.status("POST", "/messages", refused) == 403, refused
+
+
 def test_append_permits_only_sending(node: Node, secret: Secret) -> None:
     scanner = User(node, secret, "--scope=append:scanner", "--to=scans")
     sent = scanner.call("POST", "/messages", draft("scanner", "scans"))["id"]
@@ -189,8 +202,7 @@ def test_a_library_works_and_returns_results(sandbox: Sandbox, server: Node, sec
         queue.enqueue({"name": "a", "do": ["raise", "return"], "value": "first"}, result=True),
         queue.enqueue({"name": "b", "do": ["return"], "value": "second"}, result=True),
     ]
-    scopes = [f"work:{language}", f"append:{language}"]
-    worker = User(server, secret, "--scope", *scopes, f"--to-prefix={language}.results.")
+    worker = User(server, secret, f"--scope=work:{language}")
     start_worker(sandbox, language, worker.environment, language)
     assert [job.result(TIMEOUT) for job in jobs] == ["first", "second"]
     assert "scope" not in (sandbox.directory / "errors").read_text()

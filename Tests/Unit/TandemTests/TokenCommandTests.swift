@@ -24,7 +24,7 @@ final class TokenCommandTests: XCTestCase {
         for scope in ["send:a/b", "post:a/b", "append:a/b"] {
             XCTAssertThrowsError(try claims("bob --scope work:a/b \(scope)"), scope) { error in
                 let message = TokenCommand.New.message(for: error)
-                XCTAssert(message.contains(scope) && message.contains("--to-prefix QUEUE.results."), message)
+                XCTAssert(message.contains(scope) && message.contains("--to QUEUE"), message)
             }
             for choice in ["--to a", "--to-prefix a", "--prefix a/", "--to-any", "--prefix a/ --to-any"] {
                 XCTAssertNoThrow(try claims("bob --scope \(scope) \(choice)"), choice)

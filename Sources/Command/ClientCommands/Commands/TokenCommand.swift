@@ -88,7 +88,7 @@ struct TokenCommand: ParsableCommand {
             }
             throw ValidationError(
                 "The scope \(sending) limits only the sender, so the token could start jobs in every queue. "
-                    + "Add --to QUEUE, or --to-prefix QUEUE.results. for a worker. "
+                    + "Add --to QUEUE or --to-prefix TEXT. "
                     + "To allow all recipients, add --to-any."
             )
         }

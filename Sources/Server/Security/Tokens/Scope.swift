@@ -12,7 +12,8 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     case read(ExactText?)
     /// Like `read`, and also use and change those consumers.
     case receive(ExactText?)
-    /// Lease and settle the jobs of the consumer with this name, whatever its recipients are, and view it.
+    /// Lease and settle the jobs of the consumer with this name, whatever its recipients are, send their results, and
+    /// view it.
     case work(ExactText)
     /// Read the messages from this sender.
     case sent(ExactText)

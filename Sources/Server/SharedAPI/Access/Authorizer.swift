@@ -113,8 +113,10 @@ package final class Authorizer: Sendable {
         case .append, .send:
             let caller = try authenticate(request)
             let maySend = caller.token?.claims.scopes.contains { scope in
-                if case .append = scope { return requirement == .append }
-                return scope == .admin || Scope.send(nil).includes(scope)
+                switch scope {
+                case .append, .work: requirement == .append
+                default: scope == .admin || Scope.send(nil).includes(scope)
+                }
             }
             guard maySend != false else { throw .scopeMissing(.send(nil), hint: " It has no send:NAME either.") }
             return caller

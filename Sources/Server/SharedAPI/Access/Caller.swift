@@ -8,7 +8,7 @@ package enum Requirement: Equatable, Sendable {
     case nothing
     /// No token. The handler verifies a signature of the body.
     case signature
-    /// A `send`, `post` or `append` scope. The handler checks each message.
+    /// A `send`, `post` or `append` scope, or `work` for results. The handler checks each message.
     case append
     /// A `send` or `post` scope. The handler checks each message.
     case send
@@ -163,10 +163,17 @@ package enum Caller: Sendable {
         for (offset, payload) in body.payloads.enumerated() {
             guard let names = try? Command.parties(of: payload) else { preconditionFailure("invalid own payload") }
             let draft = Draft(sender: names.sender, recipient: names.recipient, content: "")
+            if !body.isScheduled, isOwnResult(payload, from: names.sender) { continue }
             guard var problem = denial(of: draft) else { continue }
             problem.members.position = body.isBatch ? offset + 1 : nil
             throw problem
         }
+    }
+
+    /// Whether the message is a result of a queue that the caller works on. No limit on recipients applies to those.
+    /// This is not part of `denial`, so that it permits no hooks, recurring messages or deletions.
+    private func isOwnResult(_ payload: [UInt8], from sender: String) -> Bool {
+        has(.work(ExactText(sender))) && JobResult(Command.draft(ofOwn: payload)) != nil
     }
 
     package func denial(of draft: Draft, to action: SenderAction = .send) -> Problem? {

@@ -12,9 +12,9 @@ package struct JobResult: Sendable {
     package init?(_ draft: Draft) {
         guard draft.expires != nil, draft.deliver == nil else { return nil }
         let prefix = "\(draft.sender).results.".utf8
-        guard draft.recipient.utf8.starts(with: prefix),
-            let job = UInt64(String(decoding: draft.recipient.utf8.dropFirst(prefix.count), as: UTF8.self))
-        else { return nil }
+        guard draft.recipient.utf8.starts(with: prefix) else { return nil }
+        let id = String(decoding: draft.recipient.utf8.dropFirst(prefix.count), as: UTF8.self)
+        guard let job = UInt64(id), String(job) == id else { return nil }
         queue = ExactText(draft.sender)
         self.job = job
     }
