@@ -46,6 +46,8 @@ export interface Draft extends Omit<MessageOptions, "delay"> {
   recipient: string;
   content: Content;
   deliver?: Duration | Date;
+  /** This message's own idempotency key. All messages of a batch need one, or none. Not with `deliver`. */
+  key?: string;
 }
 
 export interface Message<C = any> {
@@ -166,7 +168,7 @@ export class Tandem {
     content: Content,
     options?: MessageOptions & WriteOptions,
   ): Promise<Message | Scheduled>;
-  /** Stores all messages or none. */
+  /** Stores all messages or none. If they have a `key`, it stores only the new ones. */
   sendBatch(drafts: (Draft & { deliver?: undefined })[], options?: WriteOptions): Promise<Message[]>;
   sendBatch(drafts: Draft[], options?: WriteOptions): Promise<(Message | Scheduled)[]>;
   /** The stored messages. It fetches one page of `limit` messages at a time. */
@@ -204,7 +206,10 @@ export interface QueueSettings {
   /** Refuse senders at this number or size, such as `"1GiB"`, of unhandled jobs. */
   maxMessages?: number;
   maxBytes?: number | string;
-  /** Default: `"1d"`, which implies `keep`. With `null`, handled jobs stay. */
+  /**
+   * Default: `"1d"`, which implies `keep`. With `null`, handled jobs stay. A new queue that is not named after its one
+   * recipient has no default, and needs this.
+   */
   removeHandled?: Duration | null;
   /** The cluster fails an attempt that runs for longer. */
   timeout?: Duration | null;
@@ -243,7 +248,7 @@ export interface EnqueueOptions extends MessageOptions, WriteOptions {
 export interface WorkOptions<C = any> {
   /** The maximum number of handlers that run at the same time. Default: 1. */
   concurrency?: number;
-  /** How long handlers may continue after the stop, before their jobs are released. Default: 20 seconds. */
+  /** How long handlers may continue after the stop, before they are cancelled. Default: 20 seconds. */
   grace?: Duration;
   /** After this time, the attempt fails, `job.signal` is aborted, and the slot is free. Default: no limit. */
   timeout?: Duration;
