@@ -2483,6 +2483,40 @@ paths:
         '503': { $ref: '#/components/responses/WriteUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         default: { $ref: '#/components/responses/Rejected' }
+  /retention/cleanups:
+    get:
+      operationId: listCleanups
+      tags: [administration]
+      security: [{ bearer: [] }, {}]
+      summary: Name the queues whose `removeHandled` differs from the policy's `maxAge`.
+      description: |
+        Scope: `admin`.
+
+        A queue's cleanup replaces the policy for its handled messages. The response omits a queue if rules cover all
+        of its recipients, and names none if the policy has no `maxAge`. It is linearizable.
+
+        ```
+        curl -s http://127.0.0.1:12345/retention/cleanups
+        ```
+      responses:
+        '200':
+          description: The queues that remove handled messages sooner, and those that keep them longer.
+          headers:
+            Primary: { $ref: '#/components/headers/Primary' }
+            Cache-Control: { $ref: '#/components/headers/Cache-Control' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/CleanupReport' }
+              example:
+                shorter: { queues: [{ name: jobs, removeHandled: 1d }], count: 1 }
+                longer: { queues: [], count: 0 }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '503': { $ref: '#/components/responses/ReadUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        default: { $ref: '#/components/responses/Rejected' }
   /retention/rules:
     get:
       operationId: listRetentionRules
@@ -5803,6 +5837,26 @@ components:
           format: int64
           minimum: 0
           description: As the `after` of a new queue, this id skips the messages that `stored-messages` counts.
+    CleanupReport:
+      type: object
+      required: [shorter, longer]
+      properties:
+        shorter: { $ref: '#/components/schemas/CleanupList' }
+        longer: { $ref: '#/components/schemas/CleanupList' }
+    CleanupList:
+      type: object
+      required: [queues, count]
+      properties:
+        queues:
+          type: array
+          description: The first 20, sorted by name.
+          items:
+            type: object
+            required: [name, removeHandled]
+            properties:
+              name: { type: string }
+              removeHandled: { $ref: '#/components/schemas/Duration' }
+        count: { type: integer, format: int64, minimum: 0, description: The number of all such queues. }
     RetentionUsage:
       type: object
       description: A message's size includes its names and attributes.

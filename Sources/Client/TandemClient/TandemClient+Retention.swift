@@ -13,6 +13,10 @@ extension TandemClient {
         return try await result(of: call)
     }
 
+    package func cleanups() async throws(TandemError) -> CleanupReport {
+        try await result(of: Call(.get, "/retention/cleanups", isWrite: false))
+    }
+
     /// Sets the retention policy. When any limit is exceeded, the cluster permanently deletes its oldest messages. The
     /// call works even if the disks are full. It replaces all limits, but only the options that are not nil.
     ///

@@ -54,6 +54,7 @@ extension Routes {
         [
             Route(.get, "/retention", needs: .scope(.status), query: ["consistency"], handler.showPolicy),
             Route(.put, "/retention", needs: .scope(.admin), handler.setPolicy),
+            Route(.get, "/retention/cleanups", needs: .scope(.admin), handler.listCleanups),
             Route(.get, "/retention/rules", needs: .scope(.admin), query: listing, handler.listRules),
             Route(.get, "/retention/rules/{name}", needs: .scope(.admin), handler.showRule),
             Route(.put, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),

@@ -67,13 +67,25 @@ def test_a_file_needs_the_cleanup_only_of_a_new_queue(node: Node, age: str | Non
     assert exported["queues"]["billing"]["removeHandled"] == age
 
 
-def test_the_policy_names_the_queues_that_remove_messages_sooner(node: Node) -> None:
-    for name, age in {"billing": "1d", "audit": "90d", "ruled": "1h", "plain": "off"}.items():
-        queue(node, "create", name, f"--to-prefix={name}.", f"--remove-handled={age}")
-    node.call("PUT", "/retention/rules/ruled", {"recipientPrefix": "rule", "maxAge": "1d"})
-    expected = ["messages are retained for 90d", "these queues remove handled messages sooner: billing (1d)"]
-    for arguments in ["set", "--max-age=90d"], ["show"]:
-        assert node.sandbox.run(TANDEM, "retention", *arguments, f"--url={node.url}").splitlines()[:2] == expected
+def test_the_policy_names_the_queues_whose_cleanup_has_another_age(sandbox: Sandbox) -> None:
+    nodes = sandbox.cluster(2)
+    primary = find_primary(nodes)
+    [backup] = [node for node in nodes if node is not primary]
+    ages = {"billing": "1d", "audit": "90d", "ruled": "1h", "plain": None, "legal": "365d", "removed": "1d"}
+    for name, age in (ages | {f"jobs{number:02}": "1h" for number in range(21)}).items():
+        primary.call("PUT", f"/consumers/{name}", {"recipientPrefix": f"{name}.", "removeHandled": age})
+    primary.call("DELETE", "/consumers/removed")
+    primary.call("PATCH", "/consumers/jobs00", {"removeHandled": None})
+    primary.call("PUT", "/retention/rules/ruled", {"recipientPrefix": "rule", "maxAge": "1d"})
+    primary.call("PUT", "/retention/rules/part", {"recipient": "billing.eu", "maxAge": "1d"})
+    jobs = ", ".join(f"jobs{number:02} (1h)" for number in range(1, 20))
+    expected = [
+        "messages are retained for 90d",
+        f"these queues remove handled messages sooner: billing (1d), {jobs} and 1 more",
+        "these queues keep handled messages longer: legal (365d)",
+    ]
+    for node, arguments in (backup, ["set", "--max-age=90d"]), (primary, ["show"]):
+        assert sandbox.run(TANDEM, "retention", *arguments, f"--url={node.url}").splitlines()[:3] == expected
 
 
 @pytest.mark.parametrize(("limit", "is_advised"), [({"maxAge": "90d"}, False), ({"maxMessages": 1000}, True)])

@@ -17,6 +17,7 @@ extension StatusContractTests {
         switch operation.name {
         case "GET /retention": return reads("/retention?consistency=linearizable")
         case "PUT /retention": return directiveWays(.put, "/retention", #"{"maxAge":null}"#)
+        case "GET /retention/cleanups": return reads(operation.path)
         case "GET /retention/rules": return reads(operation.path).merging(["200": Self.withRule(operation.path)]) { $1 }
         case "GET /retention/rules/{name}":
             return reads(Self.rulePath).merging([

@@ -25,22 +25,24 @@ struct Retention: AsyncParsableCommand {
         return lines.joined(separator: "\n")
     }
 
-    /// The policy is already known or changed, so a failure is only a warning.
-    ///
-    /// - Parameter rules: nil to read them.
-    static func printShortCleanups(
-        under policy: MessageRetention,
-        rules: [MessageRetention.Rule]? = nil,
-        using client: TandemClient
-    ) async throws {
+    /// Names the queues for which the policy's age is untrue. The policy is already known or changed, so a failure is
+    /// only a warning.
+    static func printCleanups(under policy: MessageRetention, using client: TandemClient) async throws {
         guard policy.maxAge != nil else { return }
         do {
-            let all = if let rules { rules } else { try await Rule.all(of: client) }
-            let cleanups = try await ShortCleanups(under: policy, rules: all, reading: client)
-            if let text = cleanups.text { try StandardOutput.print(text) }
+            let report = try await client.cleanups()
+            try print(report.shorter, that: "remove handled messages sooner")
+            try print(report.longer, that: "keep handled messages longer")
         } catch let error as TandemError {
-            StandardError.write("The queues that remove messages sooner are not shown: \(error.message)")
+            StandardError.write("The queues with their own cleanup are not shown: \(error.message)")
         }
+    }
+
+    private static func print(_ list: CleanupReport.Queues, that effect: String) throws {
+        guard !list.queues.isEmpty else { return }
+        let names = list.queues.map { "\(PlainText.line($0.name)) (\(PlainText.line($0.removeHandled)))" }
+        let rest = list.count > names.count ? " and \(list.count - names.count) more" : ""
+        try StandardOutput.print("these queues \(effect): " + names.joined(separator: ", ") + rest)
     }
 
     static func text(ofLimit bytes: UInt64) -> String { ByteCount(bytes: Int(clamping: bytes)).text }
@@ -75,7 +77,7 @@ extension Retention {
                 let report = Report(policy: policy, rules: rules ?? [])
                 if json { return try StandardOutput.print(try JSONLine.text(of: report)) }
                 try StandardOutput.print(Retention.text(of: policy))
-                if let rules { try await Retention.printShortCleanups(under: policy, rules: rules, using: client) }
+                if rules != nil { try await Retention.printCleanups(under: policy, using: client) }
                 if !report.rules.isEmpty { try StandardOutput.print("\n" + Rule.table(of: report.rules)) }
             }
         }
@@ -102,7 +104,7 @@ extension Retention {
                 The limits cover the recipients without a rule. When any is exceeded, every node permanently deletes \
                 the oldest messages. Omitted limits and options stay. The command also works when disks are full, so \
                 you can use it to free space. It names the queues whose unhandled messages the limits can remove, \
-                and those that remove handled messages before --max-age.
+                and those whose --remove-handled differs from --max-age.
                 """
         )
 
@@ -149,7 +151,7 @@ extension Retention {
                 }
                 let policy = try await client.latestRetention()
                 try StandardOutput.print(Retention.text(of: policy))
-                try await Retention.printShortCleanups(under: policy, using: client)
+                try await Retention.printCleanups(under: policy, using: client)
             }
         }
 

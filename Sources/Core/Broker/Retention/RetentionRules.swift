@@ -40,6 +40,13 @@ package struct RetentionRules: Hashable, Sendable {
         return byName.values.filter { $0.name == around?.name || $0.recipient.hasPrefix(prefix) }
     }
 
+    /// Whether every recipient that the filter can match has a rule.
+    package func covers(_ filter: MessageFilter) -> Bool {
+        let names = filter.recipientNames
+        guard names.isEmpty else { return names.allSatisfy { rule(for: $0.text) != nil } }
+        return rule(withPrefixOf: ArraySlice((filter.recipientPrefix ?? "").text.utf8)) != nil
+    }
+
     /// Whether a reader with this filter must be told of the messages that the limits of a rule remove. The empty name
     /// stands for the policy.
     ///

@@ -57,6 +57,9 @@ package struct ConsumerSnapshot: Sendable {
     /// The consumers with `push`.
     package var pushing: [Consumer] { state.pushing.compactMap { self[$0.key] } }
 
+    /// The consumers with `removeHandled`, in the byte order of their names.
+    package var cleaning: some Sequence<Consumer> { state.receivers.cleaning.lazy.compactMap { state.table[$0.key] } }
+
     /// The consumers that get no new messages because too many are open.
     package var heldBack: [ExactText] { state.open.compactMap { state.isHeldBack($0.value) ? $0.key : nil } }
 

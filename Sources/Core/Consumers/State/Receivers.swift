@@ -13,6 +13,8 @@ struct Receivers: Sendable {
     private(set) var cleanups = ConsumerIndex<Cleanup>()
     /// Those whose filters have a condition on the sender or attributes, by their recipients alone.
     private(set) var selectiveCleanups = ConsumerIndex<Cleanup>()
+    /// The consumers with a cleanup, by their names.
+    private(set) var cleaning = SortedMap<ExactText, Void>()
     /// The `keep` consumers, by their `deadTo`.
     private(set) var byDeadTo = ConsumerIndex<ExactText>()
     /// The consumers with `maxMessages` or `maxBytes`, by their filters and by their names.
@@ -44,11 +46,15 @@ struct Receivers: Sendable {
     }
 
     private mutating func replaceCleanup(of old: Consumer?, with new: Consumer?) {
-        if let filter = old?.settings.filter, let cleanup = old?.cleanup {
+        if let old, let cleanup = old.cleanup {
+            let filter = old.settings.filter
+            cleaning.remove(old.name)
             cleanups.remove(cleanup, for: filter)
             if filter != filter.recipientsOnly { selectiveCleanups.remove(cleanup, for: filter.recipientsOnly) }
         }
-        if let filter = new?.settings.filter, let cleanup = new?.cleanup {
+        if let new, let cleanup = new.cleanup {
+            let filter = new.settings.filter
+            cleaning.set(new.name, ())
             cleanups.insert(cleanup, for: filter)
             if filter != filter.recipientsOnly { selectiveCleanups.insert(cleanup, for: filter.recipientsOnly) }
         }

@@ -44,6 +44,10 @@ struct RetentionHandler: QueueRouteHandler {
         }
     }
 
+    func listCleanups(_ call: RoutedRequest) throws(Problem) {
+        try read(call) { status, snapshot in .json(CleanupReport(status, snapshot)) }
+    }
+
     // MARK: Rules
 
     func listRules(_ call: RoutedRequest) throws(Problem) {

@@ -1,5 +1,6 @@
 import TandemAPI
 import TandemBroker
+import TandemConsumers
 import TandemNodeRuntime
 import TandemRetention
 
@@ -44,6 +45,19 @@ extension MessageRetention.Rule {
         self.init(rule)
         let isIneffective = rule.untilHandled && !coverage.covers(rule)
         state = rule.isPaused ? .paused : isIneffective ? .noKeepConsumer : .active
+    }
+}
+
+extension CleanupReport {
+    /// Omits a queue if all of its recipients have rules, because a rule replaces the cleanup.
+    init(_ status: ReplicaStatus, _ snapshot: ConsumerSnapshot) {
+        self.init()
+        guard let maxAge = status.retention.maxAge.map({ Duration.milliseconds($0) }) else { return }
+        for queue in snapshot.cleaning where !status.compaction.rules.covers(queue.settings.filter) {
+            guard let age = queue.settings.removeHandled else { continue }
+            if age < maxAge { shorter.append(queue.name.text, removeHandled: age) }
+            if age > maxAge { longer.append(queue.name.text, removeHandled: age) }
+        }
     }
 }
 

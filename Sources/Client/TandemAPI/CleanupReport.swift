@@ -1,0 +1,27 @@
+import Messaging
+
+/// The queues whose `removeHandled` differs from the policy's `maxAge`: `GET /retention/cleanups`.
+package struct CleanupReport: Hashable, Codable, Sendable {
+    package struct Queue: Hashable, Codable, Sendable {
+        package var name: String
+        package var removeHandled: String
+    }
+
+    /// The first queues in the order of their names, and the number of all.
+    package struct Queues: Hashable, Codable, Sendable {
+        package static let listedMax: Int = 20
+
+        package private(set) var queues: [Queue] = []
+        package private(set) var count: Int = 0
+
+        package mutating func append(_ name: String, removeHandled: Duration) {
+            if count < Self.listedMax { queues.append(Queue(name: name, removeHandled: removeHandled.shortForm)) }
+            count += 1
+        }
+    }
+
+    package var shorter = Queues()
+    package var longer = Queues()
+
+    package init() {}
+}
