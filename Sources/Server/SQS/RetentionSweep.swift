@@ -9,6 +9,8 @@ import TandemQueueAPI
 /// have reached the period.
 struct RetentionSweep {
     private struct Progress {
+        /// Whether the sweep has left the handled messages up to `after` alone.
+        let skipsHandled: Bool
         /// No message up to this id is left to delete.
         var after: UInt64 = 0
         /// No remaining message is older.
@@ -42,8 +44,9 @@ struct RetentionSweep {
         progress = progress.filter { periods[$0.key] != nil }
         var hasMore = false
         for (name, period) in periods {
-            let current = progress[name] ?? Progress()
-            progress[name] = current
+            let skipsHandled = Self.skipsHandled(of: name, in: snapshot)
+            if progress[name]?.skipsHandled != skipsHandled { progress[name] = Progress(skipsHandled: skipsHandled) }
+            guard let current = progress[name] else { continue }
             let isDue = Expiry.after(period).moment(since: current.oldest) <= node.now
             guard isDue, current.after < snapshot.log.lastMessage else { continue }
             do {
@@ -69,16 +72,24 @@ struct RetentionSweep {
         return periods
     }
 
+    /// A queue with a cleanup leaves its handled messages to compaction, because their deleted ids would fill the
+    /// state. A quota replaces the cleanup, and without `untilHandled`, only a deletion frees their part of it.
+    private static func skipsHandled(of name: ExactText, in snapshot: ConsumerSnapshot) -> Bool {
+        if let rule = snapshot.log.contents.compaction.rules.rule(for: name.text), rule.isQuota, !rule.untilHandled {
+            return false
+        }
+        return snapshot[name]?.settings.removeHandled != nil
+    }
+
     /// Returns whether the next page is due too.
     private mutating func sweepPage(of name: ExactText, period: Duration, in snapshot: ConsumerSnapshot) async throws
         -> Bool
     {
-        guard let queue = snapshot[name] else { return false }
+        guard let queue = snapshot[name], let current = progress[name] else { return false }
         let (now, applied) = (node.now, snapshot.log.applied)
         let filter = MessageFilter(recipient: name.text, sender: Queue.sender)
-        // The cleanup removes handled messages. Deleting them too would fill the state with their ids.
-        let skipsHandled = queue.settings.removeHandled != nil
-        let after = max(progress[name]?.after ?? 0, skipsHandled ? snapshot.state.retentionHold(of: name) : 0)
+        let skipsHandled = current.skipsHandled
+        let after = max(current.after, skipsHandled ? snapshot.state.retentionHold(of: name) : 0)
         let page = try await node.page(of: filter, after: after, through: applied)
         func end(of message: Message) -> Timestamp { Expiry.after(period).moment(since: message.timestamp) }
         // A message without an expiry was sent through the native API.
@@ -88,7 +99,8 @@ struct RetentionSweep {
         let due = messages.prefix { end(of: $0) <= now }.map { MessageDeletion($0, expires: end(of: $0)) }
         let count = due.isEmpty ? 0 : try await delete(due, of: name, period: period, readAt: applied)
         if count < messages.count {
-            progress[name] = Progress(after: messages[count].id - 1, oldest: messages[count].timestamp)
+            progress[name]?.after = messages[count].id - 1
+            progress[name]?.oldest = messages[count].timestamp
             return count > 0 && count < due.count
         }
         progress[name]?.after = page.scannedThrough

@@ -43,12 +43,15 @@ def test_a_changed_period_applies_to_stored_messages(sandbox: Sandbox) -> None:
     assert bodies(raised.receive()) == bodies(dead.receive()) == ["a", "b"]
 
 
-def test_the_period_leaves_handled_messages_to_the_cleanup_even_behind_a_stuck_job(sandbox: Sandbox) -> None:
+def test_the_period_deletes_handled_messages_only_if_no_cleanup_does_or_they_fill_a_quota(sandbox: Sandbox) -> None:
     [node] = sandbox.cluster(1, node_type=AgingNode)
-    cleaned, plain = queues = [Queue(client(node), MessageRetentionPeriod="600") for _ in range(2)]
+    cleaned, ruled, plain, limited = queues = [Queue(client(node), MessageRetentionPeriod="600") for _ in range(4)]
     # The cleanup is not due during this test, so only a deletion would hide a handled message.
     node.call("PATCH", f"/consumers/{cleaned.name}", {"removeHandled": "1d"})
     node.call("PATCH", f"/consumers/{plain.name}", {"removeHandled": None})
+    node.call("PUT", "/retention/rules/history", {"recipient": ruled.name, "maxAge": "30d"})
+    quota = {"maxMessages": 4, "whenFull": "refuse"}
+    node.call("PUT", "/retention/rules/quota", {"recipient": limited.name} | quota)
     for queue in queues:
         for body in "first", "stuck", "third":
             queue.send_message(MessageBody=body)
@@ -57,8 +60,13 @@ def test_the_period_leaves_handled_messages_to_the_cleanup_even_behind_a_stuck_j
         queue.send_message(MessageBody="unread")
 
     node.restart()
-    wait_until("the expiry", lambda: cleaned.counts() == plain.counts() == [0, 0, 0])
-    assert (node.contents(cleaned.name), node.contents(plain.name)) == (["first", "third"], [])
+    wait_until("the expiry", lambda: all(queue.counts() == [0, 0, 0] for queue in queues))
+    assert [node.contents(queue.name) for queue in queues] == [["first", "third"], ["first", "third"], [], []]
+    batch = [{"sender": "app", "recipient": limited.name, "content": "new"}] * 4
+    wait_until("space in the quota", lambda: node.request("POST", "/messages", json=batch).ok)
+
+    node.call("PUT", "/retention/rules/later", {"recipient": cleaned.name} | quota)
+    wait_until("the sweep under a new quota", lambda: node.contents(cleaned.name) == [])
 
 
 def test_dead_letters_wait_in_their_source_while_their_queue_is_missing(node: Node) -> None:
