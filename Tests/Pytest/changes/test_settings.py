@@ -99,6 +99,21 @@ def test_rule_set_changes_only_its_options(node: Node) -> None:
     assert settings(node, "/retention/rules/r") == kept | {"maxAge": "1d"}
 
 
+def test_rule_set_without_a_setting_says_how_to_lift_the_limits(node: Node) -> None:
+    def set_rule(*options: str) -> str:
+        status, errors = node.sandbox.attempt(TANDEM, "retention", "rule", "set", "r", *options, f"--url={node.url}")
+        assert status == 0
+        return str(errors)
+
+    node.call("PUT", "/consumers/bob", {"recipient": "bob", "keep": True})
+    assert set_rule("--to=bob") == ""
+    assert set_rule("--max-age=30d", "--max-bytes=1GiB", "--when-full=refuse", "--until-handled") == ""
+    kept, remedy = set_rule("--to=bob").split(", add ")
+    assert "--max-age 30d --max-bytes 1GiB --until-handled" in kept
+    assert set_rule(*remedy.split()) == ""
+    assert settings(node, "/retention/rules/r") == {"recipient": "bob"}
+
+
 @pytest.mark.parametrize("path", ["/retention", "/retention/rules/r"])
 def test_the_command_that_apply_prints_makes_the_whole_change(node: Node, path: str) -> None:
     is_rule = path != "/retention"

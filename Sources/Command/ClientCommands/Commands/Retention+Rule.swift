@@ -75,8 +75,8 @@ extension Retention.Rule {
                   tandem retention rule set rooms --max-messages off --max-age 90d
 
                 A rule replaces the cluster's limits for its recipients, and applies to each of them separately. An \
-                exact name wins over a prefix, and a longer prefix over a shorter one. A rule without limits keeps \
-                messages indefinitely.
+                exact name wins over a prefix, and a longer prefix over a shorter one. A new rule without limits \
+                keeps messages indefinitely. An existing rule keeps the limits that you omit, so use off to lift one.
                 """
         )
 
@@ -168,7 +168,22 @@ extension Retention.Rule {
                 let stored = try await client.retentionRule(name)
                 try StandardOutput.print(table(of: [stored]))
                 stored.warnIfIneffective()
+                if let notice = noticeOfKeptLimits(of: stored) { StandardError.write(notice) }
             }
+        }
+
+        /// The same command creates a rule without limits, so its user may expect one.
+        func noticeOfKeptLimits(of rule: MessageRetention.Rule) -> String? {
+            guard limits.isEmpty, untilHandled == nil, whenFull == nil, !paused else { return nil }
+            let values: KeyValuePairs<String, String?> = [
+                "--max-age": rule.maxAge?.text, "--max-messages": rule.maxMessages?.description,
+                "--max-bytes": rule.maxBytes.map(Retention.text(ofLimit:)),
+            ]
+            var options = values.compactMap { name, value in value.map { (kept: "\(name) \($0)", off: "\(name) off") } }
+            if rule.untilHandled { options.append((kept: "--until-handled", off: "--no-until-handled")) }
+            guard !options.isEmpty else { return nil }
+            return "The rule still has \(options.map(\.kept).joined(separator: " ")). To keep its messages "
+                + "indefinitely, add \(options.map(\.off).joined(separator: " "))"
         }
 
         func applied(to current: MessageRetention.Rule?) throws -> MessageRetention.Rule {
