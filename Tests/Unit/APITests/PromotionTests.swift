@@ -53,6 +53,19 @@ class PromotionTests: APITestCase {
         }
     }
 
+    func testVoterThatCannotCopyItsLogFirstLearnsThatItMayNotNeedTo() async throws {
+        for mayLackAfter: UInt64? in [nil, 41] {
+            replica.update {
+                $0.status.mayLackAfter = mayLackAfter
+                $0.promotionOutcomes = [.refused(.idsNotSkipped(reason: "The disk is full."))]
+            }
+            let reply = try await promote(#"{"epoch":0,"acceptLoss":true}"#)
+            let detail = try XCTUnwrap(try reply.object()["detail"] as? String)
+            let beforeFailure = detail[..<(try XCTUnwrap(detail.firstRange(of: "The disk is full."))).lowerBound]
+            XCTAssertEqual(beforeFailure.contains("without --accept-loss"), mayLackAfter == nil, detail)
+        }
+    }
+
     func testInvalidBodyIsRejected() async throws {
         let bodies = [
             "{}", #"{"epoch":-1}"#, #"{"epoch":0.5}"#, #"{"epoch":"0"}"#, #"{"epoch":0,"epoch":0}"#,

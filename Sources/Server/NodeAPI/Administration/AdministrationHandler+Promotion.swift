@@ -57,12 +57,14 @@ extension Problem {
         case .inProgress:
             self.init(.promotionTooSoon, "This node is already being promoted. See /status.")
         case .idsNotSkipped(let reason):
-            self.init(
-                .notPromotable,
+            let lossless =
+                "This voter has every acknowledged message, unless its data is old, such as a snapshot of its disk. If "
+                + "it is current, run tandem promote without --accept-loss, which needs no disk space. "
+            let failure =
                 "This node can't copy its log to skip the ids of lost messages: \(reason) The copy needs as much free "
-                    + "disk space as the stored messages use. Free that space and retry, or save the node with tandem "
-                    + "backup --stale and restore the file. If the log is corrupt, run tandem salvage first."
-            )
+                + "disk space as the stored messages use. Free that space and retry, or save the node with tandem "
+                + "backup --stale and restore the file. If the log is corrupt, run tandem salvage first."
+            self.init(.notPromotable, status.mayLackAfter == nil ? lossless + failure : failure)
         case .mayLoseMessages(let last):
             self.init(
                 .lossNotAccepted,
