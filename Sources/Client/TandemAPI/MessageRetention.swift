@@ -79,6 +79,11 @@ public struct MessageRetention: Hashable, Codable, Sendable {
         try container.encode(maxAge?.shortForm, forKey: .maxAge)
         try container.encode(maxMessages, forKey: .maxMessages)
         try container.encode(maxBytes, forKey: .maxBytes)
+        try encodeOptions(to: encoder)
+    }
+
+    package func encodeOptions(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
         switch erasure {
         case .within(let time): try container.encode(time.shortForm, forKey: .eraseWithin)
         case .off: try container.encodeNil(forKey: .eraseWithin)

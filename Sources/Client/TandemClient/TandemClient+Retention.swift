@@ -35,19 +35,23 @@ extension TandemClient {
     /// ```swift
     /// try await client.setRetentionOptions(erasure: .within(.seconds(86_400)))
     /// ```
-    ///
-    /// It reads the limits and writes them back, so it can undo a change that another client makes at the same time.
     @discardableResult
     public func setRetentionOptions(
         erasure: MessageRetention.Erasure? = nil,
         whenFull: MessageRetention.WhenFull? = nil,
         keep: MessageRetention.Keep? = nil
     ) async throws(TandemError) -> MessageRetention {
-        var retention = try await latestRetention()
+        struct Options: Encodable {
+            let retention: MessageRetention
+
+            func encode(to encoder: any Encoder) throws { try retention.encodeOptions(to: encoder) }
+        }
+        if erasure == nil, whenFull == nil, keep == nil { return try await latestRetention() }
+        var retention = MessageRetention()
         retention.erasure = erasure
         retention.whenFull = whenFull
         retention.keep = keep
-        return try await setRetention(retention)
+        return try await write(.put, "/retention", Options(retention: retention), as: MessageRetention.self)
     }
 
     /// Returns the retention rules in the order of their names. Pages are fetched on demand.

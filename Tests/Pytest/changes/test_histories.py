@@ -170,8 +170,7 @@ UNCHANGED: JSON = {
 
 def test_a_file_and_workers_of_the_last_release_change_nothing_in_a_rolling_upgrade(sandbox: Sandbox) -> None:
     nodes = sandbox.cluster(3, program=RELEASED)
-    # Only 0.16.0 gives these queues a default.
-    first = UNCHANGED | {"queues": job_queues(UNCHANGED["queues"])} if RELEASED == TANDEM else UNCHANGED
+    first = UNCHANGED | {"queues": job_queues(UNCHANGED["queues"])}
     apply_file(nodes[0], first, program=RELEASED)
     before = sandbox.run(RELEASED, "export", f"--url={nodes[0].url}")
     for node in nodes:

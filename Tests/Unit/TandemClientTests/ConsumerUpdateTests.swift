@@ -40,21 +40,15 @@ final class ConsumerUpdateTests: TandemClientTestCase {
         XCTAssertEqual(try lastBody(of: node), #"{"keep":false,"paused":false}"#)
     }
 
-    func testAConfirmationAddsTheOverrideOnlyToAWorkQueuesNewFilter() async throws {
+    func testAConfirmationAddsTheOverride() async throws {
         struct Confirmation: WriteCheck {
             func check(_ write: PlannedWrite, using client: TandemClient) -> Bool { true }
         }
-        let cases: [(cleanup: String, recipient: String, query: String)] = [
-            (#""1d""#, "other", "?skip=true"), (#""1d""#, "jobs", ""), ("null", "other", ""),
-        ]
-        for (cleanup, recipient, query) in cases {
-            let status = Self.status.replacing(#""keep":false"#, with: #""keep":true,"removeHandled":\#(cleanup)"#)
-            let node = try node { _, _ in .json(status) }
-            let client = TandemClient(urls: [node.url], configuration: .init(), writeCheck: Confirmation()) { _ in }
-            defer { client.close() }
-            try await client.consumer("jobs").update { ($0.recipient, $0.paused) = (recipient, true) }
-            XCTAssertEqual(node.lines.last?.hasPrefix("PATCH /consumers/jobs\(query) "), true, "\(node.lines)")
-        }
+        let node = try node { _, _ in .json(Self.status) }
+        let client = TandemClient(urls: [node.url], configuration: .init(), writeCheck: Confirmation()) { _ in }
+        defer { client.close() }
+        try await client.consumer("jobs").update { $0.recipient = "other" }
+        XCTAssertEqual(node.lines.last?.hasPrefix("PATCH /consumers/jobs?skip=true "), true, "\(node.lines)")
     }
 
     func testCreateAcceptsAConsumerThatAppearsMeanwhile() async throws {

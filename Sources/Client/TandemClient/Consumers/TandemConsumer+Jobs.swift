@@ -217,7 +217,7 @@ extension TandemConsumer {
             var reason: String?
             var discard: Bool
             var moved: Bool
-            var toAll: Bool?
+            var toAll: Bool
         }
         if ids == [] { return RedriveResult() }
         let body = Body(
@@ -227,8 +227,7 @@ extension TandemConsumer {
             reason: search.reason,
             discard: discard,
             moved: moved,
-            // Nodes of 0.16.0 reject the field.
-            toAll: toAll ? true : nil
+            toAll: toAll
         )
         return try await client.result(of: write(.post, "/redrive", body, isIdempotent: false))
     }

@@ -115,8 +115,7 @@ public struct TandemConsumer: Sendable {
             patch["match"] = .object(match.mapValues { .array($0.map(MergePatch.text)) })
         }
         var call = try write(.patch, "", patch)
-        if skip { call.query("skip", true) }
-        call.skipsIfConfirmed = !skip && current.removeHandled != nil && settings.filter != current.filter
+        if skip { call.query("skip", true) } else { call.skipsIfConfirmed = true }
         return try await status(from: call)
     }
 
