@@ -139,6 +139,7 @@ paths:
         - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/ifLast'
       requestBody:
         required: true
         description: |
@@ -200,10 +201,12 @@ paths:
         '307': { $ref: '#/components/responses/ToPrimary' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/Forbidden' }
+        '409': { $ref: '#/components/responses/LastDiffers' }
         '412': { $ref: '#/components/responses/PreconditionFailed' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '422': { $ref: '#/components/responses/InvalidContent' }
         '429': { $ref: '#/components/responses/RateLimited' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
         '503': { $ref: '#/components/responses/WriteUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         '507': { $ref: '#/components/responses/DiskFull' }
@@ -385,6 +388,7 @@ paths:
         - $ref: '#/components/parameters/copies'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/ifLast'
       requestBody:
         required: true
         description: At most `--max-batch` messages (default 1,000).
@@ -427,10 +431,12 @@ paths:
         '307': { $ref: '#/components/responses/ToPrimary' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/Forbidden' }
+        '409': { $ref: '#/components/responses/LastDiffers' }
         '412': { $ref: '#/components/responses/PreconditionFailed' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '422': { $ref: '#/components/responses/InvalidContent' }
         '429': { $ref: '#/components/responses/RateLimited' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
         '503': { $ref: '#/components/responses/WriteUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         '507': { $ref: '#/components/responses/DiskFull' }
@@ -3612,6 +3618,17 @@ components:
         write fails with 503 before it is proposed. If the cluster has fewer voters that store messages, it fails with
         422. A higher `--min-copies` takes precedence.
       schema: { type: integer, minimum: 1, maximum: 65535 }
+    ifLast:
+      name: ifLast
+      in: query
+      description: |
+        Store the messages only if the recipient's last message has this ID, or with 0, if it has none. The last message
+        is the one that `GET /messages?recipient=R&order=desc&limit=1` returns. Otherwise, the response is 409.
+        A retry with the idempotency key of a stored send gets its 201 again.
+
+        All messages must have the same recipient, and no `deliver`. The token also needs `read:RECIPIENT`. A gateway
+        refuses the parameter.
+      schema: { type: integer, format: int64, minimum: 0 }
     textSender:
       name: sender
       in: query
@@ -5962,6 +5979,7 @@ components:
         copiesAtHand:
           { type: integer, format: int64, description: The number of copies that the cluster can currently store. }
         firstId: { type: integer, format: int64, description: The first ID after the gap. It is at most `before`. }
+        lastId: { type: integer, format: int64, description: 'The ID of the recipient''s last message, or 0 if it has none.' }
         primary: { $ref: '#/components/schemas/NodeAddress' }
         scope: { type: string, description: The scope that the request would need. It may be another user's. }
         leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
@@ -6003,6 +6021,7 @@ components:
         - /problems/no-such-member
         - /problems/no-successor
         - /problems/precondition-failed
+        - /problems/last-differs
         - /problems/primary-known
         - /problems/other-epoch
         - /problems/not-promotable
@@ -6164,6 +6183,20 @@ components:
       description: The condition in `If-Match` or `If-None-Match` is false. Writable resources have no entity tags.
       x-problems: [precondition-failed]
       content: { application/problem+json: { schema: { $ref: '#/components/schemas/Problem' } } }
+    LastDiffers:
+      description: The recipient's last message is not the one in `ifLast`; see `lastId`. Nothing was stored.
+      x-problems: [last-differs]
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          example:
+            type: /problems/last-differs
+            title: The recipient has another last message
+            status: 409
+            detail: The recipient's last message is 42, but ifLast is 41.
+            instance: /messages
+            outcome: not-accepted
+            lastId: 42
     LengthRequired:
       description: A request with `Content-Type` needs `Content-Length` or chunked encoding.
       x-problems: [length-required]
@@ -6305,7 +6338,7 @@ components:
       description: The cluster cannot accept the write at the moment. Nothing was stored, so a retry is safe.
       x-problems:
         [no-primary, not-a-member, no-quorum, too-few-copies, forming, repairing, overwritten, overloaded, stopping,
-          too-many-connections, engine-unavailable]
+          too-many-connections, engine-unavailable, indexing, not-caught-up]
       headers:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content:

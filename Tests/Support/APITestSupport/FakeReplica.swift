@@ -43,6 +43,8 @@ package final class FakeReplica: QueueReplica {
         package var directiveOutcomes: [DirectiveOutcome] = []
         /// With nil, `backup` never completes.
         package var backupOutcome: BackupOutcome? = .busy
+        /// The position of the message index; nil if it has every applied entry.
+        package var indexedThrough: UInt64?
         /// If true, `propose` never completes.
         package var isSilent = false
         /// Replaces the wall clock.
@@ -154,42 +156,9 @@ package final class FakeReplica: QueueReplica {
 
     package var status: ReplicaStatus { read(\.status) }
     package var readStatus: ReadStatus { ReadStatus(status) }
+    package var indexedThrough: UInt64 { read { $0.indexedThrough ?? $0.status.appliedIndex } }
 
     package func measuredStatus() -> ReplicaStatus { status }
-
-    package func propose(
-        _ payloads: [[UInt8]],
-        key: IdempotencyKey?,
-        isRepetition: Bool,
-        copies: Int,
-        hold: Duration,
-        completion: @escaping @Sendable (WriteOutcome) -> Void
-    ) {
-        let outcome = state.withLock { state -> WriteOutcome? in
-            state.proposals.append(Proposal(payloads: payloads, key: key, copies: copies))
-            if state.isSilent { return nil }
-            if !state.writeOutcomes.isEmpty { return state.writeOutcomes.removeFirst() }
-            if let ids = key.flatMap({ state.keys[$0] }) { return .repeated(ids: ids, copies: 2) }
-            if isRepetition { return .notAccepted(.expired) }
-            let outcome = Self.commit(payloads, to: &state)
-            if let key, case .committed(let ids, _, _) = outcome { state.keys[key] = ids }
-            return outcome
-        }
-        if let outcome { completion(outcome) }
-    }
-
-    static func commit(_ payloads: [[UInt8]], to state: inout State) -> WriteOutcome {
-        let first = (state.messages.last?.id ?? 0) + 1
-        let last = first + UInt64(payloads.count) - 1
-        for (id, payload) in zip(first...last, payloads) {
-            guard case .message(let draft, _)? = try? Command(payload: payload) else {
-                preconditionFailure("proposed was \(payload)")
-            }
-            state.messages.append(Message(draft, id: id, hlc: .init(rawValue: stamp(of: first).rawValue + id - first)))
-        }
-        state.status.appliedIndex = last
-        return .committed(ids: first...last, firstStamp: stamp(of: first), copies: 2)
-    }
 
     package func backup(hold: Duration, isStale: Bool, completion: @escaping @Sendable (BackupOutcome) -> Void) {
         if let outcome = state.withLock({ $0.backupOutcome }) { completion(outcome) }

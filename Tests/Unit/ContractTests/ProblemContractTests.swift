@@ -58,6 +58,7 @@ final class ProblemContractTests: XCTestCase {
                 scope: "admin"
             )
         )
+        problem.members.lastId = 4
         problem.members.leases = ["7-1"]
         problem.members.message = "A detail."
         let body = try JSONSerialization.jsonObject(

@@ -202,7 +202,11 @@ extension Authorizer {
     /// Starts a disk read once it has a permit. One that had to wait gets 429 if those before it have left a debt.
     ///
     /// - Parameter read: must call `release` on its argument when the read is complete.
-    func withPermit(of caller: Caller, for exchange: any Responder, read: @escaping @Sendable (ReadPermits?) -> Void) {
+    func withPermit(
+        of caller: Caller,
+        read: @escaping @Sendable (ReadPermits?) -> Void,
+        refuse: @escaping @Sendable (Problem) -> Void
+    ) {
         guard let token = caller.token, let account = token.account else { return read(nil) }
         let rate = rate(of: token)
         guard rate > 0 else { return read(nil) }
@@ -217,7 +221,7 @@ extension Authorizer {
                 read(account.reads)
             } catch {
                 rateRejections.add(1, ordering: .relaxed)
-                exchange.refuse(counting(error, against: token))
+                refuse(counting(error, against: token))
                 account.reads.release()
             }
         }

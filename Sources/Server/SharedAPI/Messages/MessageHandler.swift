@@ -47,24 +47,27 @@ package final class MessageHandler: Sendable {
 
     /// Responds to a failed read.
     package func refuse(_ exchange: any Responder, _ failure: ReadFailure, firstID: UInt64? = nil) {
+        exchange.refuse(problem(for: failure, firstID: firstID))
+    }
+
+    /// The problem that reports a failed read. Logs a cause that the client does not get.
+    func problem(for failure: ReadFailure, firstID: UInt64? = nil) -> Problem {
         switch failure {
         case .overloaded:
             let detail = "Too many reads are queued on this node, or compaction has interrupted this one. Retry later."
-            exchange.refuse(Problem(.overloaded, detail))
-        case .repairing:
-            exchange.refuse(Problem(.repairing, "This node is repairing corrupt data. Retry, or use another node."))
+            return Problem(.overloaded, detail)
+        case .repairing: return Problem(.repairing, "This node is repairing corrupt data. Retry, or use another node.")
         case .indexing:
-            let detail = "This node is rebuilding its message index. Retry, or use another node."
-            exchange.refuse(Problem(.indexing, detail))
+            return Problem(.indexing, "This node is rebuilding its message index. Retry, or use another node.")
         case .catchingUp:
-            exchange.refuse(Problem(.notCaughtUp, "This node is still receiving older messages. Use another node."))
+            return Problem(.notCaughtUp, "This node is still receiving older messages. Use another node.")
         case .beyondLimit:
-            exchange.refuse(.noLongerKept("The message is beyond a limit of its retention rule.", firstID: firstID))
-        case .expired: exchange.refuse(.noLongerKept("The message has expired or was deleted.", firstID: firstID))
-        case .unavailable(let reason): exchange.refuse(Problem(.engineUnavailable, reason))
+            return .noLongerKept("The message is beyond a limit of its retention rule.", firstID: firstID)
+        case .expired: return .noLongerKept("The message has expired or was deleted.", firstID: firstID)
+        case .unavailable(let reason): return Problem(.engineUnavailable, reason)
         case .storage(let reason):
             logger.error("failed to read messages for a client", metadata: ["reason": "\(reason)"])
-            exchange.refuse(Problem(.storageFailure, "This node failed to read its disk. Use another node."))
+            return Problem(.storageFailure, "This node failed to read its disk. Use another node.")
         }
     }
 }

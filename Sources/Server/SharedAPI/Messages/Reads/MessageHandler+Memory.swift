@@ -4,7 +4,7 @@ extension MessageHandler {
     /// Starts a disk read once it has a permit. `read` must release the permit when the read is complete.
     func withPermit(of caller: Caller, for exchange: any Responder, read: @escaping @Sendable (ReadPermits?) -> Void) {
         guard let authorizer else { return read(nil) }
-        authorizer.withPermit(of: caller, for: exchange, read: read)
+        authorizer.withPermit(of: caller, read: read) { exchange.refuse($0) }
     }
 
     /// Responds with messages that were read from disk, within the memory budget.

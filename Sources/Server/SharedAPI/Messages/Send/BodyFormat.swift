@@ -17,7 +17,7 @@ package enum BodyFormat {
     indirect case contentLines(envelope: Draft)
 
     /// The query parameters that describe a raw body.
-    static let parameters =
+    package static let parameters =
         ["sender", "recipient"] + Draft.Parameter.allCases.map(\.rawValue) + [KeptHeaders.parameter]
     package static let advice =
         "To send the whole body as the content, put both names in the URL: '/messages?sender=alice&recipient=bob'"

@@ -1,0 +1,93 @@
+import Synchronization
+package import TandemMessageQueries
+package import TandemReplica
+
+@testable package import TandemBroker
+@testable import TandemNodeRuntime
+
+// Writes of messages.
+extension FakeReplica {
+    package func propose(
+        _ payloads: [[UInt8]],
+        key: IdempotencyKey?,
+        isRepetition: Bool,
+        basis: WriteBasis?,
+        copies: Int,
+        hold: Duration,
+        completion: @escaping @Sendable (WriteOutcome) -> Void
+    ) {
+        let outcome = state.withLock { state -> WriteOutcome? in
+            state.proposals.append(Proposal(payloads: payloads, key: key, copies: copies))
+            if state.isSilent { return nil }
+            if !state.writeOutcomes.isEmpty { return state.writeOutcomes.removeFirst() }
+            if let ids = key.flatMap({ state.keys[$0] }) { return .repeated(ids: ids, copies: 2) }
+            if isRepetition { return .notAccepted(.expired) }
+            let outcome = Self.commit(payloads, on: basis, to: &state)
+            if let key, case .committed(let ids, _, _) = outcome { state.keys[key] = ids }
+            return outcome
+        }
+        if let outcome { completion(outcome) }
+    }
+
+    private static func commit(_ payloads: [[UInt8]], on basis: WriteBasis?, to state: inout State) -> WriteOutcome {
+        if let basis, let last = state.messages.last(where: { ExactText($0.recipient) == basis.recipient }),
+            last.id > basis.through
+        {
+            return .notAccepted(.outdatedBasis(index: last.id))
+        }
+        let first = (state.messages.last?.id ?? 0) + 1
+        let last = first + UInt64(payloads.count) - 1
+        for (id, payload) in zip(first...last, payloads) {
+            guard case .message(let draft, _)? = try? Command(payload: payload) else {
+                preconditionFailure("proposed was \(payload)")
+            }
+            state.messages.append(Message(draft, id: id, hlc: .init(rawValue: stamp(of: first).rawValue + id - first)))
+        }
+        state.status.appliedIndex = last
+        return .committed(ids: first...last, firstStamp: stamp(of: first), copies: 2)
+    }
+
+    package func propose(
+        _ payloads: [[UInt8]],
+        keys: [IdempotencyKey],
+        isRepetition: Bool,
+        basis: WriteBasis?,
+        copies: Int,
+        hold: Duration,
+        completion: @escaping @Sendable (WriteOutcome) -> Void
+    ) {
+        let outcome = state.withLock { state -> WriteOutcome in
+            state.proposals.append(Proposal(payloads: Command.adding(each: keys, to: payloads), copies: copies))
+            if !state.writeOutcomes.isEmpty { return state.writeOutcomes.removeFirst() }
+            var taken: [Int: ClosedRange<UInt64>] = [:]
+            for (position, key) in keys.enumerated() { taken[position] = state.keys[key] }
+            if !taken.isEmpty { return .keysTaken(ids: taken, copies: 2) }
+            if isRepetition { return .notAccepted(.expired) }
+            let outcome = Self.commit(payloads, on: basis, to: &state)
+            guard case .committed = outcome else { return outcome }
+            for (key, message) in zip(keys, state.messages.suffix(keys.count)) {
+                state.keys[key] = message.id...message.id
+            }
+            return outcome
+        }
+        completion(outcome)
+    }
+
+    package func compare(
+        _ repeats: [RepeatedMessage],
+        completion: @escaping @Sendable (Result<RepeatedMessage.Verdict, ReadFailure>) -> Void
+    ) {
+        if let failure = read(\.readFailure) { return completion(.failure(failure)) }
+        var stamps: [Int: HybridTimestamp] = [:]
+        for repeated in repeats {
+            guard let original = read(\.messages).first(where: { $0.id == repeated.ids.lowerBound }) else {
+                return completion(.success(.removed))
+            }
+            if let difference = original.difference(from: Command.draft(ofOwn: repeated.payload)) {
+                return completion(.success(.different(position: repeated.position, original: difference)))
+            }
+            stamps[repeated.position] = original.hlc
+        }
+        completion(.success(.same(stamps)))
+    }
+}
