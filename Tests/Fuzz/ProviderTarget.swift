@@ -14,7 +14,8 @@ struct ProviderTarget: FuzzTarget {
             #"{"keys":[{"kty":"EC","crv":"P-256","key_ops":["verify"],"x":"\#(x)","y":"\#(y)"}]}"#,
             #"{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#,
             #"{"issuer":"https://login.test","jwks_uri":"https://login.test:443/keys?a"}"#,
-            "p=send:{k.io.ns}/{sub} receive:user/{sub}\n\(Self.payload)", "p:k.io.roles=ops=admin\n\(Self.payload)",
+            "p=send:{k.io.ns}/{sub} receive:user/{sub} to-any\n\(Self.payload)",
+            "p:k.io.roles=ops=admin\n\(Self.payload)",
             "p:scope=b=sent:{sub}\n\(Self.payload)",
         ].map { Array($0.utf8) }
     }

@@ -10,7 +10,7 @@ struct TokenTarget: FuzzTarget {
             #"{"iss":"tandem","sub":"root","iat":1800000000,"scope":["admin","status","send"],"aud":{"a":[1]}}"#,
             #"{"iss":"shop","sub":"b\u00f6b","iat":1.8e9,"nbf":1800000000.5,"exp":1800003600,"rate":5,"#
                 + #""scope":["send:bob","receive:bob","sent:bob","revoke"],"to":["alice"],"#
-                + #""tandem_quota":{"storedPerDay":1e9,"keysPerDay":5}}"#,
+                + #""tandem_quota":{"storedPerDay":1e9,"keysPerDay":5},"tandem_to_any":true}"#,
             #"{"iss":"shop","sub":"a","iat":1800000000,"exp":1800003600,"tandem_prefix":"shop/","#
                 + #""scope":["send","receive-prefix:shop/a/","sent-prefix:shop/"]}"#,
         ]

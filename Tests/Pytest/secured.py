@@ -26,7 +26,7 @@ class Secret:
     def user_token(self, name):
         """Signs a token as a web application does."""
         now = int(time.time())
-        claims = {"iss": "shop", "sub": name, "iat": now, "exp": now + 3600}
+        claims = {"iss": "shop", "sub": name, "iat": now, "exp": now + 3600, "tandem_to_any": True}
         return jwt.encode(claims | {"scope": [f"send:{name}", f"receive:{name}"]}, self.token("key", "shop"))
 
     def trust_in_chromium(self, ca=None):

@@ -34,7 +34,9 @@ extension ThrowawayCluster {
     ///   - flags: Additional `tandem token new` flags, such as `["--valid", "2s"]`. The token can send to every
     ///     recipient, unless they include `--to`, `--to-prefix` or `--prefix`.
     public func token(for subject: String, scopes: [String], flags: [String] = []) async throws -> String {
-        let namesSender = scopes.contains { ["send:", "post:", "append:"].contains(where: $0.hasPrefix) }
+        let namesSender = scopes.contains {
+            ["send:", "send-prefix:", "post:", "append:"].contains(where: $0.hasPrefix)
+        }
         let choosesRecipients = flags.contains { $0.hasPrefix("--to") || $0.hasPrefix("--prefix") }
         let recipients = namesSender && !choosesRecipients ? ["--to-any"] : []
         return try await runTokenCommand(["new"] + scopes.map { "--scope=\($0)" } + flags + recipients, name: subject)

@@ -63,7 +63,7 @@ def test_values_reach_the_pods(sandbox):
 
 
 def test_providers_become_options(sandbox):
-    staff = {"issuer": "https://a.test", "grants": ["send:user/{sub} status"], "grantsIf": {"groups=ops": "admin"}}
+    staff = {"issuer": "https://a.test", "grants": ["post:u/{sub} to:a"], "grantsIf": {"groups=ops": "admin"}}
     pods = {"issuer": "https://b.test", "keys": "/keys.json", "grants": ["status"]}
     values = sandbox.write("values.yaml", json.dumps({"providers": {"staff": staff, "pods": pods}, "audiences": ["t"]}))
     documents = yaml.safe_load_all(sandbox.run(*TEMPLATE, f"--values={values}"))
@@ -72,7 +72,7 @@ def test_providers_become_options(sandbox):
         [container] = workload["spec"]["template"]["spec"]["containers"]
         env = {item["name"]: item.get("value") for item in container["env"]}
         assert env["TANDEM_ISSUER"] == "pods=https://b.test,staff=https://a.test"
-        assert env["TANDEM_GRANT"] == "pods=status,staff=send:user/{sub} status,staff:groups=ops=admin"
+        assert env["TANDEM_GRANT"] == "pods=status,staff=post:u/{sub} to:a,staff:groups=ops=admin"
         assert env["TANDEM_ISSUER_KEYS"] == "pods=/keys.json" and "TANDEM_ISSUER_CA" not in env
         assert env["TANDEM_AUDIENCE"] == "t"
 

@@ -105,7 +105,7 @@ def sign(secret, observer):
     now = int(time.time())
     claims = {"iss": "shop", "sub": "observer", "iat": now, "exp": now + 3600, "scope": observer.scopes}
     if not observer.prefix:
-        return jwt.encode(claims, secret.token("key", "shop"))
+        return jwt.encode(claims | {"tandem_to_any": True}, secret.token("key", "shop"))
     key = secret.token("key", "shop", "--prefix", observer.prefix)
     return jwt.encode(claims | {"tandem_prefix": observer.prefix}, key)
 

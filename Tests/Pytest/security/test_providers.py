@@ -21,7 +21,11 @@ GENERATORS = {
     "ES256": lambda: ec.generate_private_key(ec.SECP256R1()),
     "EdDSA": ed25519.Ed25519PrivateKey.generate,
 }
-GRANTS = ["--audience=tandem", "--grant=staff=send:user/{sub} receive:user/{sub}", "--grant=staff:groups=ops=admin"]
+GRANTS = [
+    "--audience=tandem",
+    "--grant=staff=send:user/{sub} to-any receive:user/{sub}",
+    "--grant=staff:groups=ops=admin",
+]
 INBOX = "/messages?recipient=user/bob"
 
 

@@ -21,10 +21,9 @@ final class GrantTests: XCTestCase {
 
     func testTokenGetsOnlyWhatIsGranted() throws {
         let payload = #"{"aud":"tandem","sub":"bob","iat":1,"exp":2,"scope":["admin"],"rate":9,"to":["eve"]}"#
-        XCTAssertEqual(
-            try claims(["p=send:u/{sub}  status", "q=admin"], payload),
-            TokenClaims(issuer: "p", subject: "bob", scopes: [.send("u/bob"), .status], issuedAt: 1, expiresAt: 2)
-        )
+        var expected = TokenClaims(issuer: "p", subject: "bob", scopes: [.send("u/bob"), .status], issuedAt: 1)
+        (expected.expiresAt, expected.sendsToAny) = (2, true)
+        XCTAssertEqual(try claims(["p=send:u/{sub}  status to-any", "q=admin"], payload), expected)
     }
 
     func testClaimCannotWidenAPrefix() throws {
@@ -63,20 +62,23 @@ final class GrantTests: XCTestCase {
     }
 
     func testClaimValueIsOnlyEverPartOfOneName() throws {
-        XCTAssertEqual(try scopes("p=send:{n}", given: #""n":"a admin {sub}""#), ["send:a admin {sub}"])
+        XCTAssertEqual(try scopes("p=send:{n} to-any", given: #""n":"a admin {sub}""#), ["send:a admin {sub}"])
         for value in [#""""#, "null", #"["a"]"#, #""a\n""#, "\"\(String(repeating: "a", count: 2000))\""] {
-            XCTAssertEqual(try scopes("p=send:{n} receive:u/{n}", given: #""n":\#(value)"#), [], value)
+            XCTAssertEqual(try scopes("p=send:{n} receive:u/{n} to-any", given: #""n":\#(value)"#), [], value)
         }
-        XCTAssertEqual(try scopes("p=send:{org}/{sub}", given: #""org":"a""#), ["send:a/bob"])
-        XCTAssertEqual(try scopes("p=send:{org}/{sub}", "p=receive:{org}", given: #""org":"a/b""#), [])
+        XCTAssertEqual(try scopes("p=send:{org}/{sub} to-any", given: #""org":"a""#), ["send:a/bob"])
+        XCTAssertEqual(try scopes("p=send:{org}/{sub} to-any", "p=receive:{org}", given: #""org":"a/b""#), [])
     }
 
     func testInvalidGrantsAreRejected() {
         let grants = [
-            "", "p", "p=", "=admin", "P=admin", "p=root", "p={sub}", "p=send{sub}", "p=admin:{sub}", "p=send:{sub",
-            "p=send:sub}", "p=send:{}", "p=send:{a}{b}", "p=groups=ops=admin", "p:groups=admin", "p:=ops=admin",
-            "p:groups==admin", "p=send:a,receive:a", "p=to:a", "p=receive to:a", "p=send admin to:a", "p=send to",
-            "p=send to:", "p=send to-prefix:{team}",
+            "", "p", "p=", "=admin", "P=admin", "p=root", "p={sub}", "p=send{sub}", "p=admin:{sub}",
+            "p=send:{sub to-any",
+            "p=send:sub} to-any", "p=send:{} to-any", "p=send:{a}{b} to-any", "p=groups=ops=admin", "p:groups=admin",
+            "p:=ops=admin",
+            "p:groups==admin", "p=send:a,receive:a to-any", "p=to:a", "p=receive to:a", "p=send admin to:a",
+            "p=send to",
+            "p=send to:", "p=send to-prefix:{team}", "p=to-any", "p=send:a to:b to-any",
         ]
         for text in grants { XCTAssertThrowsError(try Grant(parsing: text), text) }
     }
@@ -85,7 +87,7 @@ final class GrantTests: XCTestCase {
         for members in [#""org":42"#, #""org":[7,42]"#] {
             XCTAssertEqual(try scopes("p:org=42=status", "p:org=4=admin", given: members), ["status"])
         }
-        XCTAssertEqual(try scopes("p=send:u/{uid}", given: #""uid":42"#), ["send:u/42"])
+        XCTAssertEqual(try scopes("p=send:u/{uid} to-any", given: #""uid":42"#), ["send:u/42"])
     }
 
     func testClientStandsForTheAudienceOnlyInACognitoAccessToken() {
@@ -116,6 +118,28 @@ final class GrantTests: XCTestCase {
         XCTAssertFalse(mixed.grantsAllow(.send("a"), to: "help"))
     }
 
+    func testGrantThatNamesASenderNeedsAChoiceOfRecipients() throws {
+        for scope in ["append:a", "post:u/{sub}", "send:a", "send-prefix:a/"] {
+            let text = "p:groups=staff=read:a \(scope)"
+            XCTAssertThrowsError(try Grant(parsing: text), text) { error in
+                for word in ["to-prefix:TEXT", "to-any"] {
+                    XCTAssertTrue("\(error)".contains("--grant '\(text) \(word)'"), "\(error)")
+                }
+            }
+            for word in ["to:b", "to-prefix:b/", "to-any", "send", "admin"] {
+                XCTAssertNoThrow(try Grant(parsing: "\(text) \(word)"), word)
+            }
+        }
+        XCTAssertNoThrow(try Grant(parsing: "p=work:a sent:a receive"))
+    }
+
+    func testToAnyAppliesOnlyToItsOwnGrant() throws {
+        let bob = try claims(["p=post:a to-any", "p=post:b to:help"], #"{"aud":"tandem","sub":"bob","iat":1,"exp":2}"#)
+        XCTAssertFalse(bob.lacksRecipients)
+        XCTAssertTrue(bob.grantsAllow(.append("a"), to: "deploys"))
+        XCTAssertFalse(bob.grantsAllow(.append("b"), to: "deploys"))
+    }
+
     func testGrantGivesWorkAndAppend() throws {
         let payload = #"{"aud":"tandem","sub":"bob","iat":1,"exp":2}"#
         let bob = try claims(["p=work:u/{sub} append:u/{sub} to:log", "p=post:u/{sub} to:help"], payload)
@@ -128,10 +152,12 @@ final class GrantTests: XCTestCase {
     func testGrantOfAPublicIssuerNeedsAClaim() throws {
         func settings(_ issuer: String, _ grants: String...) throws -> ProviderSettings {
             let grants = try grants.map { try Grant(parsing: $0) }
-            return try ProviderSettings(name: "p", issuer: issuer, keys: nil, audiences: ["tandem"], grants: grants)
+            return try ProviderSettings(name: "p", issuer: issuer, keys: "file", audiences: ["tandem"], grants: grants)
         }
         let issuers = [
             "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
+            "accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io",
+            "https://app.eu.terraform.io",
         ]
         for issuer in issuers {
             XCTAssertThrowsError(try settings(issuer, "p:sub=7=admin", "p=receive:ci")) { error in

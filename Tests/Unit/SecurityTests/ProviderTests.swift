@@ -33,17 +33,10 @@ final class ProviderTests: XCTestCase {
 
     func testEachAlgorithmVerifiesUnderTheShortName() throws {
         let provider = try provider(vectors.map(\.key))
+        var expected = TokenClaims(issuer: "staff", subject: "bob", scopes: [.receive("user/bob")], issuedAt: 1000)
+        (expected.expiresAt, expected.sendsToAny) = (2000, true)
         for token in vectors.map(\.token) + [Vectors.shortECDSAToken] {
-            XCTAssertEqual(
-                try JWT.verify(token, secret: nil, providers: [provider]).claims,
-                TokenClaims(
-                    issuer: "staff",
-                    subject: "bob",
-                    scopes: [.receive("user/bob")],
-                    issuedAt: 1000,
-                    expiresAt: 2000
-                )
-            )
+            XCTAssertEqual(try JWT.verify(token, secret: nil, providers: [provider]).claims, expected)
         }
     }
 

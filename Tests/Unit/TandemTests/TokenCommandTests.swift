@@ -21,7 +21,7 @@ final class TokenCommandTests: XCTestCase {
     }
 
     func testAScopeThatNamesASenderNeedsAChoiceOfRecipients() throws {
-        for scope in ["send:a/b", "post:a/b", "append:a/b"] {
+        for scope in ["send:a/b", "post:a/b", "append:a/b", "send-prefix:a/b"] {
             XCTAssertThrowsError(try claims("bob --scope work:a/b \(scope)"), scope) { error in
                 let message = TokenCommand.New.message(for: error)
                 XCTAssert(message.contains(scope) && message.contains("--to QUEUE"), message)
@@ -31,7 +31,27 @@ final class TokenCommandTests: XCTestCase {
             }
             XCTAssertThrowsError(try claims("bob --scope \(scope) --to a --to-any"))
         }
-        XCTAssertNil(try claims("bob --scope send send-prefix:a work:a").recipients)
+        for scopes in ["send send-prefix:a work:a", "send:a send", "post:a admin", "work:a"] {
+            XCTAssertNil(try claims("bob --scope \(scopes)").recipients)
+        }
+    }
+
+    func testANameThatLooksLikeAListOrAPatternGetsAWarning() throws {
+        func warnings(_ line: String) throws -> [String] {
+            try TokenCommand.New.parse(["bob", "--secret", "file"] + line.split(separator: " ").map(String.init))
+                .warnings
+        }
+        let cases: [String: String] = [
+            "--scope work:a,work:b": "'a,work:b' is matched literally. Separate scopes with spaces.",
+            "--scope read:orders.*": "'orders.*' is matched literally. Scopes have no wildcards.",
+            "--scope read-prefix:orders.*": "'orders.*' is matched literally. A prefix needs no wildcard.",
+            "--scope append:a --to b,c": "'b,c' is matched literally. Separate recipients with spaces.",
+            "--scope append:a --to b.*": "'b.*' is matched literally. For the start of names, use --to-prefix.",
+            "--scope append:a --to-prefix b.>": "'b.>' is matched literally. A prefix needs no wildcard.",
+            "--scope send --prefix a/,b/": "'a/,b/' is matched literally. --prefix takes one prefix.",
+        ]
+        for (line, expected) in cases { XCTAssertEqual(try warnings(line), [expected]) }
+        XCTAssertEqual(try warnings("--scope post:user:a read read-prefix:orders. --to b c --to-prefix user:"), [])
     }
 
     func testInvalidArgumentsAreRejected() {

@@ -83,14 +83,29 @@ struct TokenCommand: ParsableCommand {
             if let valid, valid < .seconds(1) { throw ValidationError("--valid must be at least 1s.") }
             let listsRecipients = !to.isEmpty || !toPrefix.isEmpty
             if toAny, listsRecipients { throw ValidationError("Use either --to-any, or --to and --to-prefix.") }
-            guard !toAny, !listsRecipients, prefix == nil, let sending = scope.first(where: \.namesSender) else {
-                return
-            }
+            guard !toAny, !listsRecipients, prefix == nil, let sending = scope.needingRecipients else { return }
             throw ValidationError(
                 "The scope \(sending) limits only the sender, so the token could start jobs in every queue. "
                     + "Add --to QUEUE or --to-prefix TEXT. "
                     + "To allow all recipients, add --to-any."
             )
+        }
+
+        /// Names are literal, so a token for a pattern or a list would permit nothing that its user needs.
+        var warnings: [String] {
+            let noWildcard = "A prefix needs no wildcard."
+            var names: [(text: String, forList: String, forPattern: String)] = scope.compactMap { scope in
+                let forPattern = scope.isForPrefix ? noWildcard : "Scopes have no wildcards."
+                return scope.name.map { ($0.text, "Separate scopes with spaces.", forPattern) }
+            }
+            names += to.map { ($0, "Separate recipients with spaces.", "For the start of names, use --to-prefix.") }
+            names += toPrefix.map { ($0, "Separate prefixes with spaces.", noWildcard) }
+            if let prefix { names.append((prefix, "--prefix takes one prefix.", noWildcard)) }
+            return names.compactMap { name in
+                let isList = FilterOptions.isList(name.text)
+                guard isList || FilterOptions.isPattern(name.text) else { return nil }
+                return FilterOptions.warning(about: name.text, advice: isList ? name.forList : name.forPattern)
+            }
         }
 
         func token(signedWith secret: Secret, now: UInt64) throws -> String {
@@ -113,6 +128,7 @@ struct TokenCommand: ParsableCommand {
         func run() throws {
             let secret = try file.read()
             let token = try token(signedWith: secret, now: TokenClaims.now)
+            for warning in warnings { StandardError.write("Warning: \(warning)") }
             guard sqs else { return try StandardOutput.print(token) }
             let key = AccessKey(token: token, secret: secret)
             try StandardOutput.print("AWS_ACCESS_KEY_ID=\(key.id)\nAWS_SECRET_ACCESS_KEY=\(key.secretKey)")
@@ -151,16 +167,6 @@ struct TokenCommand: ParsableCommand {
         func run() throws {
             let key = try file.read().signer.tokenKey(issuer: issuer, prefix: prefix.map { ExactText($0) })
             try StandardOutput.print(key)
-        }
-    }
-}
-
-extension Scope {
-    /// Whether it has the name of a sender, which is easily mistaken for that of a recipient.
-    fileprivate var namesSender: Bool {
-        switch self {
-        case .send(.some), .post, .append: true
-        default: false
         }
     }
 }

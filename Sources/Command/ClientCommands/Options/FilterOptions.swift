@@ -54,7 +54,11 @@ struct FilterOptions: ParsableArguments {
         for (name, values) in filter.match.sorted(by: { $0.key < $1.key }) {
             for value in values { found += Self.advice(name: name, value: value).map { ("\(name)=\(value)", $0) } }
         }
-        return found.map { "'\(PlainText.line($0.text))' is matched literally. \($0.advice)" }
+        return found.map { Self.warning(about: $0.text, advice: $0.advice) }
+    }
+
+    static func warning(about text: String, advice: String) -> String {
+        "'\(PlainText.line(text))' is matched literally. \(advice)"
     }
 
     private static func advice(name: String, value: String) -> [String] {

@@ -40,8 +40,8 @@ package struct ProviderOptions: ParsableArguments {
     @Option(
         """
         Scopes for a provider's tokens, as NAME=SCOPES or NAME:CLAIM=VALUE=SCOPES; repeatable. Separate scopes \
-        with spaces. {CLAIM} in a scope's name stands for the value of that claim. Add to:NAME or \
-        to-prefix:TEXT to limit the recipients of the grant's send scopes.
+        with spaces. {CLAIM} in a scope's name stands for the value of that claim. A grant that names a sender \
+        also needs to:NAME, to-prefix:TEXT or to-any.
         """,
         valueName: "grant"
     )

@@ -3,7 +3,8 @@ import TandemCoding
 
 /// Scopes for the tokens of an identity provider: `NAME=SCOPES`, or `NAME:CLAIM=VALUE=SCOPES` for only some tokens.
 ///
-/// Among the scopes, `to:NAME` and `to-prefix:TEXT` limit the recipients of this grant's `send` scopes.
+/// Among the scopes, `to:NAME` and `to-prefix:TEXT` limit the recipients of this grant's `send` scopes, and
+/// `to-any` allows all. A grant that names a sender needs one of them.
 package struct Grant: Sendable {
     /// The provider's short name.
     package let provider: String
@@ -29,13 +30,19 @@ package struct Grant: Sendable {
         }
         // A name can have a comma, so a list with commas would be a single, useless scope.
         guard !text[last...].contains(",") else { throw SecurityError("separate scopes with spaces, not commas") }
+        let words = text[last...].dropFirst().split(whereSeparator: \.isWhitespace)
         var templates: [ScopeTemplate] = []
-        for word in text[last...].dropFirst().split(whereSeparator: \.isWhitespace) {
+        for word in words where word != "to-any" {
             templates.append(try ScopeTemplate(parsing: String(word)))
         }
         guard Issuer.isValid(provider), !templates.isEmpty else { throw form }
         self.templates = templates
-        if limitsRecipients { try requireSendScope() }
+        switch (limitsRecipients, words.contains("to-any")) {
+        case (true, true): throw SecurityError("use either to-any, or to: and to-prefix:")
+        case (true, false): try requireSendScope()
+        case (false, true): break
+        case (false, false): try requireNoNamedSender(in: text)
+        }
     }
 
     var limitsRecipients: Bool { templates.contains(where: \.limitsRecipients) }
@@ -44,9 +51,17 @@ package struct Grant: Sendable {
     /// Rejects a limit that would have no effect.
     private func requireSendScope() throws(SecurityError) {
         let scopes = templates.map(\.example)
-        guard scopes.contains(where: Scope.send(nil).includes), !scopes.contains(.admin) else {
+        guard scopes.contains(where: \.permitsSending), !scopes.contains(.admin) else {
             throw SecurityError("to: and to-prefix: limit only their own grant, which needs a send scope and no admin")
         }
+    }
+
+    private func requireNoNamedSender(in text: String) throws(SecurityError) {
+        guard templates.map(\.example).needingRecipients != nil else { return }
+        throw SecurityError(
+            "it limits only the sender, so its tokens could start jobs in every queue. Name the recipients, as in "
+                + "--grant '\(text) to-prefix:TEXT', or allow all with --grant '\(text) to-any'"
+        )
     }
 
     /// A limit whose claim has no usable value allows no recipient.

@@ -54,6 +54,7 @@ package struct ProviderSettings: Sendable {
     /// Issuers from which anyone can get a token with an audience of their choice.
     private static let publicIssuers: [ExactText] = [
         "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
+        "accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io", "https://app.eu.terraform.io",
     ]
 
     /// Keys that arrive without TLS could be anyone's, so plain HTTP is accepted only on loopback.
@@ -99,6 +100,8 @@ package struct ProviderSettings: Sendable {
         let rules = rules(for: payload)
         var claims = TokenClaims(issuer: name, subject: subject, scopes: rules.flatMap(\.scopes), issuedAt: issuedAt)
         if rules.contains(where: { $0.recipients != nil }) { claims.sendRules = rules }
+        // The grants choose the recipients, instead of a claim.
+        claims.sendsToAny = true
         // Revocations are pruned after this time, so no token may outlive it.
         claims.expiresAt = min(expiresAt, issuedAt + Issuer.lifetimeMax)
         claims.notBefore = try payload.seconds("nbf")

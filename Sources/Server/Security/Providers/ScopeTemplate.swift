@@ -25,7 +25,9 @@ struct ScopeTemplate: Sendable {
         guard !start.contains("}") else { throw unbalanced }
         let example = parts.reduce(start) { $0 + "x" + $1.suffix }
         guard let scope = Scope(example), parts.isEmpty || start.contains(":") else {
-            throw SecurityError("\(text) is not a scope: use \(Scope.forms), or the limit to:NAME or to-prefix:TEXT")
+            throw SecurityError(
+                "\(text) is not a scope: use \(Scope.forms). For recipients, use to:NAME, to-prefix:TEXT or to-any"
+            )
         }
         self.start = start
         self.parts = parts

@@ -116,10 +116,32 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         }
     }
 
-    var isForPrefix: Bool {
+    /// Whether it is a `send`, `send-prefix`, `post` or `append` scope.
+    package var permitsSending: Bool { Scope.send(nil).includes(self) }
+
+    /// The name or the prefix after the colon.
+    package var name: ExactText? {
+        switch self {
+        case .send(let name), .read(let name), .receive(let name): name
+        case .post(let name), .append(let name), .work(let name), .sent(let name), .sendPrefix(let name),
+            .readPrefix(let name), .receivePrefix(let name), .sentPrefix(let name):
+            name
+        case .revoke, .status, .admin: nil
+        }
+    }
+
+    package var isForPrefix: Bool {
         switch self {
         case .sendPrefix, .readPrefix, .receivePrefix, .sentPrefix: true
         default: false
         }
+    }
+}
+
+extension [Scope] {
+    /// The first scope that names a sender, which is easily mistaken for a recipient. A credential with such a scope
+    /// must choose its recipients too. Nil if the scopes permit every sender anyway.
+    package var needingRecipients: Scope? {
+        contains { $0.includes(.send(nil)) } ? nil : first(where: \.permitsSending)
     }
 }

@@ -19,8 +19,10 @@ package struct TokenClaims: Equatable, Sendable {
     package var issuedAt: UInt64
     package var expiresAt: UInt64?
     package var notBefore: UInt64?
-    /// The only recipients that the token may send to; nil for all.
+    /// The only recipients that the token may send to, from `to`.
     package var recipients: [AllowedRecipient]?
+    /// Whether an application's token may send without `recipients`, from `tandem_to_any`.
+    package var sendsToAny: Bool = false
     /// What each grant of a provider permits, if any of them limits recipients. A token's payload can't set this.
     package internal(set) var sendRules: [SendRule]?
     /// Requests per second. Replaces the node's default.
@@ -72,6 +74,12 @@ package struct TokenClaims: Equatable, Sendable {
     }
 
     package var limitsRecipients: Bool { recipients != nil || sendRules != nil }
+
+    /// Whether an application has named the token's sender, but not its recipients. `tandem token new` checks that
+    /// itself, and records no choice of all recipients.
+    package var lacksRecipients: Bool {
+        isFromApplication && recipients == nil && !sendsToAny && prefix == nil && scopes.needingRecipients != nil
+    }
 
     /// Whether the claim `to` permits the recipient.
     package func allowsRecipient(_ name: ExactText) -> Bool { recipients?.contains { $0.includes(name) } ?? true }
@@ -132,6 +140,7 @@ package struct TokenClaims: Equatable, Sendable {
         }
         appendArray("scope", scopes) { $1.append(json: $0.description) }
         if let recipients { appendArray("to", recipients) { $0.append(to: &$1) } }
+        if sendsToAny { json.append(",\"tandem_to_any\":true") }
         if !quotas.isEmpty {
             let members = quotas.map { "\"\($0.key.claimName)\":\($0.value)" }.sorted()
             json.append(",\"tandem_quota\":{\(members.joined(separator: ","))}")
@@ -158,6 +167,10 @@ package struct TokenClaims: Equatable, Sendable {
         scopes = names.compactMap { Scope($0) }
         guard scopes.count == names.count else { throw .invalid("each scope must be \(Scope.forms)") }
         recipients = try Self.recipients(in: object)
+        if let value = object.values["tandem_to_any"] {
+            guard case .boolean(let flag) = value else { throw .invalid("the claim tandem_to_any must be a boolean") }
+            sendsToAny = flag
+        }
         if let value = object.values["rate"] {
             guard let number = value.wholeNumber else { throw .invalid("the claim rate must be an integer") }
             rate = number

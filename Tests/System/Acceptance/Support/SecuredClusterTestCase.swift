@@ -60,7 +60,8 @@ extension ThrowawayCluster {
     func userToken(_ user: String) throws -> String {
         let scopes = try ["send", "receive", "sent"].map { try XCTUnwrap(Scope("\($0):\(user)")) }
         let now = TokenClaims.now
-        let claims = TokenClaims(issuer: "shop", subject: user, scopes: scopes, issuedAt: now, expiresAt: now + 600)
+        var claims = TokenClaims(issuer: "shop", subject: user, scopes: scopes, issuedAt: now, expiresAt: now + 600)
+        claims.sendsToAny = true
         return try JWT.sign(claims, with: secret())
     }
 

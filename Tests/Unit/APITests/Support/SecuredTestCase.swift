@@ -36,6 +36,7 @@ class SecuredTestCase: APITestCase {
         let scopes: [Scope] = [.send(ExactText(name)), .receive(ExactText(name))]
         var claims = TokenClaims(issuer: "shop", subject: name, scopes: scopes, issuedAt: Self.now)
         claims.expiresAt = Self.now + 60
+        claims.sendsToAny = true
         change(&claims)
         return try JWT.sign(claims, with: secret ?? XCTUnwrap(configuration.server.credentials.secret))
     }
