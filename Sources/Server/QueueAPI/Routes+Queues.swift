@@ -19,8 +19,8 @@ extension Routes {
     private static func deletions(_ handler: DeletionHandler) -> [Route] {
         let parameters = ["participant", "recipient", "after", "copies"]
         return [
-            Route(.delete, "/messages", needs: .send, query: parameters, handler.deleteMatching),
-            Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], handler.delete),
+            Route(.delete, "/messages", needs: .send(least: "send"), query: parameters, handler.deleteMatching),
+            Route(.delete, "/messages/{id}", needs: .post, query: ["copies"], handler.delete),
         ]
     }
 
@@ -33,12 +33,13 @@ extension Routes {
     }
 
     private static func hooks(_ hooks: HookHandler, events: HookEventHandler) -> [Route] {
-        [
-            Route(.get, "/hooks", needs: .send, query: listing + ["only"], hooks.list),
+        let needs = Requirement.send(least: "admin, or send and receive with a prefix")
+        return [
+            Route(.get, "/hooks", needs: needs, query: listing + ["only"], hooks.list),
             Route(.post, "/hooks/{name}", needs: .signature, as: .routine, events.receive),
-            Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], hooks.set),
-            Route(.get, "/hooks/{name}", needs: .send, hooks.show),
-            Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], hooks.remove),
+            Route(.put, "/hooks/{name}", needs: needs, query: ["copies"], hooks.set),
+            Route(.get, "/hooks/{name}", needs: needs, hooks.show),
+            Route(.delete, "/hooks/{name}", needs: needs, query: ["copies"], hooks.remove),
         ]
     }
 
@@ -69,16 +70,16 @@ extension Routes {
         let filter = ["recipient", "sender", "after"]
         return [
             Route(.get, "/scheduled", needs: .receive, query: filter + ["limit", "preview"], schedules.list),
-            Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], schedules.cancelMatching),
+            Route(.delete, "/scheduled", needs: .post, query: filter + ["copies"], schedules.cancelMatching),
             Route(.get, "/scheduled/{id}", needs: .receive, schedules.show),
-            Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], schedules.cancel),
+            Route(.delete, "/scheduled/{id}", needs: .post, query: ["copies"], schedules.cancel),
 
             Route(.get, "/recurring", needs: .receive, query: listing + ["preview"], recurring.list),
-            Route(.put, "/recurring/{name}", needs: .send, body: .messages, query: ["copies"], recurring.set),
-            Route(.patch, "/recurring/{name}", needs: .send, body: .messages, query: ["copies"], recurring.set),
+            Route(.put, "/recurring/{name}", needs: .recur, body: .messages, query: ["copies"], recurring.set),
+            Route(.patch, "/recurring/{name}", needs: .recur, body: .messages, query: ["copies"], recurring.set),
             Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], recurring.show),
-            Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], recurring.remove),
-            Route(.post, "/recurring/{name}/run", needs: .send, query: ["copies"], recurring.run),
+            Route(.delete, "/recurring/{name}", needs: .recur, query: ["copies"], recurring.remove),
+            Route(.post, "/recurring/{name}/run", needs: .recur, query: ["copies"], recurring.run),
         ]
     }
 

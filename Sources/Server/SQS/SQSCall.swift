@@ -28,7 +28,10 @@ struct SQSCall: Sendable {
 
     /// Requires a scope for receiving messages, deleting them and changing their visibility.
     func requireWork(on name: ExactText) throws(Problem) {
-        if !call.caller.has(.work(name)) { try call.caller.require(.receive(name)) }
+        let caller = call.caller
+        guard caller.has(.work(name)) || caller.has(.receive(name)) else {
+            throw caller.lack(of: .receive(name), least: .work(name))
+        }
     }
 
     func queue(_ name: ExactText, _ settings: ConsumerSettings?) throws(SQSError) -> Queue {

@@ -86,7 +86,7 @@ export class JobHandle {
       // A moved job has no attempt once its copy is gone.
       if (job.state === "moved" && job.attempt === undefined) return false;
     } while (now() < watch.deadline);
-    const causes = "its state keeps changing, or the token lacks the scope send for its sender";
+    const causes = "its state keeps changing, or the token lacks the scope post for its sender";
     throw new Unavailable(`can't cancel job ${this.id} of ${watch.owner}: ${causes}`);
   }
 

@@ -49,7 +49,8 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
         let previewBytes = try call.query.previewBytes
         guard call.caller.hasWithinPrefix(.read(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
         else {
-            throw call.caller.lack(of: filter.sender.map { .sent($0) } ?? .receive(nil))
+            let scope: Scope = filter.sender.map { .sent($0) } ?? .receive(nil)
+            throw call.caller.lack(of: scope, least: scope.readOnly)
         }
         try queues.serve(call) { step in
             let snapshot = try await step.snapshot()
@@ -97,7 +98,7 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
             )
         }
         let mayCancel = filter.sender.map { call.caller.has(.post($0)) } ?? call.caller.hasWithinPrefix(.send(nil))
-        guard mayCancel else { throw call.caller.lack(of: .send(filter.sender)) }
+        guard mayCancel else { throw call.caller.lack(of: .send(filter.sender), least: filter.sender.map(Scope.post)) }
         try queues.serve(call, isRepeatable: true) { step in
             let snapshot = try await step.snapshotOnPrimary()
             // Keep only the envelopes, because no memory is reserved for the drafts.

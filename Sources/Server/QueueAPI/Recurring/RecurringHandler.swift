@@ -61,6 +61,7 @@ struct RecurringHandler: QueueRouteHandler {
         try queues.serve(call, isRepeatable: key != nil) { step in
             let current = try await step.snapshotOnPrimary().state.recurring[name]
             guard let recurring = current, recurring.isControlled(by: call.caller) else { throw Recurring.missing }
+            if let denial = call.caller.denial(of: recurring.definition.envelope) { throw denial }
             guard !recurring.isRevoked(by: replica.revocations.list) else {
                 throw Problem.invalidField("creator", "is revoked; first set the recurring message with a valid token")
             }

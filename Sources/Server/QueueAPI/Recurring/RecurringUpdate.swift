@@ -36,6 +36,8 @@ struct RecurringUpdate: Sendable {
         }
         let current = snapshot.state.recurring[name]
         let plan = try decide(current)
+        let onlyStops = plan.onlyPauses && plan.isPaused
+        if !onlyStops, let denial = caller.lackOfRecipients(for: plan.definition.envelope.sender) { throw denial }
         // Only a new creator ends a revocation.
         if let current, plan.onlyPauses, current.isRevoked(by: revocations) {
             zone = .utc
@@ -50,8 +52,7 @@ struct RecurringUpdate: Sendable {
             try definition.require(issuerAllowance: limits.issuer, named: name, among: snapshot.state.recurring)
         }
         // A pause must work even if the zone is missing.
-        let needsZone = !plan.onlyPauses || !plan.isPaused
-        let rules = needsZone ? try Self.loadZone(of: &definition.timetable) : .utc
+        let rules: ZoneRules = onlyStops ? .utc : try Self.loadZone(of: &definition.timetable)
         let wasRevoked = current?.progress.state == .revoked
         let request = TypedRequest.setRecurring(
             name,

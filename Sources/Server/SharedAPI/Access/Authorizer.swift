@@ -110,17 +110,22 @@ package final class Authorizer: Sendable {
             try caller.require(scope)
             return caller
         case .receive: return try authenticate(request)
-        case .append, .send:
-            let caller = try authenticate(request)
-            let maySend = caller.token?.claims.scopes.contains { scope in
-                switch scope {
-                case .append, .work: requirement == .append
-                default: scope == .admin || Scope.send(nil).includes(scope)
-                }
-            }
-            guard maySend != false else { throw .scopeMissing(.send(nil), hint: " It has no send:NAME either.") }
-            return caller
+        case .append: return try authenticateSender(request, onlyAppends: true, least: "append:SENDER")
+        case .send(let least): return try authenticateSender(request, onlyAppends: false, least: least)
         }
+    }
+
+    /// - Parameter least: the scope that an error advises. It has a placeholder, because the sender is not known yet.
+    private func authenticateSender(_ request: Request, onlyAppends: Bool, least: String) throws(Problem) -> Caller {
+        let caller = try authenticate(request)
+        let maySend = caller.token?.claims.scopes.contains { scope in
+            switch scope {
+            case .append, .work: onlyAppends
+            default: scope == .admin || scope.permitsSending
+            }
+        }
+        guard maySend == false else { return caller }
+        throw Problem(.scopeMissing, "The token lacks the scope \(least).", .init(scope: Scope.send(nil).description))
     }
 
     private func requireTLS(_ request: Request) throws(Problem) {

@@ -1,6 +1,6 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemSecurity
+package import TandemSecurity
 
 /// The scopes for consumers.
 extension Caller {
@@ -50,17 +50,19 @@ extension Caller {
     }
 
     /// Like `mayConsume`. A consumer that the caller can't even see is reported as missing.
-    package func requireConsume(_ name: ExactText, with filter: MessageFilter) throws(Problem) {
+    ///
+    /// - Parameter least: see `Problem.scopeMissing`.
+    package func requireConsume(_ name: ExactText, with filter: MessageFilter, least: Scope? = nil) throws(Problem) {
         guard let scope = missingScope(toReceive: filter) else { return }
         if isWorker(of: name, with: filter) {
             throw .scopeMissing(scope, hint: " A work scope permits only leasing jobs and settling their leases.")
         }
-        throw mayView(filter) ? lack(of: scope) : Problem(ConsumerError.noSuchConsumer)
+        throw mayView(filter) ? lack(of: scope, least: least) : Problem(ConsumerError.noSuchConsumer)
     }
 
     /// Like `requireConsume`, for a request that only leases jobs or settles their leases.
     package func requireWork(on name: ExactText, with filter: MessageFilter) throws(Problem) {
-        if !isWorker(of: name, with: filter) { try requireConsume(name, with: filter) }
+        if !isWorker(of: name, with: filter) { try requireConsume(name, with: filter, least: .work(name)) }
     }
 
     /// Selects the consumers that the caller may use; nil for all consumers. The replica applies it when it decides a
@@ -110,7 +112,7 @@ extension Caller {
     package func prefixForListing(_ wanted: String) throws(Problem) -> String {
         let listed = prefix.flatMap { $0.hasPrefix(ExactText(wanted)) ? $0 : nil } ?? ExactText(wanted)
         let scope: Scope = listed.text.isEmpty ? .receive(nil) : .receivePrefix(listed)
-        guard has(scope.readOnly) else { throw lack(of: scope) }
+        guard has(scope.readOnly) else { throw lack(of: scope, least: scope.readOnly) }
         return listed.text
     }
 
@@ -137,7 +139,7 @@ extension Caller {
         guard old.map({ mayConsume($0.filter) }) ?? true, mayCreate || keepsRecipients else {
             let hint =
                 " With receive:NAME, it can create only the consumer NAME, and with a prefix only inside it."
-            throw .scopeMissing(.receive(nil), hint: hint)
+            throw .scopeMissing(.receive(nil), least: mayCreate ? nil : .receivePrefix(name), hint: hint)
         }
         let hasNewFilter = old?.filter != new.filter
         if let time = new.removeHandled, hasNewFilter || (old?.removeHandled.map { time < $0 } ?? true) {

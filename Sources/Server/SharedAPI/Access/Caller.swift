@@ -10,8 +10,8 @@ package enum Requirement: Equatable, Sendable {
     case signature
     /// A `send`, `post` or `append` scope, or `work` for results. The handler checks each message.
     case append
-    /// A `send` or `post` scope. The handler checks each message.
-    case send
+    /// A `send` or `post` scope. The handler checks each message. An error advises `least`, as in `post:SENDER`.
+    case send(least: String)
     /// A token. The handler checks the `read`, `receive`, `work` or `sent` scope for the filter or the message.
     case receive
     case scope(Scope)
@@ -19,6 +19,9 @@ package enum Requirement: Equatable, Sendable {
     case peerOr(Scope)
     /// The certificate of a node.
     case peer
+
+    package static let post: Requirement = .send(least: "post:SENDER")
+    package static let recur: Requirement = .send(least: "send:SENDER")
 
     var isAdministrative: Bool { [.scope(.admin), .peerOr(.admin), .scope(.revoke)].contains(self) }
 }
@@ -87,16 +90,17 @@ package enum Caller: Sendable {
     /// Whether the token acts under this name, rather than only reading it.
     private func owns(_ name: ExactText) -> Bool { has(.append(name)) || has(.receive(name)) || has(.sent(name)) }
 
-    package func lack(of scope: Scope) -> Problem {
+    /// - Parameter least: see `Problem.scopeMissing`.
+    package func lack(of scope: Scope, least: Scope? = nil) -> Problem {
         if let prefix, !scope.isInside(prefix) {
-            return .scopeMissing(scope, hint: " It can use only names that start with \(prefix.text).")
+            return .scopeMissing(scope, least: least, hint: " It can use only names that start with \(prefix.text).")
         }
         if let owner = token?.claims.ownerScope(for: scope), !has(owner) {
             let hint = " On a gateway, that recipient has a queue's dead letters, and also requires \(owner)."
-            return .scopeMissing(scope, hint: hint)
+            return .scopeMissing(scope, least: least, hint: hint)
         }
         guard token?.claims.isFromApplication == true, let detail = refusalOfOthers(scope) else {
-            return .scopeMissing(scope)
+            return .scopeMissing(scope, least: least)
         }
         return Problem(.scopeMissing, detail, .init(scope: scope.description))
     }
@@ -142,11 +146,11 @@ package enum Caller: Sendable {
         }
         guard let scope = missingScope(toReceive: filter, onlyReads: true) else { return }
         if let sender = filter.sender, owns(sender) { return try require(.sent(sender)) }
-        if filter.restrictsRecipients { throw lack(of: scope) }
+        if filter.restrictsRecipients { throw lack(of: scope, least: scope.readOnly) }
         if let sender = filter.sender { throw lack(of: .sent(sender)) }
-        if let prefix { throw .scopeMissing(scope, hint: " Add recipient=NAME or recipientPrefix=\(prefix.text).") }
-        let detail = "The token lacks the scope for all messages. Add recipient=NAME or participant=NAME."
-        throw Problem(.scopeMissing, detail, .init(scope: scope.description))
+        let narrower = prefix.map { "recipientPrefix=\($0.text)" } ?? "participant=NAME"
+        let hint = " It is for all messages. To read fewer, add recipient=NAME or \(narrower)."
+        throw .scopeMissing(scope, least: scope.readOnly, hint: hint)
     }
 
     /// The caller must be able to read both directions.
@@ -176,13 +180,28 @@ package enum Caller: Sendable {
         has(.work(ExactText(sender))) && JobResult(Command.draft(ofOwn: payload)) != nil
     }
 
+    /// Refuses a new message from an application's token that has not chosen its recipients. Such a token can still
+    /// delete, cancel and pause its messages.
+    package func lackOfRecipients(for sender: String) -> Problem? {
+        guard token?.claims.lacksRecipients == true else { return nil }
+        let detail =
+            #"The token names its sender, but no recipients. List them in the claim "to". To allow every recipient, "#
+            + #"and so every queue, add the claim "tandem_to_any": true."#
+        return Problem(
+            .scopeMissing,
+            detail,
+            .init(field: "recipient", scope: Scope.send(ExactText(sender)).description)
+        )
+    }
+
     package func denial(of draft: Draft, to action: SenderAction = .send) -> Problem? {
         let sender = ExactText(draft.sender)
         let scope = Scope.send(sender)
         guard has(action.scope(for: sender)) else {
-            guard has(.post(sender)) else { return lack(of: scope) }
+            guard has(.post(sender)) else { return lack(of: scope, least: action.scope(for: sender)) }
             return .scopeMissing(scope, hint: " A post scope permits no recurring messages. Set them from your server.")
         }
+        if action == .send, let problem = lackOfRecipients(for: draft.sender) { return problem }
         if let prefix, !ExactText(draft.recipient).hasPrefix(prefix) {
             let detail = "The token can send only to names that start with \(prefix.text)."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
@@ -202,7 +221,10 @@ package enum Caller: Sendable {
 }
 
 extension Problem {
-    package static func scopeMissing(_ scope: Scope, hint: String = "") -> Problem {
-        Problem(.scopeMissing, "The token lacks the scope \(scope).\(hint)", .init(scope: scope.description))
+    /// - Parameters:
+    ///   - scope: for the field `scope`, which programs may compare.
+    ///   - least: the weakest scope that permits the request, if that is another. Operators grant what `detail` names.
+    package static func scopeMissing(_ scope: Scope, least: Scope? = nil, hint: String = "") -> Problem {
+        Problem(.scopeMissing, "The token lacks the scope \(least ?? scope).\(hint)", .init(scope: scope.description))
     }
 }

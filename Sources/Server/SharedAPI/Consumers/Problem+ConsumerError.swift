@@ -47,14 +47,19 @@ extension Problem {
 
 extension Problem {
     /// Adds the name from the request's path to `noSuchConsumer`, because one worker can use several queues.
+    /// A caller with a token also gets the other cause, whether or not the consumer exists.
     func namingConsumer(of request: Request) -> Problem {
         guard type == .noSuchConsumer else { return self }
-        let parts = request.encodedPath.utf8.split(separator: UInt8(ascii: "/"))
-        guard parts.count > 1, parts[0].elementsEqual("consumers".utf8),
-            let name = PercentDecoding.decode(parts[1], plusIsSpace: false)
-        else { return self }
         var named = self
-        named.detail = "The consumer does not exist: \(name). Create it with PUT /consumers/NAME."
+        let parts = request.encodedPath.utf8.split(separator: UInt8(ascii: "/"))
+        if parts.count > 1, parts[0].elementsEqual("consumers".utf8),
+            let name = PercentDecoding.decode(parts[1], plusIsSpace: false)
+        {
+            named.detail = "The consumer does not exist: \(name). Create it with PUT /consumers/NAME."
+        }
+        if (request.attachment as? AdmittedRequest)?.caller?.token != nil {
+            named.detail += " If it exists, the token lacks a scope for it."
+        }
         return named
     }
 }

@@ -37,13 +37,14 @@ package struct AccessCheck: AttemptPart {
         }
         step.settings(of: name) { settings in
             guard let settings, caller.mayView(name, with: settings.filter) else { return next(change, true) }
-            let usesWorkScope =
-                operation.isWork && !caller.mayConsume(settings.filter)
-                && caller.isWorker(of: name, with: settings.filter)
-            if !usesWorkScope { try caller.requireConsume(name, with: settings.filter) }
+            if operation.isWork {
+                try caller.requireWork(on: name, with: settings.filter)
+            } else {
+                try caller.requireConsume(name, with: settings.filter)
+            }
             try caller.require(operation, on: settings)
             if case .lease = operation { try requireLease(from: name, settings) }
-            let usable = usesWorkScope ? caller.workableConsumers(named: name) : visible
+            let usable = caller.mayConsume(settings.filter) ? visible : caller.workableConsumers(named: name)
             let permitted = ConsumerRequest.consumer(name, limitingText(of: operation, on: name), visible: usable)
             next(permitted, !alsoLeases || (try? requireLease(from: name, settings)) != nil)
         }

@@ -59,9 +59,9 @@ extension ProblemType {
         "scope-missing",
         .forbidden,
         "Insufficient scope",
-        means: "The token is valid, but does not permit this request. `scope` names the required scope. If `field` is "
-            + "`recipient`, the token's `to` claim or its prefix excludes the recipient.",
-        remedy: "Use a token with that scope, unless it is another user's. To read with `read:NAME` or `receive:NAME`, "
+        means: "The token is valid, but does not permit this request. `detail` names the weakest scope that does, "
+            + "and `scope` may name a wider one. If `field` is `recipient`, the token may not send to that recipient.",
+        remedy: "Grant the scope in `detail`, unless it is another user's. To read with `read:NAME` or `receive:NAME`, "
             + "add `recipient=NAME`; with `sent:NAME`, add `sender=NAME`; with both, add `participant=NAME`."
     )
 

@@ -6,7 +6,7 @@ extension ProblemType {
         "no-such-consumer",
         .notFound,
         "No such consumer",
-        means: "No consumer has this name, or the token lacks the `receive` scope for its recipient.",
+        means: "No consumer has this name, or the token lacks a `read`, `work` or `receive` scope for it.",
         remedy: "Create it with `PUT /consumers/NAME`. `GET /consumers` lists the existing ones."
     )
 
