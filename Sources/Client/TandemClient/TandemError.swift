@@ -51,6 +51,8 @@ public struct TandemError: Error, Hashable, Sendable {
         var isTokenFailure = false
         /// The pause that the response asks for.
         var pause = Duration.zero
+        /// Whether the response has the status 429, from a node or a proxy.
+        var isRateLimit = false
 
         static func == (_: Self, _: Self) -> Bool { true }
         func hash(into _: inout Hasher) {}

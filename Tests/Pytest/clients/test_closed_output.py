@@ -1,7 +1,9 @@
-"""The reader of a command's output ends, as in `tandem work … | tee log`."""
+"""The reader of a command's output ends, as in `tandem work … | tee log`, or its terminal hangs up."""
 
 import os
+import select
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -11,7 +13,7 @@ from workers import HERE, NODE, PYTHON
 
 JOBS = 30
 # The first job prints once more after the reader has ended.
-SCRIPT = "echo start; until [ -e closed ]; do sleep 0.02; done; echo end"
+SCRIPT = "echo start; until [ -e closed ]; do sleep 0.02; done; echo end && ! grep -q fail"
 PROGRAM = """
 import os, sys, time
 from tandem_client import Tandem
@@ -21,6 +23,7 @@ def handle(job):
     while not os.path.exists("closed"):
         time.sleep(0.02)
     print("end", flush=True)
+    assert job.content != "fail"
 
 if __name__ == "__main__":
     Tandem().queue(os.environ["QUEUE"]).work(handle, until_empty=True, **{sys.argv[1]: 1})
@@ -36,7 +39,7 @@ def fill(client, queue, attempts):
 def command(sandbox, kind, queue):
     if kind == "command":
         return [TANDEM, "work", queue.name, "--until-empty", "--", "sh", "-c", SCRIPT]
-    if kind in ["console", "writeSync", "child"]:
+    if kind in ["console", "writeSync", "child", "script", "spawn"]:
         return [NODE, HERE / "javascript/printing-worker.mjs", queue.name, kind]
     sandbox.write("program.py", PROGRAM)
     return [PYTHON, "program.py", kind]
@@ -92,6 +95,68 @@ def test_the_command_starts_no_job_after_the_reader_has_ended(sandbox, plain, cl
     worker = sandbox.start(*command(sandbox, "command", queue), env={"TANDEM_URL": plain.url}, stdout=writer)
     os.close(writer)
     assert worker.wait(TIMEOUT) == 1
+    assert {"unread": JOBS - 1, "leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
+
+
+@pytest.mark.parametrize("channel", ["pipe", "socket"])
+@pytest.mark.parametrize("kind", ["script", "spawn"])
+def test_a_javascript_worker_stops_after_a_script_has_failed_to_print(sandbox, plain, client, queue, kind, channel):
+    fill(client, queue, attempts=2)
+    sandbox.write("closed", "")
+    reader, writer = os.pipe() if channel == "pipe" else (end.detach() for end in socket.socketpair())
+    os.close(reader)
+    arguments = command(sandbox, kind, queue)
+    worker = sandbox.start(*arguments, env={"TANDEM_URL": plain.url}, stdout=writer, stderr=subprocess.PIPE)
+    os.close(writer)
+    assert "reader" in worker.communicate(timeout=TIMEOUT)[1]
+    assert worker.returncode == 1
+    assert {"unread": JOBS - 1, "leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
+
+
+def test_a_javascript_worker_adds_nothing_to_its_output_after_other_failures(sandbox, plain, queue):
+    queue.enqueue("fail")
+    sandbox.write("closed", "")
+    worker = sandbox.start(*command(sandbox, "spawn", queue), env={"TANDEM_URL": plain.url}, stdout=subprocess.PIPE)
+    assert worker.communicate(timeout=TIMEOUT)[0] == "start\nend\n"
+    assert queue.status()["dead"] == 1
+
+
+def run_through_a_logout(sandbox, plain, queue, kind):
+    """The terminal hangs up during the first job. As after `exit` in a shell, the worker gets no SIGHUP."""
+    terminal, device = os.openpty()
+    environment = {"TANDEM_URL": plain.url, "QUEUE": queue.name}
+    worker = sandbox.start(*command(sandbox, kind, queue), env=environment, stdout=device, stderr=device)
+    os.close(device)
+    with open(terminal, "rb") as screen:
+        assert select.select([screen], [], [], TIMEOUT)[0]
+        assert screen.readline() == b"start\r\n"
+    sandbox.write("closed", "")
+    return worker.wait(TIMEOUT)
+
+
+@pytest.mark.parametrize("kind", ["command", "concurrency", "processes", "console"])
+def test_a_worker_continues_after_a_logout(sandbox, plain, client, queue, kind):
+    client.request("PATCH", consumer_path(queue.name), {"attempts": 2, "backoff": []})
+    queue.enqueue_many([*range(4), "fail", *range(JOBS - 5)])
+    assert run_through_a_logout(sandbox, plain, queue, kind) == 0
+    assert {"unread": 0, "leased": 0, "waiting": 0, "dead": 1}.items() <= queue.status().items()
+    dead = client.request("GET", consumer_path(queue.name) + "/open")["open"]
+    assert [job["message"]["content"] for job in dead] == ["fail"]
+
+
+@pytest.mark.parametrize("kind", ["command", "processes"])
+def test_a_logout_costs_the_running_job_no_attempt(sandbox, plain, client, queue, kind):
+    client.request("PATCH", consumer_path(queue.name), {"attempts": 2, "backoff": ["1h"]})
+    queue.enqueue("print")
+    # After a failed attempt, the worker would wait for the backoff.
+    assert run_through_a_logout(sandbox, plain, queue, kind) == 0
+    assert queue.status()["dead"] == 0
+
+
+@pytest.mark.parametrize("kind", ["writeSync", "spawn"])
+def test_a_javascript_worker_keeps_the_jobs_that_need_the_terminal(sandbox, plain, client, queue, kind):
+    fill(client, queue, attempts=2)
+    assert run_through_a_logout(sandbox, plain, queue, kind) == 1
     assert {"unread": JOBS - 1, "leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
 
 

@@ -1,13 +1,14 @@
 """The scopes work and append permit one job each, on a node and on a gateway."""
 
+import uuid
 from typing import Any
 
 import pytest
 from harness import TANDEM, TIMEOUT, Node, Sandbox
 from jetstream import Nats
 from secured import Secret
-from tandem_client import Tandem
-from workers import start_worker
+from tandem_client import JobFailed, Tandem
+from workers import COMMANDS, start_worker
 
 
 class User:
@@ -206,6 +207,32 @@ def test_a_library_works_and_returns_results(sandbox: Sandbox, server: Node, sec
     start_worker(sandbox, language, worker.environment, language)
     assert [job.result(TIMEOUT) for job in jobs] == ["first", "second"]
     assert "scope" not in (sandbox.directory / "errors").read_text()
+
+
+def start_job_with_result(sandbox: Sandbox, server: Node, secret: Secret, language: str, scope: str) -> Any:
+    """Runs a job under a token with this scope for its queue. Swift uses typed jobs."""
+    queue = Tandem(server.url, ca=secret.ca, token=secret.admin).queue(f"{language}-{scope}")
+    queue.create(backoff=[0])
+    worker = User(server, secret, f"--scope={scope}:{queue.name}")
+    if language != "swift":
+        start_worker(sandbox, language, worker.environment, queue.name)
+        return queue.enqueue({"name": "a", "do": ["return"], "value": {"number": 7}}, result=True)
+    sandbox.start(COMMANDS["swift"][0], "typed", queue.name, server.url, env=worker.environment)
+    arguments = {"date": "2030-01-01T00:00:00Z", "id": str(uuid.UUID(int=0)), "number": 7}
+    return queue.enqueue({"task": "echo", "kwargs": arguments}, result=True)
+
+
+def test_a_typed_swift_job_needs_only_work(sandbox: Sandbox, server: Node, secret: Secret) -> None:
+    assert start_job_with_result(sandbox, server, secret, "swift", "work").result(TIMEOUT)["number"] == 7
+
+
+@pytest.mark.parametrize("language", ["swift", "python", "javascript"])
+def test_a_job_runs_once_if_its_result_lacks_a_scope(
+    sandbox: Sandbox, server: Node, secret: Secret, language: str
+) -> None:
+    with pytest.raises(JobFailed, match="lacks the scope") as failure:
+        start_job_with_result(sandbox, server, secret, language, "receive").result(TIMEOUT)
+    assert failure.value.attempt == 1
 
 
 def test_the_command_needs_only_work(sandbox: Sandbox, server: Node, secret: Secret) -> None:

@@ -7,7 +7,7 @@ from harness import Node, Sandbox, find_primary
 from secured import Secret
 
 RESULT = {"sender": "mail", "recipient": "mail.results.1", "content": "done", "expires": "1h"}
-NOT_RESULTS: list[dict[str, object]] = [
+NOT_RESULTS = [
     {"sender": "mail", "recipient": "mail.results.1", "content": "done"},
     RESULT | {"deliver": "1m"},
     RESULT | {"sender": "deploys"},

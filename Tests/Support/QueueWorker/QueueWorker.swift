@@ -1,4 +1,4 @@
-import Glibc
+import Foundation
 import TandemClient
 
 /// `queue-worker BATCH URL...` works the consumer `jobs` until it is killed. For each delivery, it prints the job and
@@ -20,7 +20,10 @@ enum QueueWorker {
             return await SingleCall.run(words[2], name: words[3], timeout: timeout)
         }
         if words.count == 4, ["typed", "enqueue"].contains(words[1]) {
-            let queue = TandemClient(urls: [words[3]]).consumer(words[2])
+            var configuration = TandemClient.Configuration()
+            configuration.token = ProcessInfo.processInfo.environment["TANDEM_TOKEN"]
+            configuration.authoritiesFile = ProcessInfo.processInfo.environment["TANDEM_CA"]
+            let queue = TandemClient(urls: [words[3]], configuration: configuration).consumer(words[2])
             return try await words[1] == "typed" ? TypedWorker.work(queue) : TypedWorker.enqueue(on: queue)
         }
         let jobs = TandemClient(urls: Array(CommandLine.arguments.dropFirst(2))).consumer("jobs")

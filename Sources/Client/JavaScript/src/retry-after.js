@@ -21,6 +21,16 @@ export function askedPause(failures) {
   return Math.max(0, ...ofNodes, ofAll.length > 0 ? Math.min(...ofAll) : 0);
 }
 
+/** @type {WeakMap<object, number>} The seconds that a 429 has asked for, by the error that has ended the call. */
+export const rateLimitPauses = new WeakMap();
+
+/**
+ * Like `askedPause`, but ignores every status except 429.
+ * @param {import("./cluster.js").Failure[]} failures
+ */
+export const rateLimitPause = (failures) =>
+  askedPause(failures.map((failure) => (failure.status === 429 ? failure : { ...failure, retryAfter: 0 })));
+
 /**
  * One of HTTP's date formats has no zone, for which `Date` would assume the local one.
  * @param {string} text

@@ -129,7 +129,7 @@ export class Run {
     } catch (error) {
       if (this.state !== "running") return this.endCancelled();
       worker.log(error, job);
-      if (worker.queue.cluster.platform.isFromClosedOutput?.(error)) {
+      if (worker.queue.cluster.platform.isFromClosedOutput?.(error, this.startedAt)) {
         worker.noteClosedOutput();
         if (this.mayRestart) return this.end({ action: "release" });
       }
@@ -230,6 +230,7 @@ function fallback(outcome, error) {
   }
   if (outcome?.action !== "ack" || !outcome.result) return undefined;
   const reason = `the cluster rejected the result: ${error.problem?.detail ?? error.message}`;
-  // Unlike a missing scope, an invalid result would be rejected again.
-  return { action: "nack", reason, dead: error.status === 413 || error.status === 422 || undefined };
+  // A retry would repeat the handler's effects, only to be rejected again.
+  const isFinal = error.status === 413 || error.status === 422 || error.type === "scope-missing";
+  return { action: "nack", reason, dead: isFinal || undefined };
 }

@@ -4,6 +4,7 @@ import { extendLeases } from "./extender.js";
 import { isOutage } from "./failures.js";
 import { Leases } from "./leases.js";
 import { Quarantine } from "./quarantine.js";
+import { rateLimitPauses } from "./retry-after.js";
 import { Run } from "./run.js";
 import { after, onAbort, sleep } from "./timers.js";
 import { check, checkOptions, seconds } from "./values.js";
@@ -17,6 +18,7 @@ import { check, checkOptions, seconds } from "./values.js";
 const leaseWait = 1.1;
 const refreshInterval = 20;
 const lastResponseTimeout = 3;
+const rateLimitPauseMax = 60;
 /** How long after the grace period a worker still tries to report its jobs. */
 const lastReportTimeout = 6;
 /** How many handlers, beyond `concurrency`, may still run after their timeout. */
@@ -123,7 +125,8 @@ export class Worker {
         if (signal.aborted && !(error instanceof TandemError)) return;
         if (!isOutage(error)) throw error;
         this.log(error);
-        await sleep(lastPause, signal);
+        const asked = rateLimitPauses.get(Object(error)) ?? 0;
+        await sleep(Math.min(Math.max(asked, lastPause), rateLimitPauseMax), signal);
       }
     }
   }

@@ -81,7 +81,7 @@ class Attempts:
         return replace(outcome, fields=fields)
 
     def settle_stop(self, job: Job, outcome: Outcome) -> Outcome:
-        """A handler that the worker's stop has ended costs no attempt, unless it is the job's only one."""
+        """A handler that a stop or a lost output has ended costs no attempt, unless it is the job's only one."""
         if self.limit(job.message) == 1:
             return outcome if outcome.action == "nack" else failure("the grace period ended before the job finished")
         # A handler that asks for no retry has judged its job.

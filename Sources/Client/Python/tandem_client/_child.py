@@ -30,6 +30,7 @@ from multiprocessing.connection import Connection
 from typing import Any, BinaryIO
 
 from ._handlers import Handler, Job, Outcome, traceback_text
+from ._output import leave_hung_up_terminal
 from ._signals import handle_signals
 from ._threads import notify
 
@@ -148,6 +149,7 @@ class _Slot:
     def run_next(self) -> Outcome | None:
         """None once the parent has closed the channel."""
         job = self._loop.wait_for(self._jobs)
+        leave_hung_up_terminal()
         if not job:
             return None
         bridge = self._loop.activate().run_until_complete

@@ -14,6 +14,8 @@ class TandemError(Exception):
     outcome = "not-accepted"
     # Whether the application's token function raised it, as after a logout.
     _is_token_refusal = False
+    # The pause that a 429 has asked for.
+    _rate_limit_seconds = 0.0
 
     def __init__(self, message: str, problem: JSON | None = None) -> None:
         super().__init__(message)

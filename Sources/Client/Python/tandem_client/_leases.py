@@ -120,6 +120,12 @@ class Consumer:
         state = await self._peek(f"{self.path}/messages/{run.job.message['id']}?preview=1", self.transport.timeout)
         return str(state.get("reason")).startswith(("cancelled", "timed out after"))
 
+    async def has_new_lease(self, run: Run, lost: str) -> bool:
+        """Whether this worker has leased the message again. That response may arrive after the old lease's 409."""
+        if self.leasing and run.needs_lease and run.lease == lost:
+            await asyncio.wait(self.leasing)
+        return run.lease != lost
+
     async def is_empty(self) -> bool:
         await self.refresh()
         return not any(self.status.get(name) for name in ("unread", "unreadIsLowerBound", "leased", "waiting"))

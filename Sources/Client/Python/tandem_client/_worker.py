@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import logging
 import time
 from collections.abc import Sequence
 
@@ -19,8 +18,9 @@ from ._handlers import RELEASE, Handler, Outcome, failure
 from ._job_log import JobLog
 from ._leases import Consumer, LeaseKeeper, are_empty
 from ._lookahead import Lookahead, can_spare_attempt
-from ._output import is_output_closed
+from ._output import is_output_closed, leave_hung_up_terminal
 from ._periodic import store_periodic_tasks
+from ._reporter import Reporter
 from ._run import CLEANUP_SECONDS, Run
 from ._runners import WorkOptions
 from ._settings import Settings
@@ -35,7 +35,7 @@ LEASE_WAIT = 1.1
 LAST_RESPONSE_SECONDS = 3.0
 LAST_REPORT_SECONDS = 5.0
 STOP_CHECK_SECONDS = 0.1
-ANNOUNCEMENT_SECONDS = 30.0
+RATE_LIMIT_SECONDS_MAX = 60.0
 
 
 class Worker:
@@ -61,6 +61,7 @@ class Worker:
         self._lookahead = Lookahead(self._slots, self._consumer.release)
         self._attempts = Attempts(self._consumer, handler)
         self._log = JobLog(name, handler.task_options)
+        self._reporter = Reporter(self._consumer, handler, self._attempts, self._log, options.is_verbose)
         self._runs: dict[int, Run] = {}
         # The IDs of the runs whose handlers have not ended.
         self._unhandled: set[int] = set()
@@ -95,6 +96,7 @@ class Worker:
         try:
             while not leasing.done() and not self._is_stopping:
                 await asyncio.wait([leasing], timeout=STOP_CHECK_SECONDS)
+                leave_hung_up_terminal()
         finally:
             try:
                 await self._shut_down(leasing)
@@ -174,7 +176,13 @@ class Worker:
                 if not is_temporary(error):
                     raise
                 log.warning("Can't lease from %s; retrying: %s", self._name, error)
-                await asyncio.sleep(LAST_PAUSE)
+                await self._pause(min(max(error._rate_limit_seconds, LAST_PAUSE), RATE_LIMIT_SECONDS_MAX))
+
+    async def _pause(self, limit: float) -> None:
+        """Ends early if the worker stops."""
+        end = time.monotonic() + limit
+        while not self._is_stopping and time.monotonic() < end:
+            await asyncio.sleep(STOP_CHECK_SECONDS)
 
     async def _lease_until_done(self) -> None:
         await self._consumer.refresh()
@@ -265,19 +273,13 @@ class Worker:
         self._unhandled.add(id)
         run.task = asyncio.ensure_future(self._supervise(id, run))
 
-    async def _has_new_lease(self, run: Run, lost: str) -> bool:
-        """Whether this worker has leased the message again. That response may arrive after the old lease's 409."""
-        if self._consumer.leasing and run.needs_lease and run.lease == lost:
-            await asyncio.wait(self._consumer.leasing)
-        return run.lease != lost
-
     def _lease_was_refused(self, run: Run, lease: str, error: TandemError) -> None:
         check = asyncio.ensure_future(self._cancel_if_lost(run, lease, error))
         self._loss_checks.add(check)
         check.add_done_callback(self._loss_checks.discard)
 
     async def _cancel_if_lost(self, run: Run, lease: str, error: TandemError) -> None:
-        is_replaced = error.type == "lease-lost" and await self._has_new_lease(run, lease)
+        is_replaced = error.type == "lease-lost" and await self._consumer.has_new_lease(run, lease)
         # Once the handler has ended, its report deals with errors.
         if is_replaced or run.has_ended.is_set() or not run.needs_lease:
             return
@@ -309,7 +311,7 @@ class Worker:
             self._lookahead.record(duration)
             if self._runs.get(id) is run:
                 self._pass_slot_on(id)
-            await self._conclude(run, duration)
+            await self._reporter.conclude(run, duration)
             if (run.outcome.action == "nack" or self._lookahead_size) and not self._is_stopping:
                 await self._consumer.recheck_settings()
         finally:
@@ -327,16 +329,19 @@ class Worker:
         if self._is_stopping or run.is_lost:
             return RELEASE
         timeout = time_limit(self._attempts.options(run.job.message).get("timeout")) or self._timeout
+        hung_up_before = leave_hung_up_terminal()
         outcome = refusal or await run.execute(timeout)
         if not outcome.has_started:
             return await self._attempts.count_refusal(run.job, outcome)
         if not run.has_started or run.is_lost or outcome.action == "ack":
             return outcome
         if outcome.action == "nack":
-            if not is_output_closed():
+            if is_output_closed():
+                self._has_lost_output = True
+                self.stop()
+            # If the terminal has hung up during the job, the handler may only have failed to print.
+            elif leave_hung_up_terminal() == hung_up_before:
                 return outcome
-            self._has_lost_output = True
-            self.stop()
         return self._attempts.settle_stop(run.job, outcome)
 
     def _pass_slot_on(self, id: int) -> None:
@@ -344,56 +349,3 @@ class Worker:
         has_free_slot = len(self._unhandled) < self._slots and not self._is_stopping
         if has_free_slot and (delivery := self._lookahead.pop()):
             self._start(delivery)
-
-    async def _conclude(self, run: Run, duration: float) -> None:
-        job, outcome = run.job, run.outcome
-        has_succeeded = outcome.action == "ack"
-        if not has_succeeded:
-            run.needs_lease = False
-        if outcome.action == "nack":
-            self._fail(run, outcome)
-        elif self._options.is_verbose:
-            verb = "succeeded" if has_succeeded else "was cancelled"
-            self._log.write(job, f"attempt {job.attempt} {verb} after {duration:.3f} s", logging.INFO)
-        if has_succeeded or not run.is_lost:
-            await self._report(run)
-        if run.outcome.action == "nack" and not outcome.is_from_handler:
-            try:
-                await asyncio.wait_for(self._handler.announce_failure(job, run.outcome), ANNOUNCEMENT_SECONDS)
-            except Exception as error:
-                self._log.write(job, "can't announce its failure", error=error)
-
-    def _fail(self, run: Run, outcome: Outcome) -> None:
-        run.outcome = self._attempts.settle(run.job, outcome)
-        self._log.failure(run.job, run.outcome)
-
-    async def _report(self, run: Run) -> None:
-        while True:
-            lease = run.lease
-            try:
-                await self._consumer.report(run)
-                run.needs_lease = False
-                if run.lease == lease:
-                    return
-                # A seek delivered the message again before the ack's response arrived.
-                run.outcome = RELEASE
-            except TandemError as error:
-                is_lost = error.type == "lease-lost"
-                if is_lost and await self._has_new_lease(run, lease):
-                    continue
-                run.needs_lease = False
-                if is_lost or is_temporary(error) or not self._fall_back(run, error):
-                    cause = "its lease is lost" if is_lost else f"the {run.outcome.action} failed"
-                    return self._log.write(run.job, f"it may run again, because {cause}: {error}")
-
-    def _fall_back(self, run: Run, error: TandemError) -> bool:
-        """Replaces an outcome that the cluster rejected with a nack. Returns False if it already is a plain one."""
-        if run.outcome.result:
-            # Unlike a missing scope, an invalid result would be rejected again.
-            self._fail(run, failure(f"the cluster rejected the result: {error}", is_final=error.status in (413, 422)))
-        elif run.outcome.fields.keys() & {"dead", "delay"}:
-            self._log.write(run.job, f"it is retried after the backoff, because the cluster rejected the nack: {error}")
-            run.outcome = failure(run.outcome.fields["reason"])
-        else:
-            return False
-        return True

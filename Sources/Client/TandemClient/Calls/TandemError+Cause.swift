@@ -21,6 +21,7 @@ extension TandemError {
         lacksProblem = problem?.isFromTandem != true
         isTooLarge = status == 413
         hints.pause = Self.pause(askedIn: response.headers)
+        hints.isRateLimit = status == 429
     }
 
     /// The error for a problem that a stream reports.

@@ -75,7 +75,7 @@ extension TandemConsumer {
         }
     }
 
-    /// A handler throws this error if the worker's stop has ended it. It counts only if the queue has one attempt.
+    /// A handler throws this error if a stop or a lost output ended it. It counts only if the queue has one attempt.
     package struct Interruption: Error {
         let reason: String
 

@@ -100,7 +100,7 @@ actor Worker {
                 let isOutage = error.code == .unavailable || (error.mayBeFromProxy && !upkeep.isEmpty)
                 guard isOutage else { return error.code == .cancelled ? nil : error }
                 options.onError(error, nil)
-                try? await Task.sleep(for: CallPlan.lastPause)
+                try? await Task.sleep(for: error.pauseBeforeLease)
                 // Extensions and acks don't wait for this, because their leases could expire meanwhile.
                 await consumer.client.configuration.tokenProvider?.waitForBackoff()
             }
@@ -312,8 +312,7 @@ actor Worker {
                     continue
                 }
                 job.state = .ended
-                let isFinal = error.isTooLarge && options.sendsJobResults
-                let (explanation, replacement) = outcome.fallback(after: error, isFinal: isFinal)
+                let (explanation, replacement) = outcome.fallback(after: error, hasJobResult: options.sendsJobResults)
                 options.onError(error.explained(explanation), delivery)
                 next = replacement
             }

@@ -20,12 +20,16 @@ final class WorkerJob {
         var isAck: Bool { if case .ack = self { true } else { false } }
 
         /// Chooses another way to end the lease, after this outcome could not be reported.
-        func fallback(after error: TandemError, isFinal: Bool) -> (explanation: String, Outcome?) {
-            switch self {
-            case .ack where error.code == .rejected && !error.isLeaseLost && !error.isTemporary:
-                ("the job failed, because the cluster rejected its result", .nack(.init("\(error)", dead: isFinal)))
-            default: ("can't report the job's result, so the job may run again", nil)
+        ///
+        /// - Parameter hasJobResult: whether the messages of an ack are a `JobResult`.
+        func fallback(after error: TandemError, hasJobResult: Bool) -> (explanation: String, Outcome?) {
+            guard case .ack(let results) = self, error.code == .rejected, !error.isLeaseLost, !error.isTemporary else {
+                return ("can't report the job's result, so the job may run again", nil)
             }
+            // A retry would repeat the handler's effects, only to be rejected again.
+            let lacksScope = !results.isEmpty && error.problem?.name == "scope-missing"
+            let failure = TandemConsumer.Failure("\(error)", dead: hasJobResult && (error.isTooLarge || lacksScope))
+            return ("the job failed, because the cluster rejected its result", .nack(failure))
         }
     }
 
@@ -94,6 +98,11 @@ extension TandemError {
 
     /// A proxy that restarts can answer with any status. A size limit, however, stays.
     var mayBeFromProxy: Bool { !isTooLarge && (lacksProblem || code == .invalidResponse) }
+
+    /// How long a worker waits after this error, before it asks for jobs again.
+    var pauseBeforeLease: Duration {
+        min(max(hints.isRateLimit ? hints.pause : .zero, CallPlan.lastPause), .seconds(60))
+    }
 
     /// Prefixes the error with what it means for the job. For a lost lease, it lists the possible causes instead of
     /// the server's message.

@@ -90,7 +90,9 @@ struct Work: AsyncParsableCommand {
             stop.request(failure: ClosedOutput.failure)
             throw TandemConsumer.Release("the output is closed")
         }
+        let hadTerminal = ClosedOutput.hasTerminal
         do {
+            try ClosedOutput.leaveHungUpTerminal()
             try await job.run(delivery)
         } catch let failure as CommandFailure {
             // Stop the worker, because the command would fail the same way for every message.
@@ -102,6 +104,10 @@ struct Work: AsyncParsableCommand {
             if exit.isByStopSignal, !stop.isRequested { try await Task.sleep(for: .seconds(1)) }
             // A command that asks for no retry has judged its message, even if the worker is stopping.
             let isDead = exit.code.map(deadStatus.contains) ?? false
+            if hadTerminal, !ClosedOutput.hasTerminal, !isDead {
+                // The command may only have failed to print.
+                throw TandemConsumer.Interruption("the terminal hung up while the command ran (\(exit.reason))")
+            }
             let detail = exit.errors.isEmpty ? nil : exit.errors
             guard stop.isRequested, !isDead else {
                 throw TandemConsumer.Failure(exit.reason, detail: detail, dead: isDead)
