@@ -22,6 +22,8 @@ public struct TandemError: Error, Hashable, Sendable {
         public static let unavailable = Code("unavailable")
         /// The message may or may not be stored.
         public static let outcomeUnknown = Code("outcomeUnknown")
+        /// `ifLast` is not the id of the recipient's last message, which is `problem.lastId`. Nothing was stored.
+        public static let lastDiffers = Code("lastDiffers")
         /// The response is not from a Tandem node, or exceeds `Configuration.responseBytesMax`.
         public static let invalidResponse = Code("invalidResponse")
         /// The task was cancelled. Nothing was stored.

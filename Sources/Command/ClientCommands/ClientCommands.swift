@@ -41,8 +41,8 @@ package enum ClientCommands {
         // An inherited prefix would silently change the key that a released script prints.
         case is TokenCommand.Key.Type: ["prefix"]
         case is TokenCommand.New.Type: TokenCommand.New.commandLineOnly(in: arguments)
-        // An inherited key would make unrelated messages look like retries.
-        case is Send.Type: ["idempotency-key"]
+        // An inherited key would make unrelated messages look like retries, and a condition holds for only one send.
+        case is Send.Type: ["idempotency-key", "if-last"]
         // TANDEM_FROM names the user. As a filter, it would hide what others have sent to her.
         case is Receive.Type: ["from"]
         default: []

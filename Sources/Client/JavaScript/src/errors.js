@@ -36,6 +36,14 @@ register(TandemError, "TandemError");
 export class Rejected extends TandemError {}
 register(Rejected, "Rejected");
 
+export class LastDiffers extends Rejected {
+  /** @returns {number} */
+  get lastId() {
+    return this.problem?.lastId;
+  }
+}
+register(LastDiffers, "LastDiffers");
+
 export class Unavailable extends TandemError {}
 register(Unavailable, "Unavailable");
 

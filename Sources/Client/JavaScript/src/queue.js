@@ -2,6 +2,7 @@ import { TandemError } from "./errors.js";
 import { messageOptions, store } from "./messages.js";
 import { JobHandle, resultAttribute } from "./results.js";
 import { queuePath, Route } from "./routes.js";
+import { runOfJob } from "./run.js";
 import { now } from "./timers.js";
 import { check, checkOptions, duration, seconds } from "./values.js";
 import { Worker } from "./worker.js";
@@ -112,6 +113,13 @@ export class Queue {
   /** @param {import("../tandem-client").CallOptions} options */
   async status({ signal } = {}) {
     return this.cluster.call({ method: "GET", path: this.path, signal });
+  }
+
+  /** @param {import("../tandem-client").Job} job */
+  async extend(job) {
+    const run = runOfJob.get(job);
+    check(run !== undefined, "extend needs the job that the handler got");
+    await run?.worker.leases.extend([run.lease]);
   }
 
   /**

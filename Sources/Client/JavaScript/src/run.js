@@ -16,6 +16,9 @@ const abandonAfter = 1;
 const abandonLostAfter = 7;
 const graceEnd = "the grace period ended before the job finished";
 
+/** @type {WeakMap<import("../tandem-client").Job, Run>} */
+export const runOfJob = new WeakMap();
+
 /**
  * One run of the handler, from the lease until its outcome is reported. An attempt counts only if the handler failed,
  * so a lease that ends for another reason is released. The exception is a queue with one attempt, whose jobs must not
@@ -40,6 +43,7 @@ export class Run {
     const { signal } = this.cancellation;
     /** @type {import("../tandem-client").Job} */
     this.job = { id: scheduled ?? id, content, attempt, group, attributes, message, signal };
+    runOfJob.set(this.job, this);
     this.startedAt = now();
     /** @type {(outcome: Outcome | undefined) => void} Stops waiting for the handler. */
     this.abandon = () => {};

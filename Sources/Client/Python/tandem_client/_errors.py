@@ -35,6 +35,15 @@ class Rejected(TandemError):
     """Repeating the request would not help. Nothing was stored."""
 
 
+class LastDiffers(Rejected):
+    """`if_last` is not the ID of the recipient's last message. Nothing was stored."""
+
+    @property
+    def last_id(self) -> int:
+        """The ID of the recipient's last message, or 0 if it has none."""
+        return int(self.problem["lastId"])
+
+
 class Unavailable(TandemError):
     """No node could serve the request in time, or there is no space. Nothing was stored."""
 

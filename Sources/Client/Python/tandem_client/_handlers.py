@@ -36,6 +36,7 @@ class Job:
         self.group: str | None = self.message.get("group")
         self.attributes: dict[str, str] = dict(self.message.get("attributes", {}))
         self.cancelled = threading.Event()
+        self._adopt_lease(delivery)
         self._is_last_attempt = is_last_attempt
         # Whether the queue's limit ends the job, even if this attempt does not start the task.
         self._is_last_in_queue = is_last_in_queue
@@ -47,6 +48,10 @@ class Job:
         self._timeout_reason: str | None = None
         # Whether the worker has reported the attempt without waiting for the handler.
         self._is_abandoned = False
+
+    def _adopt_lease(self, delivery: JSON) -> None:
+        # A job that an application's test creates has no lease.
+        self._lease: JSON = {name: delivery[name] for name in ("lease", "seconds") if name in delivery}
 
     def _cancel(self, timeout_reason: str | None = None) -> None:
         if not self.cancelled.is_set():

@@ -235,7 +235,7 @@ class _Child:
             raise RuntimeError(f"A child process can't load the handler. {remedy}\n{problem}")
 
     def run(self, job: Job) -> None:
-        delivery = {"message": job.message, "attempt": job.attempt}
+        delivery = {"message": job.message, "attempt": job.attempt, **job._lease}
         self._writer.write(frame((delivery, job._is_last_attempt, job._is_last_in_queue)))
         job._interrupt = lambda: self._writer.write(frame(job._timeout_reason))
 

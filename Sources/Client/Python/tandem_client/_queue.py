@@ -22,6 +22,7 @@ from ._values import (
     EnqueueOptions,
     QueueSettings,
     consumer_path,
+    duration,
     message,
     result_lifetime,
     settings_json,
@@ -145,6 +146,17 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
     def job(self, id: int, due: str | None = None) -> AsyncJobHandle:
         """The handle of a job that was enqueued elsewhere. `due` marks a delayed job, for a gateway."""
         return AsyncJobHandle(self._transport, self.name, int(id), due, has_result=True)
+
+    async def extend(self, job: Job) -> None:
+        """Confirms that this worker still has the job's lease, by extending it. Raises `Rejected` if it is lost.
+
+        The worker extends leases by itself, but can notice a loss late.
+        """
+        if not isinstance(job, Job) or not job._lease:
+            raise TypeError("extend needs the job that the handler got.")
+        # The queue's own setting can be too short to last until the worker's next extension.
+        body = {"leases": [job._lease["lease"]], "for": duration(job._lease["seconds"])}
+        await self._transport.call("POST", f"{self._path}/extend", body, is_repeatable=True, stores_nothing=True)
 
     async def work(
         self,

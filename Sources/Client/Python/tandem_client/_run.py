@@ -39,6 +39,7 @@ class Run:
         self._timers: list[asyncio.TimerHandle] = []
 
     def adopt(self, delivery: JSON) -> None:
+        self.job._adopt_lease(delivery)
         self.lease: str = delivery["lease"]
         # What the latest request for this lease has asked for. The queue's setting may have changed since.
         self.lease_seconds: float = delivery["seconds"]

@@ -56,6 +56,7 @@ extension TandemError {
         case _ where call.isWrite && problem?.outcome == .unknown: .outcomeUnknown
         case 307, 308: redirect?.isMove == true ? .unavailable : .invalidResponse
         case 300..<400: .invalidResponse
+        case 409 where problem?.name == "last-differs": .lastDiffers
         case 421 where problem?.name == "not-primary": .unavailable
         case 408, 429: .unavailable
         case 400..<500: .rejected
