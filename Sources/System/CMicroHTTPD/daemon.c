@@ -66,12 +66,20 @@ static void on_connection(void *closure, struct MHD_Connection *connection, void
   }
 }
 
+/* Keeps the library from parsing the query, of which Swift has its own copy. Before 1.0.7, the library crashes if a
+   long query ends without a value and no header follows. The target is in the library's writable read buffer. */
+static void hide_query(const char *target) {
+  char *mark = strchr(target, '?');
+  if (mark != NULL) mark[1] = '\0';
+}
+
 /* A request uses its connection's context. HTTP/1.1 handles one request at a time per connection, so no per-request
    allocation is needed. */
 static void *on_target(void *closure, const char *target, struct MHD_Connection *connection) {
   const struct cmicrohttpd_daemon *daemon = closure;
   void *context = connection_context(connection);
   if (context != NULL) daemon->callbacks.request_began(context, (const uint8_t *)target, strlen(target));
+  hide_query(target);
   return context;
 }
 

@@ -42,6 +42,32 @@ class LimitTests: XCTestCase {
         XCTAssertEqual(server.handled.all.count, 1)
     }
 
+    /// A head that nearly fills the read buffer and ends with a parameter crashed libmicrohttpd 1.0.1.
+    func testOverlongQueryWithoutHeadersOnReusedConnectionGets414() throws {
+        let server = try ServerUnderTest(self)
+        for length in [15_500, 16_300, 24_000, 32_000] {
+            for start in ["", "b=", String(repeating: "b&", count: 600)] {
+                let client = try server.connect()
+                try client.send("GET /a HTTP/1.1\r\nHost: h\r\n\r\n")
+                XCTAssertEqual(try client.reply().status, 200)
+                let query: String = start + String(repeating: "a", count: length - start.count)
+                try client.send("GET /?\(query) HTTP/1.0\r\n\r\n")
+                XCTAssertEqual(try client.reply().body, "url_too_long", "\(length) \(start.prefix(2))")
+            }
+        }
+    }
+
+    func testOverlongChunkExtensionIsRefused() throws {
+        let server = try ServerUnderTest(self)
+        let client = try server.connect()
+        try client.send("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n")
+        // The server may close the connection before it has read everything.
+        try? client.send("1;\(String(repeating: "a", count: 40_000))")
+        XCTAssertGreaterThanOrEqual(try client.reply().status, 400)
+        XCTAssertEqual(try client.rest(), "")
+        XCTAssertEqual(server.handled.all, [])
+    }
+
     func testTooManyParametersGet400() throws {
         let server = try ServerUnderTest(self)
         for (separators, status) in [(220, 200), (221, 400), (600, 400), (4000, 400)] {

@@ -2,31 +2,32 @@ import HTTPTypes
 import TandemThreads
 
 extension ConnectionLoop {
-    /// The library has enough memory for this many URL parameters together with the largest URL and headers.
+    /// The number of URL parameters that count only with their own length.
     static let parametersMax = 100
-    /// The library's memory for one parameter or header. Further parameters fit if the URL is that much shorter.
+    /// What each further parameter adds to the URL's length. It is also the library's memory for one header.
     static let parameterBytes: Int = 64
 
     func requestBegan(_ connection: Connection, target: some Collection<UInt8>) {
         environment.counters.requests.add(1)
         connection.phase = .awaitingHead
-        do throws(RequestTarget.Malformed) {
-            if target.count <= environment.configuration.urlBytesMax {
-                connection.target = try RequestTarget(target)
-            } else {
-                connection.targetRefusal = .urlTooLong
-            }
+        do throws(Refusal) {
+            connection.target = try validTarget(target)
         } catch {
-            connection.targetRefusal = .badRequest(error.reason)
+            connection.targetRefusal = error
         }
         receive(on: connection, until: now + receiveTimeout)
-        // Count the parameters first. The library reports no useful error if they overflow its 32 KiB buffer.
-        let separators = target.reduce(0) { $0 + ($1 == UInt8(ascii: "&") ? 1 : 0) }
-        let extra = separators + 1 - Self.parametersMax
-        if extra > 0, target.count + extra * Self.parameterBytes > environment.configuration.urlBytesMax {
+    }
+
+    private func validTarget(_ target: some Collection<UInt8>) throws(Refusal) -> RequestTarget {
+        let bytesMax: Int = environment.configuration.urlBytesMax
+        guard target.count <= bytesMax else { throw .urlTooLong }
+        let separators: Int = target.reduce(0) { $0 + ($1 == UInt8(ascii: "&") ? 1 : 0) }
+        let extra: Int = separators + 1 - Self.parametersMax
+        guard target.count + extra * Self.parameterBytes <= bytesMax else {
             let rule = "Each after the first \(Self.parametersMax) counts as \(Self.parameterBytes) more bytes"
-            turnAway(connection, .badRequest("The URL has too many parameters for its length. \(rule)."))
+            throw .badRequest("The URL has too many parameters for its length. \(rule).")
         }
+        do { return try RequestTarget(target) } catch { throw .badRequest(error.reason) }
     }
 
     /// How long a client has to send a whole request.
