@@ -8,6 +8,8 @@ package struct IdempotencyKey: Hashable, Sendable {
 
     /// The maximum size of `text` and of `scope`, in bytes.
     package static let bytesMax = 255
+    /// How many of the latest keys a cluster remembers.
+    package static let rememberedCount: Int = 1_000_000
 
     /// The scope of the IDs of webhook deliveries. No token's owner has a slash, so a client can't occupy such a key.
     package static let hookScope = "/hooks"

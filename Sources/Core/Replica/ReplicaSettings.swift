@@ -63,7 +63,8 @@ package struct ReplicaSettings: Sendable {
         package var clockTransfer = Duration.seconds(10)
         /// The minimum interval between leadership transfers caused by a full disk.
         package var diskFullTransfer = Duration.seconds(10)
-        /// How many keys batches with a key for each message may store within `retention.keyWindow`.
+        /// How many keys batches with a key for each message may store within `retention.keyWindow`. Small batches
+        /// may store half as many again.
         package var batchKeysMax = KeyTable.usualCapacity / 2
         package var retention = RetentionTuning()
         package var detailedDeadLetters = ConsumerLimits.detailedDeadLetters

@@ -36,22 +36,35 @@ extension CompactionTests {
 
     func testBatchesUseOnlyTheirShareOfTheKeys() throws {
         var tuning = ReplicaSettings.Tuning()
-        tuning.batchKeysMax = 4
+        tuning.batchKeysMax = 200
         replica = try TestReplica(["a"], tuning: tuning)
         replica.core.context.step(.campaign)
         try run(for: 1)
         for number in 1...4 { try send(to: "jobs", key: "alone \(number)") }
-        try sendKeyed(1...2)
+        try sendKeyed(1...199)
         try run(for: 100, step: 20)
-        guard case .committed = try sendKeyed(3...5) else { return XCTFail("other keys were counted") }
-        guard case .notAccepted(.tooManyKeys(limit: 4, retryAfter: let wait)) = try sendKeyed(6...7) else {
+        guard case .committed = try sendKeyed(200...300) else { return XCTFail("other keys were counted") }
+        guard case .notAccepted(.tooManyKeys(limit: 300, retryAfter: let wait)) = try sendKeyed(301...301) else {
             return XCTFail("the share was exceeded")
         }
         XCTAssertEqual(wait.components.seconds, 500)
-        XCTAssertEqual(takenIDs(of: try sendKeyed(1...5))?.count, 5)
-        guard case .committed = try send(to: "jobs", key: "6") else { return XCTFail("a single key was refused") }
+        XCTAssertEqual(takenIDs(of: try sendKeyed(1...300))?.count, 300)
+        guard case .committed = try send(to: "jobs", key: "301") else { return XCTFail("a single key was refused") }
         try run(for: 520, step: 20)
-        guard case .committed = try sendKeyed(7...8) else { return XCTFail("the share did not return") }
+        guard case .committed = try sendKeyed(302...402) else { return XCTFail("the share did not return") }
+    }
+
+    func testSmallBatchesContinueAfterAnImportHasUsedTheShare() throws {
+        var tuning = ReplicaSettings.Tuning()
+        tuning.batchKeysMax = 200
+        replica = try TestReplica(["a"], tuning: tuning)
+        replica.core.context.step(.campaign)
+        try run(for: 1)
+        try sendKeyed(1...200)
+        guard case .notAccepted(.tooManyKeys(limit: 200, _)) = try sendKeyed(201...301) else {
+            return XCTFail("a large batch exceeded the share")
+        }
+        guard case .committed = try sendKeyed(201...300) else { return XCTFail("a small batch was refused") }
     }
 
     private func propose(_ numbers: ClosedRange<Int>) -> Told<WriteOutcome> {

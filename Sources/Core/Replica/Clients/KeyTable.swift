@@ -13,7 +13,7 @@ package struct KeyTable: Sendable {
     }
 
     /// How many keys are kept by default.
-    package static let usualCapacity = 1_000_000
+    package static let usualCapacity: Int = IdempotencyKey.rememberedCount
 
     private let capacity: Int
     /// Messages up to this id have been deleted, and their keys are forgotten.
