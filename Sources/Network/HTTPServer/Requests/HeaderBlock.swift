@@ -42,6 +42,12 @@ struct HeaderBlock: Sendable {
         return "\(list), \(String(repairing: bytes))"
     }
 
+    func hasInvalidUTF8(in name: HTTPField.Name) -> Bool {
+        var isInvalid: Bool = false
+        forEachValue(of: name) { isInvalid = isInvalid || String(utf8: $0) == nil }
+        return isInvalid
+    }
+
     /// Passes the header's value to `body` without copying. Returns nil unless exactly one line has this name.
     @inline(__always) func withValue<Result>(_ name: HTTPField.Name, _ body: (UnsafeBufferPointer<UInt8>) -> Result?)
         -> Result?

@@ -81,7 +81,7 @@ package final class Request: Sendable {
     package var headers: HTTPFields { head.headers.fields }
 
     /// The space for the response's headers. They share one buffer with the request's line and headers, and the library
-    /// closes the connection if they don't fit.
+    /// closes the connection if they don't fit. If 0.17.0 relays the response, its parameters take space too.
     package var responseHeaderBytesMax: Int {
         let targetBytes = target.utf8.count + query.count * ConnectionLoop.parameterBytes
         return Int(CMICROHTTPD_CONNECTION_BYTES) - targetBytes - head.headers.libraryBytes
@@ -89,6 +89,9 @@ package final class Request: Sendable {
 
     /// A header's value, without decoding all ``headers``. Values on several lines are joined with commas.
     package func header(_ name: HTTPField.Name) -> String? { head.headers.value(name) }
+
+    /// Whether ``header(_:)`` has to replace bytes, because the value is not UTF-8.
+    package func hasInvalidUTF8(in name: HTTPField.Name) -> Bool { head.headers.hasInvalidUTF8(in: name) }
 
     /// Whether `header(name) == value`, for a value without commas. It allocates no string.
     package func hasHeader(_ name: HTTPField.Name, equalTo value: String) -> Bool {

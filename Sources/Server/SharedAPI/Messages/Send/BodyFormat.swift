@@ -43,10 +43,7 @@ package enum BodyFormat {
                 do { try envelope.set(parameter, to: values) } catch { throw Problem(error) }
             }
             for header in query.all(KeptHeaders.parameter) {
-                guard KeptHeaders.name(header) != nil else {
-                    throw Query.invalid(KeptHeaders.parameter, header, KeptHeaders.rule)
-                }
-                envelope.attributes.merge(KeptHeaders.attributes([header], of: request)) { given, _ in given }
+                try KeptHeaders.add(header, of: request, to: &envelope.attributes)
             }
             self =
                 name == MediaType.lines
@@ -82,11 +79,11 @@ package enum BodyFormat {
         }
     }
 
-    /// Whether the body is blank, or an object comes first: possibly in an array, in a Markdown code fence, or in the
-    /// quotes that the Windows command prompt leaves.
+    /// Whether the body is blank or an empty array, or an object comes first: possibly in an array, in a Markdown code
+    /// fence, or in the quotes that the Windows command prompt leaves.
     static func isMeantAsJSON(_ body: [UInt8]) -> Bool {
         var text = body[...].withoutByteOrderMark.drop(while: \.isJSONWhitespace)
-        if text.isEmpty { return true }
+        if text.isEmpty || text.lazy.filter({ !$0.isJSONWhitespace }).elementsEqual("[]".utf8) { return true }
         if text.starts(with: "```".utf8) { text = text.drop { "`jsonJSON".utf8.contains($0) } }
         return text.first { !$0.isJSONWhitespace && !"['".utf8.contains($0) } == UInt8(ascii: "{")
     }

@@ -1,4 +1,5 @@
 package import HTTPTypes
+import TandemCoding
 package import TandemHTTPServer
 
 /// The request headers that a message can keep as attributes.
@@ -15,7 +16,21 @@ package enum KeptHeaders {
         return name.canonicalName.hasPrefix("tandem-") ? nil : name
     }
 
-    /// The values of those headers that the request has, by their names in lower case.
+    /// Adds the header that the parameter names, unless an attribute has its name already.
+    static func add(_ text: String, of request: Request, to attributes: inout [String: String]) throws(Problem) {
+        guard let name = name(text) else { throw Query.invalid(parameter, text, rule) }
+        guard attributes[name.canonicalName] == nil else { return }
+        guard !request.hasInvalidUTF8(in: name) else {
+            let detail: String =
+                "The header \(text.excerpt) is not UTF-8 text. Many HTTP libraries send headers in Latin-1: send the "
+                + "bytes of UTF-8, or move the value into the parameter attribute."
+            throw Problem(.invalidField, detail, .init(field: "attributes"))
+        }
+        attributes[name.canonicalName] = request.header(name)
+    }
+
+    /// The values of those headers that a hook's request has, by their names in lower case. It replaces bytes that are
+    /// not UTF-8, because a hook's sender can't be changed.
     package static func attributes(_ names: [String], of request: Request) -> [String: String] {
         var attributes: [String: String] = [:]
         for name in names.compactMap(Self.name) { attributes[name.canonicalName] = request.header(name) }

@@ -223,7 +223,7 @@ package struct MessageBody: Sendable {
     }
 
     private static let allOrNone = "must be in all messages of a request or in none; send two requests"
-    private static let noMessage = Problem(.invalidBody, "The body contains no messages, or an empty array.")
+    private static let noMessage = Problem(.invalidBody, "The batch is empty: the body contains no messages.")
 
     private static func tooMany(_ limit: Int) -> Problem {
         Problem(

@@ -64,11 +64,7 @@ extension SendResponse {
 
     private func keyReused(for original: String) -> Problem {
         let name = body.keys.isEmpty ? "Idempotency-Key" : "key"
-        return Problem(
-            .keyReused,
-            "This \(name) was already used for \(original). All senders share one set of keys, unless their tokens "
-                + "have different subjects: use a UUID, or prefix the key with the sender's name."
-        )
+        return Problem(.keyReused, "This \(name) was already used for \(original). \(IdempotencyKey.reuseAdvice)")
     }
 
     /// Describes how the stored messages differ from those of a retry; nil if they are the same.
