@@ -45,17 +45,30 @@ final class LineBatchTests: XCTestCase {
     }
 
     func testKeysAreSentAloneOnceTheClusterRefusesThemInBatches() throws {
+        let error = try refusal(422, position: 1, field: "key")
+        var batch = batch(3, hasKeys: true)
+        XCTAssertEqual(contents(batch), ["1", "2", "3"])
+        XCTAssertTrue(batch.splits(after: error))
+        batch.drop(1)
+        XCTAssertEqual(contents(batch), ["2"])
+        XCTAssertFalse(batch.splits(after: error))
+    }
+
+    func testKeysAreSentAloneUntilARateLimitEnds() throws {
         let limited = TandemError(.unavailable, "no", problem: try refusal(429).problem)
-        for error in [limited, try refusal(422, position: 1, field: "key")] {
-            var batch = batch(3, hasKeys: true)
-            XCTAssertEqual(contents(batch), ["1", "2", "3"])
-            XCTAssertTrue(batch.splits(after: error))
-            batch.drop(1)
-            XCTAssertEqual(contents(batch), ["2"])
-            XCTAssertFalse(batch.splits(after: error))
-        }
+        let start = ContinuousClock.now
         var unkeyed = batch(3)
+        XCTAssertNil(unkeyed.beginLimit(after: limited, now: start))
         XCTAssertFalse(unkeyed.splits(after: limited))
+        var batch = batch(3, hasKeys: true)
+        XCTAssertEqual(batch.beginLimit(after: limited, now: start), .seconds(1), "the minimum without Retry-After")
+        batch.drop(1)
+        batch.endLimit(ifDueAt: start + .milliseconds(999))
+        XCTAssertEqual(contents(batch), ["2"])
+        XCTAssertNil(batch.beginLimit(after: limited, now: start))
+        XCTAssertFalse(batch.splits(after: limited))
+        batch.endLimit(ifDueAt: start + .seconds(1))
+        XCTAssertEqual(contents(batch), ["2", "3"])
     }
 
     func testAReusedKeyDoesNotSendTheRestOfItsBatchAgainForEachLine() throws {

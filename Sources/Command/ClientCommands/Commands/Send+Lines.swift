@@ -26,6 +26,7 @@ extension Send {
             while let (line, result) = messages.next() {
                 while !messages.warnings.isEmpty { StandardError.write(messages.warnings.removeFirst()) }
                 count += 1
+                if let warning = lineKeys?.warning(atMessage: count) { StandardError.write(warning) }
                 let message: OutgoingMessage
                 do throws(CommandFailure) {
                     message = addingKey(to: applyingOptions(to: try result.get()), number: count)
@@ -49,12 +50,13 @@ extension Send {
         try tally.finish()
     }
 
+    private var lineKeys: LineKeys? { idempotencyKey.map(LineKeys.init) }
+
     /// Adds the key that `--idempotency-key` gives the message with this number.
     private func addingKey(to message: OutgoingMessage, number: Int) -> OutgoingMessage {
-        guard let idempotencyKey else { return message }
+        guard let lineKeys else { return message }
         var message = message
-        // HTTP ignores the spaces at the start of a header, so they are no part of the option's key.
-        message.key = "\(idempotencyKey.drop { $0 == " " }):\(number)"
+        message.key = lineKeys.key(ofMessage: number)
         return message
     }
 
@@ -79,6 +81,7 @@ extension Send {
         _ interrupted: InterruptedSend
     ) async throws {
         while let first = batch.next.first {
+            batch.endLimit(ifDueAt: .now)
             let part = Array(batch.next)
             interrupted.sends(through: part[part.count - 1].line)
             let stored: [Receipt]
@@ -89,8 +92,15 @@ extension Send {
                     expired += count
                     continue
                 }
+                if let duration = batch.beginLimit(after: error, now: .now) {
+                    StandardError.write(
+                        "Batches are rate limited. Sending one line at a time for \(duration.shortForm)."
+                    )
+                    continue
+                }
                 if batch.splits(after: error) { continue }
                 var failure = failure(error, sending: first.message, count: part.count)
+                if let lineKeys { failure.message = lineKeys.explanation(of: error, from: failure.message) }
                 if part.count > 1, failure.status == .uncertain {
                     failure.message +=
                         "\nThe request included everything through \(part[part.count - 1].line.location): either all "

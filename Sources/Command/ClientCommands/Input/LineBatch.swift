@@ -19,6 +19,8 @@ struct LineBatch {
     private var isSingle = false
     /// Whether the remaining lines of this batch are sent one by one.
     private var isRestSingle = false
+    /// When a limit on batches with keys ends.
+    private var limitedUntil: ContinuousClock.Instant?
 
     private static let countMax = 500
     private static let bytesMax = 1 << 20
@@ -41,7 +43,21 @@ struct LineBatch {
     }
 
     /// The lines to send now.
-    var next: ArraySlice<Item> { items.prefix(partSize) }
+    var next: ArraySlice<Item> { items.prefix(limitedUntil == nil ? partSize : 1) }
+
+    /// Changes to one request for each line if a batch with keys was rate limited, because a key in the header may
+    /// still succeed. Returns for how long.
+    mutating func beginLimit(after error: TandemError, now: ContinuousClock.Instant) -> Duration? {
+        guard next.count > 1, hasKeys, error.problem?.status == 429 else { return nil }
+        let duration: Duration = max(error.retryAfter, .seconds(1))
+        limitedUntil = now + duration
+        return duration
+    }
+
+    /// Changes back to batches if their limit has ended.
+    mutating func endLimit(ifDueAt now: ContinuousClock.Instant) {
+        if let end = limitedUntil, end <= now { limitedUntil = nil }
+    }
 
     /// Removes the first lines, which are done.
     mutating func drop(_ count: Int) {
@@ -89,7 +105,7 @@ struct LineBatch {
     /// Changes to one request for each line if its key may succeed in the header. That is safe even if the batch is in
     /// doubt.
     private mutating func sendsKeysAlone(after error: TandemError) -> Bool {
-        if error.problem?.field == "key" || error.problem?.status == 429 {
+        if error.problem?.field == "key" {
             isSingle = true
         } else if error.problem?.field == "expires" || error.problem?.name == "key-reused" {
             // The next lines probably fail too, and each attempt at a batch counts all of its keys towards a quota.
