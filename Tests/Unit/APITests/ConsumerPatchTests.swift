@@ -37,7 +37,7 @@ final class ConsumerPatchTests: SecuredTestCase {
         else { return "no change was requested" }
         let decision: Result<ConsumerSettings, ConsumerError> =
             switch operation {
-            case .set(_, let update, _), .change(_, let update): update(stored)
+            case .set(_, let update, _), .change(_, _, let update): update(stored)
             default: .failure(.noSuchConsumer)
             }
         switch decision {

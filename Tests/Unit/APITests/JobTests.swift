@@ -158,7 +158,7 @@ final class JobTests: APITestCase {
                 state.consumers.outcomes = [.failure(.noSuchConsumer)]
             }
             _ = try await ask(.patch, "/consumers/both", Self.json, #"{"recipients":["bob","dave"]}"#)
-            guard case .change(let unread, _)? = lastOperation else { return XCTFail("the filter was not changed") }
+            guard case .change(let unread, _, _)? = lastOperation else { return XCTFail("the filter was not changed") }
             XCTAssertEqual(unread, Departures(expired: 1), "after \(countsBeforeExpiry) counts")
         }
     }
@@ -179,7 +179,7 @@ final class JobTests: APITestCase {
                 state.consumers.outcomes = [.failure(.noSuchConsumer)]
             }
             _ = try await ask(.patch, "/consumers/both", Self.json, #"{"recipients":["bob","dave"]}"#)
-            guard case .change(let unread, _)? = lastOperation else { return XCTFail("the filter was not changed") }
+            guard case .change(let unread, _, _)? = lastOperation else { return XCTFail("the filter was not changed") }
             XCTAssertEqual(unread, Departures(), "after \(countsBeforeDeletion) counts")
         }
     }

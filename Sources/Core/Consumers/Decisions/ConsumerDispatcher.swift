@@ -312,7 +312,11 @@ package final class ConsumerDispatcher {
             let settings = try update(consumer.settings).get()
             guard settings.filter == consumer.settings.filter else { throw .consumerDiffers(consumer.settings) }
             return try admin.change(consumer, to: settings)
-        case .change(let unread, let update):
+        case .change(_, let basis?, _) where context.state.hasReplayed(name, since: basis.state): throw .outdatedRead
+        case .change(_, let basis?, _) where !context.state.hasSameFilter(name, as: basis.state),
+            .seek(_, _, _, _, _, let basis?) where !context.state.hasSameFilter(name, as: basis.state):
+            throw .outdatedRead
+        case .change(let unread, _, let update):
             return try admin.allowingTakeovers(from: consumer) { () throws(ConsumerError) in
                 try admin.change(consumer, to: update(consumer.settings).get(), unread: unread)
             }

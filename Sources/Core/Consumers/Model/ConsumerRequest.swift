@@ -57,8 +57,10 @@ package enum ConsumerOperation: Sendable {
         readable: (@Sendable (MessageFilter) -> Bool)? = nil
     )
     /// Like `set` for an existing consumer, but it may change the filter. `unread` is added to the totals if it does.
+    /// It fails with `outdatedRead` if the consumer has had a replay or another filter since `countedIn`.
     indirect case change(
         unread: Departures = Departures(),
+        countedIn: ConsumerSnapshot? = nil,
         @Sendable (ConsumerSettings?) -> Result<ConsumerSettings, ConsumerError>
     )
     /// A queue with `removeHandled` becomes a `RemovedQueue`.
@@ -68,6 +70,7 @@ package enum ConsumerOperation: Sendable {
     /// With `skip`, drops the unhandled jobs up to the position. Otherwise, replays the later ones. If `skip` is nil,
     /// the position decides. For a skip, the caller counts the `unread` messages that it passes. For a replay, it finds
     /// the last of the hidden jobs with which that would begin, and the `HiddenReplays` after it.
+    /// It fails with `outdatedRead` if the consumer has had another filter since `countedIn`.
     indirect case seek(
         Position,
         skip: Bool? = nil,
@@ -191,8 +194,7 @@ package enum ConsumerError: Error, Hashable, Sendable {
     /// The scheduled message or move task has ended, or the id was never assigned.
     case noSuchMessage
     case stateFull
-    /// Compaction may have removed one of the request's messages since the caller read it. The caller should read
-    /// again.
+    /// A compaction or another request has changed what the caller has read. The caller should read again.
     case outdatedRead
     /// A lease request ran out of time while the primary searched the stored messages. A retry continues the search.
     case stillSearching

@@ -99,7 +99,8 @@ package struct ChangeList: Sendable {
         return resources
     }
 
-    /// A transaction that fails if any listed definition has changed since the rehearsal.
+    /// A transaction that fails if any listed definition has changed since the rehearsal, or if a replay has outdated
+    /// the count of the jobs that a new filter skips.
     ///
     /// - Parameter drained: these queues must also still be empty.
     package func transaction(of steps: [SetupTransaction.Step], drained: [Consumer]) -> SetupTransaction {
@@ -108,8 +109,10 @@ package struct ChangeList: Sendable {
         if resources.contains(where: { [.rule, .policy].contains($0.kind) }) {
             transaction.retentionBasis = retentionIndex
         }
+        let refiltered: [ExactText] = steps.compactMap { if case .refilter(let name, _, _) = $0 { name } else { nil } }
         transaction.isCurrent = { latest in
             resources.allSatisfy { isUnchanged($0, in: latest) }
+                && !refiltered.contains { latest.state.hasReplayed($0, since: difference.before.consumers.state) }
                 && drained.allSatisfy { old in
                     latest[old.name].map { $0.counts.total == 0 && $0.after >= old.after } == true
                 }

@@ -9,6 +9,9 @@ import TandemSharedAPI
 
 /// Creates, inspects and removes consumers.
 struct ConsumerHandler: QueueRouteHandler {
+    /// The unread messages that a new filter skips, and the state in which they were counted.
+    private typealias Skipped = (unread: Departures, basis: ConsumerSnapshot)
+
     let queues: QueueContext
 
     /// `PUT` creates the consumer or replaces its settings, and `PATCH` changes the given settings of an existing one.
@@ -27,8 +30,14 @@ struct ConsumerHandler: QueueRouteHandler {
             if !isPatch { try call.checkPreconditions(of: name, from: current, to: settings) }
             return settings
         }
-        let update: @Sendable (ConsumerAttempt, Departures?) -> Void = { step, skipped in
-            let request = step.access.updateRequest(for: name, start: body.start, skipping: skipped, change)
+        let update: @Sendable (ConsumerAttempt, Skipped?) -> Void = { step, skipped in
+            let request = step.access.updateRequest(
+                for: name,
+                start: body.start,
+                skipping: skipped?.unread,
+                countedIn: skipped?.basis,
+                change
+            )
             let applied = replica.status.appliedIndex
             step.perform(request) { defined, copies in
                 let mayHaveTakenOver = defined.isNew && !defined.resource.periods.isEmpty
@@ -37,6 +46,8 @@ struct ConsumerHandler: QueueRouteHandler {
                     .resource(isNew: defined.isNew) { $0.add(defined.resource, for: call.caller) }
                         .stored(copies: copies)
                 }
+            } otherwise: {
+                try step.retry(ifOutdated: $0)
             }
         }
         try queues.begin(call, isRepeatable: true) { step in
@@ -114,7 +125,7 @@ struct ConsumerHandler: QueueRouteHandler {
         of name: ExactText,
         maySkip: Bool,
         _ step: ConsumerAttempt
-    ) async throws -> Departures? {
+    ) async throws -> Skipped? {
         let snapshot = try await step.snapshotOnPrimary()
         let consumer = try step.caller.consumer(name, in: snapshot)
         let settings = try change(consumer.settings)
@@ -124,7 +135,7 @@ struct ConsumerHandler: QueueRouteHandler {
                 changingTo: settings
             )
         }
-        return await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings)
+        return (await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings), snapshot)
     }
 
     /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.

@@ -89,11 +89,13 @@ package struct TypedOperation<Value: Sendable>: Sendable {
     static func set(
         start: ConsumerOperation.Position,
         skipping skipped: Departures?,
+        countedIn basis: ConsumerSnapshot? = nil,
         _ update: @escaping @Sendable (ConsumerSettings?) -> Result<ConsumerSettings, ConsumerError>,
         readable: (@Sendable (MessageFilter) -> Bool)? = nil
     ) -> Self where Value == Defined<Consumer> {
         let operation: ConsumerOperation =
-            skipped.map { .change(unread: $0, update) } ?? .set(start: start, update, readable: readable)
+            skipped.map { .change(unread: $0, countedIn: basis, update) }
+            ?? .set(start: start, update, readable: readable)
         return Self(untyped: operation) { result in
             guard case .consumer(let consumer, let isNew) = result else { return nil }
             return Defined(resource: consumer, isNew: isNew)

@@ -150,7 +150,8 @@ struct WorkHandler: QueueRouteHandler {
                 hidden: hidden,
                 countedIn: snapshot
             )
-            let copies = try await step.commit(.consumer(name, seek, visible: call.caller.usableConsumers)).copies
+            let request = ConsumerRequest.consumer(name, seek, visible: call.caller.usableConsumers)
+            let copies = try await step.commit(request) { try step.retry(ifOutdated: $0) }.copies
             return .noContent.stored(copies: copies)
         }
     }

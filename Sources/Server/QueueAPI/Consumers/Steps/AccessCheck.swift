@@ -92,6 +92,7 @@ package struct AccessCheck: AttemptPart {
         for name: ExactText,
         start: ConsumerOperation.Position,
         skipping skipped: Departures? = nil,
+        countedIn basis: ConsumerSnapshot? = nil,
         _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings
     ) -> TypedRequest<Defined<Consumer>> {
         let recent = caller.isTenant ? replica.recentConsumers : nil
@@ -105,7 +106,9 @@ package struct AccessCheck: AttemptPart {
                 return .failure(.updateRejected(UpdateRejection(error)))
             }
         }
-        return TypedOperation.set(start: start, skipping: skipped, update, readable: caller.visibleFilters).on(name)
+        let readable = caller.visibleFilters
+        return TypedOperation.set(start: start, skipping: skipped, countedIn: basis, update, readable: readable)
+            .on(name)
     }
 
     /// Continues unless the caller's application has used its share of the space for schedules.

@@ -9,6 +9,13 @@ extension ConsumerAttempt {
     /// Stops a multi-step request after its deadline, because the client has already been told to retry.
     func requireTimeLeft() throws(Problem) { if pending.answerBy <= .now { throw .timedOut } }
 
+    /// Begins the request again if another one has outdated its snapshot. Throws any other error.
+    func retry(ifOutdated error: ConsumerError) throws(Problem) {
+        guard error == .outdatedRead else { throw Problem(error) }
+        try requireTimeLeft()
+        pending.attempt(pending)
+    }
+
     /// The consumer state after a read barrier.
     package func snapshot() async throws -> ConsumerSnapshot { try await awaiting { read($0) } }
 
