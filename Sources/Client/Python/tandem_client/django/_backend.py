@@ -33,7 +33,7 @@ from .._threads import run_inline
 from .._transport import target
 from .._values import JSON, message
 from ._commits import after_commit
-from ._ids import LABEL_LENGTH_MAX, parse_id, result_id, signed_queue
+from ._ids import KEY_ATTRIBUTE, LABEL_LENGTH_MAX, key_fingerprint, parse_id, result_id, signed_queue
 from ._options import options_of
 from ._results import ENQUEUED_ATTRIBUTE, assign_id, has_readable_results, read_job, task_result
 
@@ -104,11 +104,12 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
         if self._tandem not in _readable_results:
             _readable_results[self._tandem] = run_inline(has_readable_results(queue._queue))
         is_deferred = task.run_after and task.run_after.timestamp() > timezone.now().timestamp()
+        attributes = trace | {KEY_ATTRIBUTE: key_fingerprint()}
         job = queue.enqueue(
             record["call"],
             priority=_priority(task),
             delay=task.run_after.astimezone() if is_deferred else None,
-            attributes=trace | ({ENQUEUED_ATTRIBUTE: record["enqueued"]} if is_deferred else {}),
+            attributes=attributes | ({ENQUEUED_ATTRIBUTE: record["enqueued"]} if is_deferred else {}),
             result=self.options["KEEP_RESULTS"] if _readable_results[self._tandem] else False,
             **job_options(options_of(task)),
         )
@@ -128,8 +129,8 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
                 raise
             raise TaskResultDoesNotExist(f"{result_id}: {error}") from error
 
-    def result_id(self, queue_name: str, job: int) -> str:
-        return result_id(self.options["QUEUE_PREFIX"], queue_name, job)
+    def result_id(self, queue_name: str, job: int, secret: str | None = None) -> str:
+        return result_id(self.options["QUEUE_PREFIX"], queue_name, job, secret)
 
     def _queues_with(self, label: str) -> Iterator[str]:
         """Without QUEUES, only the cluster knows the rest of a long name."""

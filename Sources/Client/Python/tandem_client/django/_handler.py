@@ -26,6 +26,7 @@ from .._options import TaskOptions
 from .._threads import DaemonThreads, WorkerLoop
 from .._values import JSON, encode
 from ._forks import isolate_forks
+from ._ids import KEY_ATTRIBUTE, key_with
 from ._options import declared_options
 from ._results import message_record, task_result
 
@@ -85,7 +86,8 @@ class DjangoHandler(Handler):
             connections.close_all()
 
     def _result(self, task: Task, job: Job, status: TaskResultStatus, record: JSON) -> TaskResult:
-        return task_result(task, self._backend.result_id(self._queue_name, job.id), status, record)
+        secret = key_with(job.attributes.get(KEY_ATTRIBUTE))
+        return task_result(task, self._backend.result_id(self._queue_name, job.id, secret), status, record)
 
     def _finish(self, task: Task, job: Job, record: JSON, status: TaskResultStatus) -> None:
         # An error in a receiver must not repeat a task that has succeeded. Django logs it.

@@ -16,7 +16,19 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 
 # An ID has the start of the queue's name. With 18 digits and the signature, it stays below Django's 64 characters.
 LABEL_LENGTH_MAX = 27
+# Tells a worker which key has signed the sender's ID, because the two differ while SECRET_KEY rotates.
+KEY_ATTRIBUTE = "tandem-key-fingerprint"
 _SIGNATURE_BYTES = 12
+_FINGERPRINT_DIGITS = 8
+
+
+def key_fingerprint(secret: str | None = None) -> str:
+    return str(salted_hmac("tandem_client.key", "", secret, algorithm="sha256").hexdigest()[:_FINGERPRINT_DIGITS])
+
+
+def key_with(fingerprint: str | None) -> str | None:
+    """None, which stands for SECRET_KEY, unless a fallback has this fingerprint."""
+    return next((secret for secret in settings.SECRET_KEY_FALLBACKS if key_fingerprint(secret) == fingerprint), None)
 
 
 def result_id(prefix: str, queue: str, job: int, secret: str | None = None) -> str:
