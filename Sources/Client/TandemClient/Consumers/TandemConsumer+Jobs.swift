@@ -40,6 +40,8 @@ extension TandemConsumer {
         public let detail: String?
         /// How a finished job ended: `acked`, the name of one of the `Totals`, or `unknown`.
         public let outcome: String?
+        /// When the job became a dead letter, if it is known.
+        public let deadSince: Timestamp?
         /// When the latest attempt of an open job began.
         public let started: Timestamp?
         /// The worker of that attempt, if it gave its name.

@@ -63,17 +63,21 @@ extension ConsumerCommand {
         }
 
         private static func text(of job: TandemConsumer.Job) -> String {
+            // The failure of a running job is not that of its current attempt and worker.
+            let prefix = job.state == .leased ? "earlier " : ""
             let rows: Rows = [
                 "id": job.id, "state": job.state.rawValue, "attempt": job.attempt, "until": job.until,
-                "reason": job.reason, "sent": job.message?.timestamp, "from": job.message?.sender,
-                "to": job.message?.recipient, "group": job.message?.group, "content": job.message?.content,
+                "died": job.deadSince, "\(prefix)reason": job.reason, "sent": job.message?.timestamp,
+                "from": job.message?.sender, "to": job.message?.recipient, "group": job.message?.group,
+                "content": job.message?.content,
             ]
             let progress: Rows = [
                 "outcome": job.outcome, "started": job.started, "worker": job.worker, "waits": job.waitsFor,
                 "blocker": job.blockedBy, "due": job.due,
             ]
             let detail = (job.detail ?? "").split(whereSeparator: \.isNewline).map { "  " + PlainText.line(String($0)) }
-            return ([table(of: rows, progress)] + (detail.isEmpty ? [] : ["detail"] + detail)).joined(separator: "\n")
+            let heading: [String] = detail.isEmpty ? [] : ["\(prefix)detail"]
+            return ([table(of: rows, progress)] + heading + detail).joined(separator: "\n")
         }
     }
 
@@ -184,7 +188,9 @@ extension ConsumerCommand {
                 for try await job in jobs {
                     let end = job.until.map { " until \($0)" } ?? ""
                     let state = job.state == defaultState ? "" : "\(job.state.rawValue)\(end), "
-                    let note = "\(state)attempt \(job.attempt): \(PlainText.line(job.reason ?? "no reason given"))"
+                    let label = job.state == .leased && job.reason != nil ? ", earlier reason" : ""
+                    let reason = PlainText.line(job.reason ?? "no reason given")
+                    let note = "\(state)attempt \(job.attempt)\(label): \(reason)"
                     try StandardOutput.print(
                         json ? JSONLine.text(of: job) : "\(Receive.line(for: job.message))  (\(note))"
                     )
