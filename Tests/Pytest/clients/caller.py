@@ -16,6 +16,8 @@ try:
     elif operation == "enqueue":
         options: dict[str, Any] = {"sender": os.environ["SENDER"]} if "SENDER" in os.environ else {}
         tandem.queue(name).enqueue("hello", **options)
+    elif operation == "result":
+        tandem.queue(name).job(int(os.environ["JOB"])).result(float(timeout))
     else:
         tandem.queue(name).status()
 except (TandemError, ValueError) as error:

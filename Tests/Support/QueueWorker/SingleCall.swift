@@ -20,6 +20,9 @@ enum SingleCall {
             case "send": _ = try await client.send(from: "alice", to: name, content: "hello")
             case "read": _ = try await client.messages(recipient: name)
             case "enqueue": _ = try await client.consumer(name).enqueue(Ping(), sender: environment["SENDER"])
+            case "result":
+                guard let id = environment["JOB"].flatMap({ UInt64($0) }) else { preconditionFailure("JOB is no id") }
+                try await TandemJobHandle<Ping>(id: id, queue: client.consumer(name)).result(timeout: .seconds(timeout))
             default: _ = try await client.consumer(name).status()
             }
         } catch {

@@ -167,20 +167,26 @@ class Watch {
     try {
       const job = await this.get(jobPath(this.owner, this.id), waits);
       // The queue may have started after the job. An outcome also becomes unknown as time passes.
-      if (job.outcome !== "unknown" || !(await this.follow())) return job;
+      if (job.outcome !== "unknown" || (await this.follow()).length !== 1) return job;
     } catch (error) {
       if (!(error instanceof Rejected) || !isJobMissing(error)) throw error;
       const remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs.";
-      if (!(await this.follow())) throw new Rejected(`${error.message} ${remedy}`, error);
+      const owners = await this.follow();
+      if (owners.length === 0) throw new Rejected(`${error.message} ${remedy}`, error);
+      if (owners.length > 1) {
+        const cause = `job ${this.id} is not in ${this.owner}, but in each of ${owners.join(", ")}`;
+        throw new Rejected(`${cause}; pass the name of the one that you mean to queue()`);
+      }
     }
     return this.get(jobPath(this.owner, this.id), false);
   }
 
+  /** Returns the other queues that have the job. Among several, it follows none, because any may be an observer. */
   async follow() {
     const route = Route.of(this.queue.cluster, this.queue.name);
-    const owner = await route.findOwner(this.id, this.recipient, (path) => this.get(path, false));
-    this.owner = owner ?? this.owner;
-    return owner !== undefined;
+    const owners = await route.findOwners(this.id, this.recipient, (path) => this.get(path, false));
+    if (owners.length === 1) this.owner = owners[0];
+    return owners;
   }
 
   /**

@@ -138,6 +138,8 @@ export class Route {
         const isHidden = error instanceof Rejected && isFromNode(error) && error.status !== 401;
         if (!isHidden) throw error;
         if (error.type !== "no-such-consumer") break;
+        // A removed queue keeps its recipients if another queue has replaced it.
+        if (error.problem?.formerFilter) return error.problem.formerFilter;
       }
     }
     return undefined;
@@ -148,19 +150,19 @@ export class Route {
    * @param {number} id
    * @param {string | undefined} recipient
    * @param {Reader} get
-   * @returns {Promise<string | undefined>} the name of the queue that has the job
+   * @returns {Promise<string[]>} the names of the queues that have the job
    */
-  async findOwner(id, recipient, get) {
+  async findOwners(id, recipient, get) {
     const { owner } = this;
-    if (owner && (await hasJob(owner, id, get))) return owner;
+    if (owner && (await hasJob(owner, id, get))) return [owner];
     const recipients = recipient === undefined ? [this.name, ...recipientsOf(await this.currentFilter())] : [recipient];
+    const owners = [];
     for await (const queue of listQueues(get)) {
       const isCandidate = queue.name !== this.name && recipients.some((name) => covers(queue, name));
-      if (!isCandidate || !(await hasJob(queue.name, id, get))) continue;
-      this.owner = queue.name;
-      return queue.name;
+      if (isCandidate && (await hasJob(queue.name, id, get))) owners.push(queue.name);
     }
-    return undefined;
+    if (owners.length === 1) this.owner = owners[0];
+    return owners;
   }
 }
 

@@ -142,6 +142,9 @@ async def _read(transport: Transport, queue: str, timeout: float, retries: bool)
                 raise
             if error.type != "no-such-consumer":
                 break
+            # A removed queue keeps its recipients if another queue has replaced it.
+            if former := error.problem.get("formerFilter"):
+                return dict(former)
     return {}
 
 

@@ -8,22 +8,6 @@ extension TandemConsumer {
     /// A load balancer may pass some requests to a node that is down, so one failure does not show a blocked path.
     private static let blockedReads = 4
 
-    /// What a token may read about a queue for which it can only send.
-    private struct Recipients: Decodable {
-        let recipient: String?
-        let recipients: [String]?
-        let recipientPrefix: String?
-        let sender: String?
-
-        var filter: ReadFilter {
-            ReadFilter(
-                recipients: recipients ?? recipient.map { [$0] },
-                recipientPrefix: recipientPrefix,
-                sender: sender
-            )
-        }
-    }
-
     /// Performs a call that returns the consumer, and remembers its recipients.
     func status(from call: Call) async throws(TandemError) -> Status {
         let status: Status = try await client.result(of: call)
@@ -78,8 +62,18 @@ extension TandemConsumer {
             _ = try await status(from: read(path))
         } catch {
             guard error.problem?.name == "no-such-consumer" else { throw error }
-            let found: Recipients = try await client.result(of: read(path + "/recipients"))
+            let found = try await recipients(from: read(path + "/recipients"))
             client.queues.update(name) { $0.filter = found.filter }
+        }
+    }
+
+    /// A removed queue keeps its recipients if another queue has replaced it.
+    private func recipients(from call: Call) async throws(TandemError) -> QueueRecipients {
+        do throws(TandemError) {
+            return try await client.result(of: call)
+        } catch {
+            guard let former = error.problem?.formerFilter else { throw error }
+            return former
         }
     }
 
@@ -118,13 +112,23 @@ extension TandemConsumer {
         if let successor = client.queues[name]?.successor, let found = try await find(id, in: successor, wait: wait) {
             return found
         }
-        for other in try await queuesWithTheSameRecipient() {
-            guard let found = try await find(id, in: other, wait: wait) else { continue }
-            client.queues.update(name) { $0.successor = other }
+        if let owner = try await onlyOtherQueue(with: id), let found = try await find(id, in: owner, wait: wait) {
+            client.queues.update(name) { $0.successor = owner }
             return found
         }
         let remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs."
         throw TandemError(missing.code, "\(missing.message) \(remedy)", problem: missing.problem)
+    }
+
+    /// Throws if several queues have the job, because any of them may be a mere observer.
+    private func onlyOtherQueue(with id: UInt64) async throws(TandemError) -> String? {
+        var owners: [String] = []
+        for other in try await queuesWithTheSameRecipient() where try await find(id, in: other, wait: .zero) != nil {
+            owners.append(other)
+        }
+        guard owners.count > 1 else { return owners.first }
+        let cause = "job \(id) is not in \(name), but in each of \(owners.joined(separator: ", "))"
+        throw TandemError(.rejected, "\(cause); use the name of the queue that you mean")
     }
 
     private func find(_ id: UInt64, in name: String, wait: Duration) async throws(TandemError)
@@ -154,6 +158,12 @@ extension TandemConsumer {
             guard error.code == .rejected else { throw error }
         }
         return names
+    }
+}
+
+extension QueueRecipients {
+    fileprivate var filter: ReadFilter {
+        ReadFilter(recipients: recipients ?? recipient.map { [$0] }, recipientPrefix: recipientPrefix, sender: sender)
     }
 }
 

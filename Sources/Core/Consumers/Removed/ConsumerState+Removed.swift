@@ -8,6 +8,8 @@ extension ConsumerState {
         return removed.named(name).first { $0.consumer.settings.filter.overlaps(settings.filter) }
     }
 
+    package func latestRemovedQueue(named name: ExactText) -> RemovedQueue? { removed.named(name).first }
+
     package func removedQueue(ended: HybridTimestamp) -> RemovedQueue? { removed.byStamp[ended] }
 
     package func removedQueues(overlapping filter: MessageFilter) -> [RemovedQueue] { removed.overlapping(filter) }

@@ -1,3 +1,4 @@
+import TandemAPI
 package import TandemBroker
 import TandemConsumers
 package import TandemHTTPServer
@@ -6,18 +7,27 @@ import TandemSecurity
 extension Caller {
     /// The response to `GET /consumers/NAME/recipients`. It tells a sender how a job reaches the queue, and no more.
     ///
-    /// - Parameter filter: the consumer's filter, or nil if the consumer does not exist.
-    package func recipients(of name: ExactText, filter: MessageFilter?) throws(Problem) -> Response {
-        guard let filter, mayView(name, with: filter) || mayEnqueue(to: name, filter) else {
-            throw Problem(ConsumerError.noSuchConsumer)
+    /// - Parameters:
+    ///   - filter: the consumer's filter, or nil if the consumer does not exist.
+    ///   - former: the filter of a removed queue with this name, whose jobs another queue now gets.
+    package func recipients(of name: ExactText, filter: MessageFilter?, former: MessageFilter? = nil) throws(Problem)
+        -> Response
+    {
+        guard let recipients = visibleRecipients(of: name, filter) else {
+            var problem = Problem(ConsumerError.noSuchConsumer)
+            problem.members.formerFilter = visibleRecipients(of: name, former)
+            throw problem
         }
-        return .json(
-            text: .object { json in
-                json.add("recipient", filter.recipient?.text)
-                if !filter.recipients.isEmpty { json.add("recipients", filter.recipients.map(\.text)) }
-                json.add("recipientPrefix", filter.recipientPrefix?.text)
-                json.add("sender", filter.sender?.text)
-            }
+        return .json(recipients)
+    }
+
+    private func visibleRecipients(of name: ExactText, _ filter: MessageFilter?) -> QueueRecipients? {
+        guard let filter, mayView(name, with: filter) || mayEnqueue(to: name, filter) else { return nil }
+        return QueueRecipients(
+            recipient: filter.recipient?.text,
+            recipients: filter.recipients.isEmpty ? nil : filter.recipients.map(\.text),
+            recipientPrefix: filter.recipientPrefix?.text,
+            sender: filter.sender?.text
         )
     }
 

@@ -8,6 +8,7 @@ try {
   if (operation === "send") await tandem.send("alice", name, "hello");
   else if (operation === "read") await tandem.messages({ recipient: name }).next();
   else if (operation === "enqueue") await tandem.queue(name).enqueue("hello", { sender: process.env.SENDER });
+  else if (operation === "result") await tandem.queue(name).job(Number(process.env.JOB)).result({ timeout: +timeout });
   else await tandem.queue(name).status();
 } catch (error) {
   console.error(`${error}`);
