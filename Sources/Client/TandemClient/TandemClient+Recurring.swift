@@ -83,12 +83,11 @@ extension RecurringMessage: Codable {
 
 extension RecurringMessage: Pausable {
     static let collection: String = "/recurring/"
-    static let missingProblem: String = "no-such-recurring-message"
 }
 
 extension TandemClient {
-    /// Creates or replaces a recurring message. Repeating the call keeps its planned times, but ends a pause, so a
-    /// program that sets it at every launch should use `setRecurring(keepingPause:)`.
+    /// Creates or replaces a recurring message. Repeating the call keeps its planned times and a pause, so a program
+    /// can set it at every launch. To resume it, use `setRecurring(_:paused:)`.
     ///
     /// ```swift
     /// let job = OutgoingMessage(sender: "cron", recipient: "reports", content: "daily")
@@ -100,10 +99,15 @@ extension TandemClient {
         try await replace(recurring)
     }
 
-    /// Like `setRecurring(_:)`, but a recurring message that is paused stays paused.
+    /// The same as `setRecurring(_:)`.
     @discardableResult
     public func setRecurring(keepingPause recurring: RecurringMessage) async throws(TandemError) -> RecurringMessage {
-        try await replaceKeepingPause(recurring)
+        try await replace(recurring)
+    }
+
+    /// Creates a recurring message, or returns nil if it exists.
+    package func createRecurring(_ recurring: RecurringMessage) async throws(TandemError) -> RecurringMessage? {
+        try await create(recurring)
     }
 
     /// Pauses or resumes a recurring message, and changes nothing else. One that is revoked stays revoked.

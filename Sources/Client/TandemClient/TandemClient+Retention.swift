@@ -71,7 +71,8 @@ extension TandemClient {
         try await result(of: MessageRetention.Rule.call(.get, name))
     }
 
-    /// Creates a retention rule, or replaces the one with its name.
+    /// Creates a retention rule, or replaces the one with its name. A paused rule stays paused: to resume it, use
+    /// `setRetentionRule(_:paused:)`.
     ///
     /// ```swift
     /// try await client.setRetentionRule(.init(name: "jobs", scope: .prefix("jobs."), untilHandled: true))
@@ -81,12 +82,12 @@ extension TandemClient {
         try await replace(rule)
     }
 
-    /// Like `setRetentionRule(_:)`, but a rule that is paused stays paused.
+    /// The same as `setRetentionRule(_:)`.
     @discardableResult
     public func setRetentionRule(keepingPause rule: MessageRetention.Rule) async throws(TandemError)
         -> MessageRetention.Rule
     {
-        try await replaceKeepingPause(rule)
+        try await replace(rule)
     }
 
     /// Pauses or resumes a retention rule, and changes nothing else.
@@ -116,5 +117,4 @@ extension TandemClient {
 
 extension MessageRetention.Rule: Pausable {
     static let collection: String = "/retention/rules/"
-    static let missingProblem: String = "no-such-rule"
 }

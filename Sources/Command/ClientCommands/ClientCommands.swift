@@ -59,8 +59,14 @@ package enum ClientCommands {
         }
     }
 
-    /// Whether the command reads standard input if its text is omitted.
-    package static func readsInput(_ command: any ParsableCommand.Type) -> Bool { command is Send.Type }
+    /// The number of arguments before the text, if the command reads standard input when its text is omitted.
+    package static func inputPosition(of command: any ParsableCommand.Type) -> Int? {
+        switch command {
+        case is Send.Type: 0
+        case is RecurringCommand.Set.Type: 1
+        default: nil
+        }
+    }
 
     /// The repeatable options of a command whose environment variables are not split at commas.
     package static func unsplitOptions(of command: any ParsableCommand.Type) -> Set<String> {

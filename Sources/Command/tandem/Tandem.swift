@@ -103,7 +103,7 @@ struct Tandem: AsyncParsableCommand {
                 words: words,
                 command: description,
                 selectors: ClientCommands.selectors(of: command),
-                readsInput: ClientCommands.readsInput(command)
+                inputPosition: ClientCommands.inputPosition(of: command)
             )
             for warning in IgnoredValues.warnings(in: spelledOut, options: description.options) {
                 StandardError.writeWarning(warning)

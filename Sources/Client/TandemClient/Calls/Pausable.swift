@@ -4,8 +4,6 @@ import HTTPTypes
 protocol Pausable: Codable {
     /// The path of the collection, with a final slash.
     static var collection: String { get }
-    /// The name of the problem that says that the resource does not exist.
-    static var missingProblem: String { get }
     var name: String { get }
     var paused: Bool { get }
     func encodeWithoutPause(to encoder: any Encoder) throws
@@ -22,17 +20,17 @@ extension Pausable {
     }
 }
 
-/// The body of a write. It omits a rule's state, which only the cluster sets.
+/// The body of a write. It omits a rule's state, which only the cluster sets, and a false `paused`, so that a
+/// program's launch ends no pause.
 private struct Definition<Resource: Pausable>: Encodable {
     let resource: Resource
-    var paused: Bool?
 
     private enum CodingKeys: CodingKey { case paused }
 
     func encode(to encoder: any Encoder) throws {
         try resource.encodeWithoutPause(to: encoder)
         var values = encoder.container(keyedBy: CodingKeys.self)
-        try values.encodeIfPresent(paused, forKey: .paused)
+        if resource.paused { try values.encode(true, forKey: .paused) }
     }
 }
 
@@ -41,19 +39,20 @@ extension TandemClient {
         try await resultWithMessages(of: Resource.call(.patch, name, body: ["paused": paused]))
     }
 
+    /// Creates or replaces a resource. One that is paused stays paused.
     func replace<Resource: Pausable>(_ resource: Resource) async throws(TandemError) -> Resource {
-        let body = Definition(resource: resource, paused: resource.paused)
-        return try await resultWithMessages(of: Resource.call(.put, resource.name, body: body))
+        try await resultWithMessages(of: Resource.call(.put, resource.name, body: Definition(resource: resource)))
     }
 
-    /// Creates or replaces a resource. One that is paused stays paused.
-    func replaceKeepingPause<Resource: Pausable>(_ new: Resource) async throws(TandemError) -> Resource {
-        guard !new.paused else { return try await replace(new) }
+    /// Returns nil if the resource exists.
+    func create<Resource: Pausable>(_ resource: Resource) async throws(TandemError) -> Resource? {
+        var call = try Resource.call(.put, resource.name, body: Definition(resource: resource))
+        call.onlyCreates = true
         do throws(TandemError) {
-            return try await resultWithMessages(of: Resource.call(.patch, new.name, body: Definition(resource: new)))
+            return try await resultWithMessages(of: call) as Resource
         } catch {
-            guard error.problem?.name == Resource.missingProblem else { throw error }
+            guard error.problem?.name == "precondition-failed" else { throw error }
+            return nil
         }
-        return try await replace(new)
     }
 }

@@ -15,7 +15,7 @@ extension RecurringCommand {
 
                 Each planned time stores exactly one message. Times that are missed during an outage become one \
                 message. Repeating the command keeps the planned times, and does not end a pause. To replace a \
-                timetable that is not in UTC, --cron requires --time-zone.
+                timetable that is not in UTC, or that your token can't read, --cron requires --time-zone.
                 """
         )
 
@@ -60,28 +60,47 @@ extension RecurringCommand {
         @Flag(help: "Send the text as a JSON value.")
         var contentJson = false
 
-        @Argument(help: ArgumentHelp("The message content.", valueName: "text"))
-        var content: String
+        @Argument(help: ArgumentHelp("The message content. If omitted or -, read standard input.", valueName: "text"))
+        var content: String?
 
-        func validate() throws { _ = try (timetable(), message()) }
+        func validate() throws { _ = try (timetable(), message(content: content ?? "")) }
 
         func run() async throws {
-            let recurring = RecurringMessage(name: target.name, try timetable(), message: try message(), paused: paused)
+            let message = try message(content: content ?? Self.readContent())
+            let recurring = RecurringMessage(name: target.name, try timetable(), message: message, paused: paused)
             try await target.cluster.withClient(look: look) { client in
-                if cron != nil, timeZone == nil { try await requireDefaultZone(client) }
-                try StandardOutput.print(table(of: [try await client.setRecurring(keepingPause: recurring)]))
+                try StandardOutput.print(table(of: [try await store(recurring, using: client)]))
             }
         }
 
-        private func requireDefaultZone(_ client: TandemClient) async throws {
-            let current: RecurringMessage?
-            do {
-                current = try await ifExists { try await client.recurring(target.name) }
-            } catch let error as TandemError where error.problem?.name == "scope-missing" {
-                // A token that only sends can set a recurring message, but not read it.
-                return
+        /// All of standard input is one content, without its final line breaks.
+        private static func readContent() throws -> String {
+            var text = try TextFile.read(at: "-")
+            while text.last?.isNewline == true { text.removeLast() }
+            guard !text.isEmpty else { throw ValidationError("Give the text as an argument, or on standard input.") }
+            return text
+        }
+
+        private func store(_ recurring: RecurringMessage, using client: TandemClient) async throws -> RecurringMessage {
+            if cron != nil, timeZone == nil {
+                if let created = try await client.createRecurring(recurring) { return created }
+                try await requireDefaultZone(client)
             }
-            guard case .cron(_, let zone)? = current?.timetable, zone != "UTC" else { return }
+            return try await client.setRecurring(recurring)
+        }
+
+        /// Checks the existing recurring message. A sender may replace that of another subject, but not read it.
+        private func requireDefaultZone(_ client: TandemClient) async throws {
+            let current: RecurringMessage
+            do throws(TandemError) {
+                current = try await client.recurring(target.name)
+            } catch {
+                guard ["no-such-recurring-message", "scope-missing"].contains(error.problem?.name) else { throw error }
+                let cause = "this could reset the time zone, which your token can't read, so nothing was changed."
+                let remedy = "Add --time-zone with the intended zone, such as UTC."
+                throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
+            }
+            guard case .cron(_, let zone) = current.timetable, zone != "UTC" else { return }
             throw CommandFailure(resetting: "the time zone", option: "--time-zone", from: zone, to: "UTC")
         }
 
@@ -94,7 +113,7 @@ extension RecurringCommand {
             }
         }
 
-        private func message() throws -> OutgoingMessage {
+        private func message(content: String) throws -> OutgoingMessage {
             guard let from, let to else { throw ValidationError("--from and --to are required.") }
             var message = OutgoingMessage(
                 sender: from,

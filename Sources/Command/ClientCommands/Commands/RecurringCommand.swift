@@ -29,6 +29,8 @@ struct RecurringCommand: AsyncParsableCommand {
                 var recurring = try await client.setRecurring(name, paused: paused)
                 if !paused, recurring.state == "revoked" {
                     recurring = try await client.setRecurring(recurring)
+                    // A pause from before the revocation outlasts the replacement.
+                    if recurring.paused { recurring = try await client.setRecurring(name, paused: false) }
                     StandardError.write("Its creator is revoked, so the recurring message now belongs to your token.")
                 }
                 try StandardOutput.print(table(of: [recurring]))

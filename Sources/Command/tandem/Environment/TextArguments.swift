@@ -12,13 +12,14 @@ struct TextArguments {
     ///   - arguments: the command line, without the program's name.
     ///   - words: the number of leading words that name the command.
     ///   - selectors: further options that can't be repeated.
-    ///   - readsInput: whether the command reads standard input if it has no text. A lone `-` then says the same.
+    ///   - inputPosition: the number of arguments before the text, if the command reads standard input when that is
+    ///     omitted. A lone `-` then says the same.
     init(
         _ arguments: [String],
         words: Int,
         command: CommandDescription,
         selectors: Set<String> = [],
-        readsInput: Bool = false
+        inputPosition: Int? = nil
     ) throws(OptionError) {
         self.command = command
         self.arguments = []
@@ -53,7 +54,7 @@ struct TextArguments {
                 throw .unknown(name, suggestion: suggestion, mayBeText: command.takesText)
             }
         }
-        if readsInput, freeWords == ["-"], texts == freeWords { texts = nil }
+        if freeWords.count - 1 == inputPosition, freeWords.last == "-", texts == ["-"] { texts = nil }
         self.arguments = arguments.prefix(words) + self.arguments + (texts.map { ["--"] + $0 } ?? [])
     }
 

@@ -40,12 +40,14 @@ final class SchedulingAccessTests: SecuredClusterTestCase {
         let cancelled = try await api.expect(200, "DELETE /scheduled?sender=alice", headers: alice)
         XCTAssertEqual("\(cancelled.count)", "1")
 
-        // The operator pauses and resumes it with PATCH, and then as version 0.3.0 did. It still belongs to Alice.
+        let admin = ["Authorization": "Bearer \(try await cluster.token(for: "ops", scopes: ["admin"]))"]
+        // The operator pauses and resumes it with PATCH, and then with PUT. It still belongs to Alice.
         for paused in [true, false] { try await cluster.client().setRecurring("r", paused: paused) }
         for paused in [true, true, false] {
             var recurring = try await cluster.client().recurring("r")
             recurring.paused = paused
-            try await cluster.client().setRecurring(recurring)
+            let body = String(decoding: try JSONEncoder().encode(recurring), as: UTF8.self)
+            try await api.expect(200, "PUT /recurring/r", body, headers: admin)
         }
         try await cluster.client().setRecurring("r", paused: true)
         try await cluster.client().revoke(subject: "alice", issuer: "shop")
@@ -53,7 +55,6 @@ final class SchedulingAccessTests: SecuredClusterTestCase {
         let stopped: RecurringMessage = try await cluster.client().recurring("r")
         XCTAssertEqual(stopped.state, "revoked")
         XCTAssertEqual(stopped.next, [])
-        let admin = ["Authorization": "Bearer \(try await cluster.token(for: "ops", scopes: ["admin"]))"]
         try await api.expect(422, "POST /recurring/r/run", "{}", headers: admin)
         let adopted: RecurringMessage = try await cluster.client().setRecurring(stopped)
         XCTAssertEqual(adopted.state, "active")
