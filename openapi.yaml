@@ -5846,7 +5846,7 @@ components:
                   dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
                   already-passed, collapse, cutover, ordered-overlap, paused-source, moved-dead-letters, draining,
                   resumed, incomplete-rollback, stored-messages, unserved-recipient, sqs-queue, workers-polling,
-                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog]
+                  continued, name-without-queue, skipped-jobs, unfinished-cleanup, ordered-backlog, old-messages]
               detail: { type: string }
               consumer: { $ref: '#/components/schemas/Party' }
         lastMessage:

@@ -9,10 +9,10 @@ source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 # A function prepare_SUITE provides anything else. It can also set `options` for pytest, and a `launcher`.
 declare -A suites=(
     [archive]='      -        pyjwt'
-    [changes]='      mixed    aiohttp,pyjwt'
+    [changes]='      mixed    aiohttp,pyjwt  faketime'
     [clients]='      mixed    aiohttp,boto3,mypy,nats-py,opentelemetry-sdk,pyjwt,pyyaml  node=nodejs esbuild=esbuild'
     [compaction]='   release  all   e2fsprogs mount'
-    [console]='      mixed    all   chromium libnss3-tools'
+    [console]='      mixed    all   chromium faketime libnss3-tools'
     [containers]='   -        all   aardvark-dns chromium iptables netavark podman runc'
     [disks]='        mixed    pyjwt mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
     [drill]='        mixed    pyjwt'

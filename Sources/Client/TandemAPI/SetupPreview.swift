@@ -30,6 +30,7 @@ package struct SetupPreview: Codable, Sendable {
     /// A consequence that loses no stored message.
     package struct Notice: Codable, Sendable {
         // The names on which `tandem apply` acts.
+        package static let oldMessages: String = "old-messages"
         package static let orderedBacklog: String = "ordered-backlog"
         package static let storedMessages: String = "stored-messages"
         package static let unservedRecipient: String = "unserved-recipient"

@@ -4,22 +4,24 @@ import { ask, notice, perform } from "./widgets.js"
 
 /** @typedef {{method: string, path: string, body?: object}} Change */
 
-/** @param {Change} change */
+/** @param {Change} change @returns {Promise<{warnings: HTMLElement[], noticeNames: string[]}>} */
 async function consequences(change) {
   try {
-    /** @type {{isLowerBound: boolean, effects: {detail: string}[], notices: {detail: string}[]}} */
+    /** @type {{isLowerBound: boolean, effects: {detail: string}[], notices: {name: string, detail: string}[]}} */
     const { isLowerBound, effects, notices } = await json("/preview", { body: JSON.stringify({ changes: [change] }) })
     const isUnknown = isLowerBound && !effects.length
-    return [
+    const warnings = [
       ...effects.map(({ detail }) => notice("bad", detail)),
       ...isUnknown ? [notice("warn", "The cluster could not check all affected messages.")] : [],
       ...notices.map(({ detail }) => notice("warn", "", detail)),
     ]
+    return { warnings, noticeNames: notices.map(({ name }) => name) }
   } catch (error) {
     if (!(error instanceof APIError)) throw error
     // The change itself will be refused too, and reports the cause.
-    if ([403, 404, 409, 422].includes(error.status)) return []
-    return [notice("warn", "Can't count what this does to jobs.", error.message)]
+    const isRefused = [403, 404, 409, 422].includes(error.status)
+    const warnings = isRefused ? [] : [notice("warn", "Can't count what this does to jobs.", error.message)]
+    return { warnings, noticeNames: [] }
   }
 }
 
@@ -30,17 +32,19 @@ async function consequences(change) {
  * @param {() => Promise<string>} action
  */
 export async function confirmChange(change, question, action) {
-  if (await ask(question, await consequences(change))) await perform(action)
+  if (await ask(question, (await consequences(change)).warnings)) await perform(action)
 }
 
 /**
  * Asks only if the change has consequences, and throws if the user declines.
  * @param {Change} change
+ * @param {(noticeNames: string[]) => Promise<void>} [check] Throws if the notices rule out the change.
  * @returns {Promise<boolean>} whether the user has confirmed any consequences
  */
-export async function approve(change) {
-  const found = await consequences(change)
+export async function approve(change, check) {
+  const { warnings, noticeNames } = await consequences(change)
+  await check?.(noticeNames)
   const question = { title: "Make this change?", detail: "It has these consequences:", verb: "Continue" }
-  if (found.length && !await ask(question, found)) throw new APIError(0, "Cancelled", "Nothing was changed.")
-  return found.length > 0
+  if (warnings.length && !await ask(question, warnings)) throw new APIError(0, "Cancelled", "Nothing was changed.")
+  return warnings.length > 0
 }

@@ -64,25 +64,46 @@ export function createQueue() {
     const settings = read("filled")
     // A queue without any filter would receive every message of the cluster.
     if (!settings.recipient && !settings.recipients && !settings.recipientPrefix) settings.recipient = name.value
-    if (defaultAge && !("removeHandled" in settings)) {
+    const hasDefault = defaultAge && !("removeHandled" in settings)
+    if (hasDefault) {
       // Only a queue that owns its messages has a default. Any other could shorten a history that others read.
-      if (settings.recipient !== name.value) throw await missingCleanup()
+      if (settings.recipient !== name.value) throw await missingCleanup(settings)
       settings.removeHandled = defaultAge
     }
     if (skipsExisting.checked) settings.after = "latest"
-    await approve({ method: "PUT", path: consumerPath(name.value), body: settings })
+    await approve({ method: "PUT", path: consumerPath(name.value), body: settings }, async (noticeNames) => {
+      if (hasDefault && noticeNames.includes("old-messages")) throw await missingCleanup(settings)
+    })
     await create("queue", consumerPath(name.value), settings)
     location.hash = withQuery("consumers", { name: name.value })
     return "Queue created."
   })
 }
 
-async function missingCleanup() {
+/** @param {Values} settings @returns {string[]} A prefix ends with an asterisk. */
+const recipientsOf = ({ recipient, recipients, recipientPrefix }) =>
+  recipientPrefix ? [`${recipientPrefix}*`] : recipients ?? (recipient ? [recipient] : [])
+
+/**
+ * Whether a queue has the default cleanup, which a change would apply to other recipients.
+ * @param {Values} before
+ * @param {Values} after
+ */
+function widensDefaultCleanup(before, after) {
+  const hasOthers = (/** @type {Values} */ settings) => recipientsOf(settings).some((name) => name !== before.name)
+  const { removeHandled: defaultAge } = safeDefaults()
+  return !!defaultAge && before.removeHandled === defaultAge && !hasOthers(before) && hasOthers(after)
+}
+
+/** @param {Values} settings */
+async function missingCleanup(settings) {
   // The policy only improves the message, and reading it needs another scope.
   const policy = await json("/retention").catch(() => undefined)
-  const history = policy?.maxAge ? `${policy.maxAge}, as in the retention policy` : "off leaves that to retention"
-  return new APIError(422, "Choose when to remove handled jobs", "The queue is not named after its one recipient. "
-    + `Use 1d for jobs. For events that others read, use the age of their history: ${history}.`)
+  const names = recipientsOf(settings).join(", ")
+  return new APIError(422, "Choose when to remove handled jobs",
+    `This queue would delete each message to ${names} a day after it was sent, once it is handled. `
+    + `Enter 1d if they are jobs. If others read them too, enter ${policy?.maxAge ?? "off"} `
+    + "to keep them as long as the policy does.")
 }
 
 /** @param {import("./consumer.js").Consumer} consumer @param {() => Promise<void>} refresh */
@@ -90,12 +111,22 @@ export function editQueue(consumer, refresh) {
   const values = { ...consumer, recipients: consumer.recipients ?? consumer.recipient }
   const { filter, cleanup, delivery, read } = queueControls(values, "Everyone", "Never")
   const fields = [...cleanup, heading("Filter"), ...filter, heading("Delivery"), ...delivery]
+  const ageInput = cleanup[0].querySelector("input")
+  let hasAsked = false
   showDialog(`Edit ${consumer.name}`, "Save", fields, async () => {
     // Send only the changes, so that those of another operator stay.
     const changes = read("changes")
     if (changes.recipients === null && consumer.recipient) {
       changes.recipient = null
       delete changes.recipients
+    }
+    const changed = { ...consumer, ...changes }
+    const namesCleanup = hasAsked ? !!ageInput?.value.trim() : "removeHandled" in changes
+    if (ageInput && !namesCleanup && widensDefaultCleanup(consumer, changed)) {
+      // An unchanged field is no choice, so the user must fill it in again.
+      ageInput.value = ""
+      hasAsked = true
+      throw await missingCleanup(changed)
     }
     const path = consumerPath(consumer.name)
     const isConfirmed = await approve({ method: "PATCH", path, body: changes })

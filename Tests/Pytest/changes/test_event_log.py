@@ -6,27 +6,13 @@ import os
 import sqlite3
 from subprocess import PIPE
 
-from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, recipe, wait_for_http
+from clocks import TravellingNode
+from harness import TANDEM, TIMEOUT, Sandbox, find_primary, kill, recipe, wait_for_http
 from secured import Secret
 from test_changes import JSON, send, work
 from test_defaults import compact
 
 GUIDE = "An event log for several services"
-# The dynamic loader expands $LIB.
-A_WEEK_AHEAD = {
-    "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
-    "FAKETIME": "+7d",
-    "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-}
-
-
-class TravellingNode(Node):
-    """Its wall clock is a week ahead after its first run."""
-
-    def launch(self) -> None:
-        clock = A_WEEK_AHEAD if hasattr(self, "process") else None
-        # libfaketime moves the environment of the first program, after which Swift can't find the arguments.
-        self.process = self.sandbox.start("env", self.program, "serve", *self.flags, env=clock)
 
 
 class Services:

@@ -27,9 +27,9 @@ def cleanup(node: Node, name: str) -> tuple[str | None, bool]:
 @pytest.mark.parametrize("selector", [["--to-prefix=billing"], ["--to=parcel"], ["--to=billing", "--to=parcel"]])
 def test_the_command_asks_for_the_cleanup_of_a_queue_that_shares_its_messages(node: Node, selector: list[str]) -> None:
     status, errors = attempt(node, "queue", "create", "billing", *selector)
-    assert status == 1 and "needs --remove-handled" in errors and "history: off" in errors
+    assert status == 1 and "--remove-handled 1d " in errors and "--remove-handled off " in errors
     node.call("PUT", "/retention", {"maxAge": "90d"})
-    assert "history: 90d" in attempt(node, "queue", "create", "billing", *selector)[1]
+    assert "--remove-handled 90d " in attempt(node, "queue", "create", "billing", *selector)[1]
     assert names(node) == []
     queue(node, "create", "billing", *selector, "--remove-handled=off")
     repeated = attempt(node, "queue", "create", "billing", *selector)
@@ -47,7 +47,7 @@ def test_a_queue_that_is_named_after_its_recipient_has_the_default(node: Node) -
 def test_python_asks_for_the_cleanup_only_of_a_new_queue(node: Node) -> None:
     node.call("PUT", "/retention", {"maxAge": "90d"})
     billing = Tandem(node.url).queue("billing")
-    with pytest.raises(ValueError, match=r'needs remove_handled.*history: "90d"'):
+    with pytest.raises(ValueError, match=r'remove_handled="90d" if others read them'):
         billing.create(recipient_prefix="parcel.")
     assert billing.create(recipient_prefix="parcel.", remove_handled="90d")
     assert not billing.create(recipient_prefix="parcel.")
@@ -58,7 +58,7 @@ def test_python_asks_for_the_cleanup_only_of_a_new_queue(node: Node) -> None:
 def test_a_file_needs_the_cleanup_only_of_a_new_queue(node: Node, age: str | None, keep: bool) -> None:
     billing = {"recipientPrefix": "parcel."}
     status, errors = attempt_file(node, {"queues": {"billing": billing}, "retention": {"maxAge": "90d"}})
-    assert status == 1 and "needs removeHandled" in errors and "history: 90d" in errors and names(node) == []
+    assert status == 1 and "removeHandled: 90d " in errors and names(node) == []
     apply_file(node, {"queues": {"billing": billing | {"removeHandled": age, "keep": keep}}})
     assert apply_file(node, {"queues": {"billing": billing}}) == "No changes."
     apply_file(node, {"queues": {"billing": billing | {"attempts": 3}}})

@@ -120,7 +120,7 @@ def test_a_new_queue_of_other_recipients_needs_its_cleanup(page: Page, node: Nod
         page.goto(f"{node.url}/#consumers")
         press(page, "New queue")
         submit(page, "Create", {"Name": name, "Or a prefix of recipients": f"{name}."})
-        expect(page.get_by_role("dialog")).to_contain_text("the age of their history: 90d")
+        expect(page.get_by_role("dialog")).to_contain_text("If others read them too, enter 90d")
         submit(page, "Create", {"Remove handled jobs at the age of": choice})
         expect(region(page, "Cleanup")).to_be_visible()
         assert node.get(f"/consumers/{name}").json().get("removeHandled") == stored

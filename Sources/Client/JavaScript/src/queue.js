@@ -42,8 +42,15 @@ export class Queue {
       else if (value !== undefined) body[name] = setting(name, value);
     }
     if (settings.removeHandled === undefined) {
-      const age = await defaultCleanup(this, [body.recipients ?? body.recipient].flat());
-      if (age) body.removeHandled = age;
+      // Only a queue that owns its messages has a default. Any other could shorten a history that others read.
+      const isOwner = [body.recipients ?? body.recipient].flat().every((recipient) => recipient === this.name);
+      const source = isOwner ? { removeHandled: "1d" } : await readIfExists(this, this.path);
+      if (!source) {
+        // Unlike the queue's status, a sender's token may read this too.
+        if (await readIfExists(this, `${this.path}/recipients`)) return false;
+        throw await missingCleanup(this, body);
+      }
+      if (source.removeHandled) body.removeHandled = source.removeHandled;
     }
     if ("removeHandled" in body) {
       try {
@@ -141,24 +148,32 @@ function setting(name, value) {
 }
 
 /**
- * Only a queue that owns its messages has a default. Any other could shorten a history that others read.
  * @param {Queue} queue
- * @param {unknown[]} recipients
- * @returns {Promise<string | null | undefined>}
+ * @param {string} path
+ * @returns {Promise<any>} nothing if the queue is missing, or hidden from the token
  */
-async function defaultCleanup(queue, recipients) {
-  if (recipients.every((recipient) => recipient === queue.name)) return "1d";
+async function readIfExists({ cluster }, path) {
   try {
-    return (await queue.status()).removeHandled;
+    return await cluster.call({ method: "GET", path });
   } catch (error) {
-    if (!(error instanceof TandemError) || error.type !== "no-such-consumer") throw error;
+    if (error instanceof TandemError && error.type === "no-such-consumer") return undefined;
+    throw error;
   }
+}
+
+/**
+ * @param {Queue} queue
+ * @param {Record<string, unknown>} body
+ */
+async function missingCleanup({ cluster, name }, { recipient, recipients, recipientPrefix }) {
   // The policy only improves the message, and reading it needs another scope.
-  const policy = await queue.cluster.call({ method: "GET", path: "/retention" }).catch(() => undefined);
-  const history = policy?.maxAge ? `"${policy.maxAge}", as in the retention policy` : "null leaves that to retention";
-  throw new TypeError(
-    `the new queue ${queue.name} needs removeHandled, because it is not named after its one recipient. ` +
-      `Use "1d" for jobs. For events that others read, use the age of their history: ${history}.`,
+  const policy = await cluster.call({ method: "GET", path: "/retention" }).catch(() => undefined);
+  const names = [recipients ?? recipient ?? `${recipientPrefix ?? ""}*`].flat().join(", ");
+  const history = JSON.stringify(policy?.maxAge ?? null);
+  return new TypeError(
+    `the queue ${name} would delete each message to ${names} a day after it was sent, once it is handled. ` +
+      `Choose one:\n  removeHandled: "1d" if they are jobs\n` +
+      `  removeHandled: ${history} if others read them too, to keep them as long as the policy does`,
   );
 }
 

@@ -53,7 +53,7 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         if "removeHandled" not in given:
             # Only a queue that owns its messages has a default. Any other could shorten a history that others read.
             if set(body.get("recipients") or [body["recipient"]]) != {self.name}:
-                await self._require_existing()
+                await self._require_existing(body)
                 return False
             body["removeHandled"] = "1d"
         body = without_none(body)
@@ -75,7 +75,7 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
                 log.warning("The queue %s can lose unhandled jobs: %s", self.name, error)
             return is_new
 
-    async def _require_existing(self) -> None:
+    async def _require_existing(self, body: JSON) -> None:
         """Raises an error that asks for `remove_handled` if the queue is missing."""
         try:
             # Unlike the queue's status, a sender's token may read this too.
@@ -84,14 +84,16 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
         except TandemError as error:
             if error.type != "no-such-consumer":
                 raise
-        history = "None leaves that to retention"
+        history = "None"
         # The policy only improves the message, and reading it needs another scope.
         with contextlib.suppress(TandemError):
             if age := (await self._transport.call("GET", "/retention")).get("maxAge"):
-                history = f'"{age}", as in the retention policy'
+                history = f'"{age}"'
+        names = ", ".join(body.get("recipients") or [body["recipient"] or f"{body.get('recipientPrefix') or ''}*"])
         raise ValueError(
-            f"The new queue {self.name} needs remove_handled, because it is not named after its one recipient. "
-            f'Use "1d" for jobs. For events that others read, use the age of their history: {history}.'
+            f"The queue {self.name} would delete each message to {names} a day after it was sent, once it is handled. "
+            'Choose one:\n  remove_handled="1d" if they are jobs\n'
+            f"  remove_handled={history} if others read them too, to keep them as long as the policy does"
         )
 
     async def _create(self, body: JSON) -> bool:

@@ -27,7 +27,7 @@ extension TandemClient {
         configure(&settings)
         if settings.filter.recipients == nil, settings.recipientPrefix == nil { settings.recipient = name }
         let queue = consumer(name)
-        try await queue.createQueue(settings, setting: "removeHandled", off: "nil")
+        try await queue.createQueue(settings, asking: .library)
         return queue
     }
 

@@ -13,8 +13,9 @@ extension ConsumerCommand {
                   tandem queue create mail --attempts 3 --remove-handled 1h
                   tandem queue create billing --to-prefix parcel. --remove-handled 90d
 
-                The defaults are --to NAME and --remove-handled 1d. A queue with other recipients needs \
-                --remove-handled: 1d for jobs, and the age of their history for events that others read.
+                The defaults are --to NAME and --remove-handled 1d. A queue needs --remove-handled if it has other \
+                recipients, or would get messages that are older than a day. Use 1d for jobs, and the age of their \
+                history for events that others read.
 
                 An existing queue is never changed, so a start-up script can repeat the command. To change one, use \
                 tandem queue set.
@@ -39,8 +40,13 @@ extension ConsumerCommand {
 
         func run() async throws {
             options.selection.warnAboutPatterns()
-            try await target.withConsumer(check: check) { consumer in
-                let (status, isNew) = try await create(consumer)
+            let settings = queue(from: .queueDefaults)
+            let writeCheck: any WriteCheck =
+                options.removeHandled == nil ? HistoryCheck(settings: settings, others: check) : check
+            try await target.withConsumer(check: writeCheck) { consumer in
+                guard let (status, isNew) = try await create(consumer, with: settings) else {
+                    return StandardError.write(unchangedNotice)
+                }
                 if !isNew { StandardError.write(notice(forExisting: status.settings)) }
                 if status.draining == true {
                     let remedy = "To give it new jobs, apply a file that lists it instead of its replacement."
@@ -50,15 +56,11 @@ extension ConsumerCommand {
             }
         }
 
-        private func create(_ consumer: TandemConsumer) async throws -> (status: TandemConsumer.Status, isNew: Bool) {
+        private func create(_ consumer: TandemConsumer, with settings: TandemConsumer.Settings) async throws
+            -> (status: TandemConsumer.Status, isNew: Bool)?
+        {
             do throws(TandemError) {
-                let settings = queue(from: .queueDefaults)
-                return try await consumer.createQueue(
-                    settings,
-                    start: options.start,
-                    setting: "--remove-handled",
-                    off: "off"
-                )
+                return try await consumer.createQueue(settings, start: options.start, asking: .command)
             } catch {
                 let isUnsupported = error.problem?.name == "not-on-this-engine"
                 guard isUnsupported || error.problem?.field == "removeHandled" else { throw error }
@@ -80,6 +82,8 @@ extension ConsumerCommand {
             return settings
         }
 
+        private var unchangedNotice: String { "\(PlainText.line(target.name)) already exists, and was not changed." }
+
         /// Says that nothing has changed, and how the consumer differs from the requested queue.
         func notice(forExisting existing: TandemConsumer.Settings) -> String {
             func rows(of settings: TandemConsumer.Settings) -> [(name: String, value: String)] {
@@ -88,10 +92,11 @@ extension ConsumerCommand {
             }
             let differences = zip(rows(of: existing), rows(of: queue(from: existing)))
                 .filter { $0.value != $1.value }.map { "  --\($0.name) is \($0.value), not \($1.value)" }
-            let notice = "\(PlainText.line(target.name)) already exists, and was not changed."
-            guard !differences.isEmpty else { return notice }
+            guard !differences.isEmpty else { return unchangedNotice }
             let advice = "To change it, use: tandem queue set \(target.name.shellWord)"
-            return (["Warning: \(notice) Its settings differ:"] + differences + [advice]).joined(separator: "\n")
+            return (["Warning: \(unchangedNotice) Its settings differ:"] + differences + [advice]).joined(
+                separator: "\n"
+            )
         }
     }
 }

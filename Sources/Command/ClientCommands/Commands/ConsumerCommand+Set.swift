@@ -11,6 +11,9 @@ extension ConsumerCommand {
 
                 If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only \
                 the old filter matches are skipped. In a work queue, that needs --skip or a confirmation.
+
+                If a queue is named after its recipient and has --remove-handled 1d, giving it other recipients \
+                needs --remove-handled too.
                 """
         )
 
@@ -80,7 +83,11 @@ extension ConsumerCommand {
         }
 
         private func update(_ consumer: TandemConsumer) async throws -> TandemConsumer.Status {
-            try await consumer.update(skip: skip) { settings in
+            let filter = options.selection.filter
+            if options.removeHandled == nil, filter.recipients != nil || filter.recipientPrefix != nil {
+                try await consumer.requireOwnRecipient(after: options.apply(to:), asking: .command)
+            }
+            return try await consumer.update(skip: skip) { settings in
                 if widened.contains(.to) { settings.select(recipients: nil) }
                 if widened.contains(.match) { settings.match = nil }
                 if widened.contains(.from) { settings.sender = nil }

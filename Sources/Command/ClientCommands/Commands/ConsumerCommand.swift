@@ -28,7 +28,7 @@ struct ConsumerCommand: AsyncParsableCommand {
             if let rule = Draft.partyViolation(name) { throw ValidationError("The queue's name \(rule).") }
         }
 
-        func withConsumer(check: ChangeCheck? = nil, _ body: (TandemConsumer) async throws -> Void) async throws {
+        func withConsumer(check: (any WriteCheck)? = nil, _ body: (TandemConsumer) async throws -> Void) async throws {
             let word = name.shellWord
             try await cluster.withClient(look: "tandem queue show \(word)", check: check) { client in
                 do {

@@ -14,6 +14,13 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
     var yes = false
 
     func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError) -> Bool {
+        try await check(write, using: client) { _ in nil }
+    }
+
+    /// - Parameter refusal: returns an error if the preview rules out the write.
+    func check(_ write: PlannedWrite, using client: TandemClient, refusal: (SetupPreview) async -> TandemError?)
+        async throws(TandemError) -> Bool
+    {
         let preview: SetupPreview?
         do throws(TandemError) {
             preview = try await SetupPreview.ifAvailable(of: [write], using: client)
@@ -22,6 +29,7 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
             guard error.code == .rejected else { throw error }
             return false
         }
+        if let preview, let error = await refusal(preview) { throw error }
         preview?.writeWarnings()
         if write.isRemoval, let preview, preview.undelivered > 0 {
             let remedy = "To drop them, use tandem queue purge while the queue exists."

@@ -101,4 +101,7 @@ struct ClusterSetup {
 extension SetupValue {
     /// Whether this is the definition of a queue that drains.
     var isDraining: Bool { self["draining"] != nil }
+
+    /// The recipients that the definition of a queue names.
+    var recipients: [String] { (self["recipients"]?.items ?? [self["recipient"] ?? .null]).compactMap(\.text) }
 }

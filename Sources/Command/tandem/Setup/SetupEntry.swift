@@ -1,5 +1,6 @@
 import Glibc
 import TandemClient
+import TandemClientCommands
 import TandemCommandSupport
 import TandemQueueAPI
 import TandemSharedAPI
@@ -15,6 +16,8 @@ struct SetupEntry {
     private(set) var settings = SetupValue.empty
     /// Whether this is a queue of version 2 that has no `removeHandled`, and gets no default for it.
     var omitsCleanup = false
+    /// Whether this is a queue of version 2 whose `removeHandled` is the default, because the file omits it.
+    var hasDefaultCleanup = false
     private let directory: String
     /// Whether the push's URL refers to a variable that is not set, so that `settings` has a placeholder.
     private var lacksURL = false
@@ -62,17 +65,30 @@ struct SetupEntry {
         return entry
     }
 
-    /// Leaves an existing queue's cleanup alone if the file omits it. A new queue must choose one.
+    /// Leaves an existing queue's cleanup alone if the file omits it. A new queue must choose one, and so must one
+    /// that has had the default for its own recipient.
     func withStoredCleanup(current: SetupValue?, policy: SetupValue?) throws -> SetupEntry {
         guard omitsCleanup else { return self }
-        guard let current else {
-            let age = policy?["maxAge"]?.text
-            throw error(DefaultCleanup.refusal(setting: "removeHandled", off: "null", policyAge: age))
+        guard let current else { throw missingCleanup(policy: policy) }
+        let age = current["removeHandled"]?.text.flatMap { Duration(shortForm: $0) }
+        if DefaultCleanup.isUsed(by: name, recipients: current.recipients, removeHandled: age) {
+            throw missingCleanup(policy: policy)
         }
         var completed = source
         completed["removeHandled"] = current["removeHandled"]
         if source["keep"] == nil, current["keep"]?.literal == "true" { completed["keep"] = current["keep"] }
         return try SetupEntry(kind, name: name, completed, directory: directory)
+    }
+
+    func missingCleanup(policy: SetupValue?) -> SetupError {
+        let lines = CleanupChoice.file.lines(
+            recipients: settings.recipients,
+            prefix: settings["recipientPrefix"]?.text,
+            policyAge: policy?["maxAge"]?.text
+        )
+        var missing = error(lines[0])
+        missing.details = Array(lines.dropFirst())
+        return missing
     }
 
     /// Turning off the cleanup must not expose jobs to retention. So unless the file says otherwise, such a queue gets
@@ -175,7 +191,7 @@ struct SetupEntry {
         let path = place.hasPrefix("/") ? place : directory + place
         var text: String
         do {
-            text = variable == nil ? try SetupFile.text(at: path) : try RawArguments.variable(place) ?? ""
+            text = variable == nil ? try TextFile.read(at: path) : try RawArguments.variable(place) ?? ""
         } catch let failure as CommandFailure {
             // The error for a variable quotes its value.
             throw error(at: reference.line, variable == nil ? failure.message : "The variable \(place) is not UTF-8.")

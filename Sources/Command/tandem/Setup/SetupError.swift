@@ -5,6 +5,8 @@ import TandemCommandSupport
 struct SetupError: Error {
     let line: Int
     let message: String
+    /// Further lines, which follow the message.
+    var details: [String] = []
 
     init(_ line: Int, _ message: String) {
         self.line = line
@@ -14,7 +16,9 @@ struct SetupError: Error {
     init(_ line: Int, repeated name: String) { self.init(line, "\(name.excerpt) is given twice. Remove one of them.") }
 
     /// In the form that editors and CI systems link to the line.
-    fileprivate func text(in path: String) -> String { PlainText.line("\(path):\(line): \(message)") }
+    fileprivate func text(in path: String) -> String {
+        (["\(path):\(line): \(message)"] + details).map { PlainText.line($0) }.joined(separator: "\n")
+    }
 }
 
 /// All mistakes that a check has found, so that one run reports them together.

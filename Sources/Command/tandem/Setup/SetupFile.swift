@@ -1,4 +1,3 @@
-import Glibc
 import TandemBroker
 import TandemClient
 import TandemClientCommands
@@ -8,8 +7,6 @@ import TandemQueueAPI
 
 /// A set-up file that has passed the checks that need no cluster.
 struct SetupFile {
-    static let bytesMax: Int = 64 << 20
-
     private static let removedSection: String = "removed"
 
     let entries: [SetupEntry]
@@ -18,7 +15,7 @@ struct SetupFile {
 
     /// - Parameter path: `-` for standard input.
     init(path: String) throws {
-        let text = try Self.text(at: path)
+        let text = try TextFile.read(at: path)
         let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
         try self.init(text: text, directory: directory)
     }
@@ -40,6 +37,7 @@ struct SetupFile {
                 let source = hasDefaults ? Self.addingQueueDefaults(to: written, of: name) : written
                 var entry = try errors.collect { try SetupEntry(kind, name: name, source, directory: directory) }
                 entry?.omitsCleanup = hasDefaults && source["removeHandled"] == nil
+                entry?.hasDefaultCleanup = written["removeHandled"] == nil && source["removeHandled"] != nil
                 if let entry { entries.append(entry) }
             }
         }
@@ -115,9 +113,7 @@ struct SetupFile {
     private static func addingQueueDefaults(to written: SetupValue, of name: String) -> SetupValue {
         var settings = written.isNull ? SetupValue(.object([]), line: written.line) : written
         if !hasRecipients(settings) { settings["recipient"] = SetupValue(.text(name), line: settings.line) }
-        let recipients = settings["recipients"]?.items ?? [settings["recipient"] ?? .null]
-        if settings["removeHandled"] == nil, DefaultCleanup.applies(to: name, recipients: recipients.compactMap(\.text))
-        {
+        if settings["removeHandled"] == nil, DefaultCleanup.applies(to: name, recipients: settings.recipients) {
             settings["removeHandled"] = SetupValue(.text(DefaultCleanup.age.shortForm), line: settings.line)
         }
         return settings
@@ -132,24 +128,5 @@ struct SetupFile {
             throw SetupError(member.line, repeated: name)
         }
         return members
-    }
-
-    /// Reads a file or a pipe, without its byte order mark.
-    static func text(at path: String) throws -> String {
-        func failure(_ cause: String) -> CommandFailure {
-            CommandFailure(status: .refused, message: "can't read \(PlainText.line(path)): \(cause)")
-        }
-        let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw failure(String(cString: strerror(errno))) }
-        defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        while case let part = try StandardInput.read(from: descriptor, named: path), !part.isEmpty {
-            bytes += part
-            guard bytes.count <= bytesMax else { throw failure("it is larger than \(bytesMax >> 20) MiB. Split it") }
-        }
-        guard let text = String(validating: bytes[...].withoutByteOrderMark, as: UTF8.self) else {
-            throw failure("it \(UTF8Text.refusal)")
-        }
-        return text
     }
 }

@@ -1,3 +1,4 @@
+import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
@@ -14,6 +15,7 @@ struct SetupGuard {
 
     /// Prints what the plan would do to messages, and refuses a harmful one.
     func review(_ preview: SetupPreview) async throws {
+        try requireChosenCleanups(in: preview)
         preview.writeWarnings()
         if preview.notices.contains(where: { $0.name == "incomplete-rollback" }) {
             try refuse(
@@ -37,6 +39,16 @@ struct SetupGuard {
                 because: "could run a group's jobs out of order"
             )
         }
+    }
+
+    /// Even `--force` does not say whether old messages are jobs or a history.
+    private func requireChosenCleanups(in preview: SetupPreview) throws {
+        let queues = preview.queues(withNotice: SetupPreview.Notice.oldMessages)
+        var errors = SetupErrors()
+        for entry in plan.changes.map(\.entry) where entry.hasDefaultCleanup && queues.contains(ExactText(entry.name)) {
+            errors.add(entry.missingCleanup(policy: plan.policy))
+        }
+        try errors.requireNone()
     }
 
     /// Setting a limit separately accepts its loss, but unlike `--force`, it leaves the other checks on.

@@ -38,6 +38,8 @@ struct SetupPlan {
     private(set) var spared: [Step] = []
     /// A `GET` for each queue that already is as the file says.
     let unchanged: [Step]
+    /// The retention policy after the changes; nil if it is unknown.
+    let policy: SetupValue?
 
     init(_ file: SetupFile, cluster: ClusterSetup, prunes: Bool, updatesSecrets: Bool) throws {
         var errors = SetupErrors()
@@ -64,6 +66,7 @@ struct SetupPlan {
             }
         }
         try errors.requireNone()
+        self.policy = policy
         if !file.removedQueues.isEmpty, let refusal = cluster.refusals[.consumer] { throw refusal }
         self.changes = changes.sorted { Self.rank(of: $0) < Self.rank(of: $1) }
         let extra = Self.removals(from: cluster, except: file.entries).filter {

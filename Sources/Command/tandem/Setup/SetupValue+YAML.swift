@@ -1,4 +1,5 @@
 import TandemBroker
+import TandemClientCommands
 import TandemCoding
 import TandemYAML
 
@@ -17,10 +18,10 @@ extension SetupValue {
             values += count
             bytes += text?.utf8.count ?? 0
             if values > valuesMax { throw SetupError(line, SetupValue.tooManyValues) }
-            guard bytes > SetupFile.bytesMax else { return }
+            guard bytes > TextFile.bytesMax else { return }
             throw SetupError(
                 line,
-                "With its aliases, the file is larger than \(SetupFile.bytesMax >> 20) MiB. Split it."
+                "With its aliases, the file is larger than \(TextFile.bytesMax >> 20) MiB. Split it."
             )
         }
     }

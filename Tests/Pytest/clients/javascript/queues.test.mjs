@@ -40,7 +40,7 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
 
   it("a new queue with another filter must choose its cleanup", async () => {
     const recipientPrefix = uniqueName();
-    await assert.rejects(createQueue({ recipientPrefix }), { name: "TypeError", message: /needs removeHandled/ });
+    await assert.rejects(createQueue({ recipientPrefix }), { name: "TypeError", message: /removeHandled: "1d"/ });
     const queue = await createQueue({ recipientPrefix, removeHandled: "90d" });
     assert.equal(await queue.create({ recipientPrefix }), false);
     const status = await queue.status();

@@ -210,7 +210,7 @@ final class TypedJobTests: AcceptanceTestCase {
     func testAJobGoesToTheRecipientOfItsQueue() async throws {
         let recipient = party + ".emails"
         let creator = TandemClient(urls: nodes.map(\.url))
-        await assertThrows(.rejected, "needs removeHandled") {
+        await assertThrows(.rejected, "removeHandled = 1d") {
             try await creator.createQueue(party) { $0.recipient = recipient }
         }
         let created = try await creator.createQueue(party) {

@@ -42,7 +42,9 @@ struct RouteNotices {
             }
             if isCreated, let notice = try await skippedJobs(of: new, reader) { notices.append(notice) }
             guard isCreated, continued.isEmpty, after.mayHaveUnread(new) else { continue }
-            if let notice = try await storedMessages(of: new, reader) { notices.append(notice) }
+            guard let stored = try await storedMessages(of: new, reader) else { continue }
+            notices.append(stored)
+            if let notice = try await oldMessages(of: new, reader) { notices.append(notice) }
         }
         let rerouted = difference.queues.filter { $0.old?.isWatched == true && $0.old?.route != $0.new?.route }
         for queue in rerouted.prefix(Self.queuesMax) {
@@ -123,6 +125,39 @@ struct RouteNotices {
             "The new queue \(queue.name.text) gets \(amount), even if an earlier queue has run them. "
             + "To skip them, start it after the ID \(after.log.lastMessage)."
         return SetupPreview.Notice(SetupPreview.Notice.storedMessages, detail, consumer: queue.name.text)
+    }
+
+    /// Messages that are older than the default cleanup may be a history that others read, instead of a backlog.
+    private func oldMessages(of queue: Consumer, _ reader: BacklogReader) async throws -> SetupPreview.Notice? {
+        let name = queue.name.text
+        let recipients = queue.settings.filter.recipientNames.map(\.text)
+        guard DefaultCleanup.isUsed(by: name, recipients: recipients, removeHandled: queue.settings.removeHandled),
+            difference.after.rules.rule(for: name) == nil
+        else { return nil }
+        var verb = "may get"
+        do {
+            var query = reader.query(for: queue, after: queue.after)
+            query.through = try await lastID(olderThan: DefaultCleanup.age)
+            query.limit = 1
+            guard query.after < query.through else { return nil }
+            let found = try await reader.count(query)
+            guard found.count > 0 || found.stoppedAt != nil else { return nil }
+            if found.count > 0 { verb = "gets" }
+        } catch is ReadFailure {
+            // A failed read does not show that there are none.
+        }
+        let detail =
+            "The new queue \(name) \(verb) messages that are older than a day. "
+            + "Its cleanup deletes them as soon as they are handled."
+        return SetupPreview.Notice(SetupPreview.Notice.oldMessages, detail, consumer: name)
+    }
+
+    private func lastID(olderThan age: Duration) async throws -> UInt64 {
+        let now = step.now.millisecondsSinceEpoch
+        let moment = Timestamp(millisecondsSinceEpoch: now - min(UInt64(age / .milliseconds(1)), now))
+        let applied = difference.before.consumers.log.applied
+        return try await awaiting { [step] in step.replica.place(before: moment, through: applied, completion: $0) }
+            .get()
     }
 
     // MARK: Senders
