@@ -1,4 +1,5 @@
 import TandemBroker
+package import TandemConsumers
 
 /// The sizes and intervals of retention. The simulator uses smaller ones.
 package struct RetentionTuning: Sendable {
@@ -24,6 +25,7 @@ package struct RetentionTuning: Sendable {
     package var keyWindow: Duration = .seconds(600)
     /// The same for the ID of a webhook's delivery.
     package var hookKeyWindow: Duration = .seconds(3 * 86400)
+    package var deletions: DeletionLimits = DeletionLimits()
     /// Makes one in three garbage estimates compact the whole log, even without garbage. Only the simulator sets it.
     package var carriesNeedlessly: Bool = false
 

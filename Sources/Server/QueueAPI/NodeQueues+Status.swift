@@ -119,7 +119,7 @@ extension ConsumerSnapshot {
             case .consumers: "consumers and hooks. Remove unused ones."
             case .openMessages: "open messages. Discard or redrive dead letters; tandem queue list counts them."
             case .schedules: "scheduled and recurring messages. Cancel some, or wait until they are due."
-            case .deletions: "the IDs of deleted messages. Set a retention policy that removes those messages."
+            case .deletions: "the IDs of deleted messages. Wait until compaction has removed those messages."
             }
         let limit = ConsumerLimits.stateBytesMax >> 20
         return "It uses \(state.encodedSize >> 20) of \(limit) MiB, and \(largest.bytes >> 20) MiB are \(advice)"

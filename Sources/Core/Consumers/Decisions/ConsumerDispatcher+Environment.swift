@@ -15,6 +15,7 @@ extension ConsumerDispatcher {
         let sweepInterval: Duration
         package var detailedDeadLetters = ConsumerLimits.detailedDeadLetters
         package var tuning = LeasingTuning()
+        package var deletions = DeletionLimits()
         /// Whether these messages would exceed a recipient's quota. A batch counts only once it is proposed.
         package var exceedsQuota: (_ payloads: [[UInt8]]) -> Bool = { _ in false }
         package var isRevoked: (Creator) -> Bool = { _ in false }

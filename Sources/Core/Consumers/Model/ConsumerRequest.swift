@@ -202,6 +202,8 @@ package enum ConsumerError: Error, Hashable, Sendable {
     case schedulesFull(recipient: String)
     /// The keys of `sendOnce` have used up the consumer's share of the state.
     case tooManyKeys
+    /// Messages are deleted faster than compaction removes them.
+    case tooManyDeletions
     case noSuchRecurring
     case recurringFull(RecurringLimits.Share)
     /// The closure of a `set` operation rejected the change.

@@ -192,7 +192,7 @@ final class DeadLetters: DispatcherPart {
             let cause = "can't be used with collapse, because an old job would replace a newer one"
             throw .invalid(field: "moved", rule: "\(cause); send the job again with its current content")
         }
-        guard context.state.hasSpaceForDeletion else { throw .stateFull }
+        try context.environment.deletions.requireSpace(in: context.state)
         var count = 0
         for copy in copies where consumer.mayRedrive(copy, in: context.state) && removals.isStored(copy.id) {
             removals.delete(copy.id, copy.envelope)

@@ -77,7 +77,7 @@ final class Removals: DispatcherPart {
         guard isStored(id) else { return }
         // If the carry has omitted the message, its consumers have counted it already.
         guard !wasCarried(id, after: readAt) else { throw .outdatedRead }
-        guard context.state.hasSpaceForDeletion else { throw .stateFull }
+        try context.environment.deletions.requireSpace(in: context.state)
         delete(id, envelope)
     }
 
@@ -86,7 +86,7 @@ final class Removals: DispatcherPart {
         guard !messages.contains(where: { isStored($0.id) && wasCarried($0.id, after: readAt) }) else {
             throw .outdatedRead
         }
-        guard context.state.hasSpaceForDeletion else { throw .stateFull }
+        try context.environment.deletions.requireSpace(in: context.state)
         var count = 0
         for message in messages {
             guard count == 0 || !context.batch.isFull else { break }

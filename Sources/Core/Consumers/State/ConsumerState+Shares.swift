@@ -51,9 +51,4 @@ extension ConsumerState {
         let free = freeScheduleBytes - bytes
         return schedules.bytes(for: recipient) + bytes <= 8 * free
     }
-
-    var hasSpaceForDeletion: Bool {
-        let isReserved = deleted.count < ConsumerLimits.reservedDeletions
-        return encodedSize < (isReserved ? ConsumerLimits.stateBytesCeiling : ConsumerLimits.stateBytesMax)
-    }
 }

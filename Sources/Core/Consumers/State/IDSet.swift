@@ -17,6 +17,8 @@ package struct IDSet: Sendable {
     /// The ids greater than `id`, in ascending order.
     package func ids(after id: UInt64 = 0) -> some Sequence<UInt64> { ids.elements(after: id).lazy.map { $0.key } }
 
+    package func first(after id: UInt64) -> UInt64? { ids(after: id).first { _ in true } }
+
     mutating func remove(through last: UInt64) {
         while let first = ids.first?.key, first <= last { ids.remove(first) }
     }

@@ -88,6 +88,7 @@ final class ConsumerSession: ReplicaComponent {
         )
         environment.detailedDeadLetters = requests.context.settings.tuning.detailedDeadLetters
         environment.tuning = requests.context.settings.tuning.leasing
+        environment.deletions = requests.context.settings.tuning.retention.deletions
         environment.zone = requests.context.settings.timeZone
         environment.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
         environment.exceedsQuota = { [retention = requests.retention] in

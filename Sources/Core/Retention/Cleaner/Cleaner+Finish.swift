@@ -56,7 +56,7 @@ extension Cleaner {
         if result.isPolicyUnfinished { term.policyCursor.isDue = true }
     }
 
-    /// Proposes the carries in order, until one is rejected. The policy's cursor moves only if none is.
+    /// Proposes the carries in order, until one is rejected. The cursors move only if none is.
     ///
     /// - Parameter consumers: the state to which the carries add their casualties.
     private func proposeCarries(
@@ -71,6 +71,7 @@ extension Cleaner {
             wake(for: .progress)
         }
         term.policyCursor.position = result.policyCursor
+        if let cursor = result.deletionCursor { term.deletions.advance(to: cursor) }
         totals.removedMessages += result.removedMessages
     }
 

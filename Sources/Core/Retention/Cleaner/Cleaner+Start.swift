@@ -25,19 +25,21 @@ extension Cleaner {
         let appended = term.measurements.growth.appended
         // Nonzero if a full disk needs a pass to get its reserve back.
         let recoveryTarget = term.recovery.nextTarget(for: state, appended: appended, on: disk)
-        updatePass(recoveryTarget: recoveryTarget)
+        term.deletions.update(removed: totals.removedMessages)
+        let temporaryTarget = max(recoveryTarget, term.deletions.passTarget)
+        updatePass(temporaryTarget: temporaryTarget)
         let situation = observe(after: wakeups)
         // The next wakeup for growth counts the appended bytes from here.
         let hasReviewedGrowth = !wakeups.isDisjoint(with: [.tick, .growth])
         if hasReviewedGrowth { term.reviewedGrowth = appended }
-        let hasNothingToRemove = pass == nil && !broker.hasPolicyLimits
+        let hasNothingToRemove = !isCleaning && !broker.hasPolicyLimits
         if hasNothingToRemove { term.obstacle = nil }
 
         switch CleanerTask.next(in: situation) {
         case .rest: return false
         case .run(let steps):
             isRunning = true
-            host.begin(makeRun(steps, recoveryTarget: recoveryTarget))
+            host.begin(makeRun(steps, temporaryTarget: temporaryTarget))
             return false
         case .beginErasure:
             guard fence.propose(term.erasure.begin(under: broker.compaction.options, host)) else { return true }
@@ -71,7 +73,7 @@ extension Cleaner {
         let isBusy = measurements.growth.appended > term.reviewedGrowth
         if measurements.samples.isDue(isBusy: isBusy, hasTime: hasTime) { due.insert(.sample) }
         if broker.hasPolicyLimits, term.policyCursor.isDue { due.insert(.enforcePolicy) }
-        if pass != nil { due.insert(.compact) }
+        if isCleaning { due.insert(pass == nil ? .removeDeleted : .compact) }
         // An erasure for which a member had no space must be repeated.
         let isMissed = disk.isErasureMissed(at: broker.compaction.erasureIndex)
         let hasRemovedContent = measurements.hasRemovedContent(hasTime: hasTime)
@@ -87,13 +89,13 @@ extension Cleaner {
     }
 
     /// Records that these steps begin, and copies what the run needs.
-    private func makeRun(_ steps: Set<CleanerTask.Step>, recoveryTarget: UInt64) -> CleaningRun {
+    private func makeRun(_ steps: Set<CleanerTask.Step>, temporaryTarget: UInt64) -> CleaningRun {
         let measurements = term.measurements
         let cursor = term.policyCursor
         cursor.restartIfSettingsChanged()
         if steps.contains(.sample) { measurements.samples.begin(hasTime: host.trustedTime != nil) }
         // Compaction outdates the last sample.
-        if steps.contains(.compact) { measurements.samples.repeatAfterPause() }
+        if !steps.isDisjoint(with: [.compact, .removeDeleted]) { measurements.samples.repeatAfterPause() }
         if steps.contains(.enforcePolicy) {
             cursor.isDue = false
             cursor.rewindToReleased()
@@ -102,7 +104,12 @@ extension Cleaner {
             steps: steps,
             judge: makeJudge(),
             tuning: tuning,
-            position: .init(policyCursor: cursor.position, target: term.target, recoveryTarget: recoveryTarget),
+            position: .init(
+                policyCursor: cursor.position,
+                target: term.target,
+                temporaryTarget: temporaryTarget,
+                deletions: steps.contains(.removeDeleted) ? term.deletions.round : nil
+            ),
             allowance: .init(
                 mayCarry: obstacleToCarrying == nil,
                 writeBudget: writeBudget,
@@ -126,9 +133,9 @@ extension Cleaner {
     }
 
     /// Begins or continues a pass if a target lies beyond `cutThrough`, and ends it otherwise.
-    private func updatePass(recoveryTarget: UInt64) {
+    private func updatePass(temporaryTarget: UInt64) {
         term.target = max(term.target, broker.compaction.eraseThrough)
-        guard max(term.target, recoveryTarget) > LogContents(broker).cutThrough else {
+        guard max(term.target, temporaryTarget) > LogContents(broker).cutThrough else {
             term.pass = nil
             return
         }

@@ -22,8 +22,8 @@ import TandemStorage
 /// 5. Every node applies the carries, which advances `cutThrough`. Runs repeat until it reaches the target.
 /// 6. Every node trims its own log through `cutThrough` (`LogTrimmer`). Only this step frees disk space.
 ///
-/// Runs also take `Measurements` and enforce the cluster's policy, with or without a pass. The cleaner
-/// stores nothing: a new primary continues from the carries in the log.
+/// Runs also take `Measurements` and enforce the cluster's policy, with or without a pass. Between passes, they
+/// continue a `DeletionCleanup`. The cleaner stores nothing: a new primary continues from the carries in the log.
 ///
 /// This file has the state and the events. `start` is in `Cleaner+Start.swift`, and `finish` in `Cleaner+Finish.swift`.
 final class Cleaner: RetentionComponent {
@@ -53,6 +53,7 @@ final class Cleaner: RetentionComponent {
         var erasure = ErasureSchedule()
         var recovery = ReserveRecovery()
         let policyCursor: PolicyCursor
+        let deletions: DeletionCleanup
         /// The floor that was last announced to witnesses.
         var announcedFloor: UInt64 = 0
 
@@ -60,6 +61,7 @@ final class Cleaner: RetentionComponent {
             self.since = since
             measurements = Measurements(usage)
             policyCursor = PolicyCursor(usage)
+            deletions = DeletionCleanup(usage.context)
         }
     }
 
@@ -95,6 +97,8 @@ final class Cleaner: RetentionComponent {
     /// The pass in progress; nil if there is none, or if it began in an earlier term.
     var pass: Pass? { term.since == node.leadingSince ? term.pass : nil }
 
+    /// Whether a pass or a `DeletionCleanup` is in progress.
+    var isCleaning: Bool { term.since == node.leadingSince && (term.pass != nil || term.deletions.round != nil) }
     var isAwake: Bool { !wakeups.isEmpty }
     var isAtRest: Bool { !isRunning && !isFreeingSpace }
     var isBehind: Bool { pass?.isBehind ?? false }
@@ -109,7 +113,7 @@ final class Cleaner: RetentionComponent {
         status.usage = term.measurements.surveys.latest?.usage
         status.overbookedRecipients = term.measurements.surveys.latest?.exceeded.overbooked ?? []
         status.liveBytes = term.measurements.liveBytes
-        status.isCleaning = pass != nil
+        status.isCleaning = isCleaning
         // Hide a short trim delay. It is normal while a member catches up after a restart, and needs no operator.
         let isUsualDelay = term.obstacle == .trimDelayed && now.since(unblockedAt) < Self.usualTrimDelay
         status.obstacle = isUsualDelay ? nil : term.obstacle

@@ -19,6 +19,8 @@ enum CleanerTask: Equatable {
         case enforcePolicy
         /// Continues the pass.
         case compact
+        /// Continues the round of a `DeletionCleanup`. It is due only between passes.
+        case removeDeleted
     }
 
     /// An event after which the cleaner chooses its next task.

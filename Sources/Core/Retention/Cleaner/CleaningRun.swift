@@ -7,8 +7,9 @@ package import TandemStorage
 
 /// One bounded step of the `Cleaner`, on the disk thread. It only reads, and returns the carries to propose.
 ///
-/// `run` has three parts: measure, enforce the cluster policy, and continue the pass. `CleaningRun+Target.swift`
-/// decides how far a pass goes, and `CleaningRun+Policy.swift` how far the policy removes. A `Sweep` makes carries.
+/// `run` has four parts: measure, enforce the cluster policy, continue the pass, and remove deleted messages.
+/// `CleaningRun+Target.swift` decides how far a pass goes, and `CleaningRun+Policy.swift` how far the policy removes.
+/// A `Sweep` makes carries.
 package struct CleaningRun: Sendable {
     /// What the run has found and made. `Cleaner.finish` adopts the parts that are still valid.
     package struct Result: Sendable {
@@ -17,6 +18,8 @@ package struct CleaningRun: Sendable {
         /// The `Position` after these carries.
         var policyCursor: UInt64
         var target: UInt64
+        /// Nil unless the run has swept for a `DeletionCleanup`.
+        var deletionCursor: UInt64?
         var carries: [Carry] = []
         /// The unhandled jobs that the carries remove, in id order.
         var casualties: [Casualty] = []
@@ -40,8 +43,10 @@ package struct CleaningRun: Sendable {
         var policyCursor: UInt64 = 0
         /// The log index through which the current pass compacts. There is no pass unless it is after `cutThrough`.
         var target: UInt64 = 0
-        /// A further target for this run only, to get back the reserve of a full disk; 0 for none.
-        var recoveryTarget: UInt64 = 0
+        /// A further target for this run only, from `ReserveRecovery` or `DeletionCleanup`; 0 for none.
+        var temporaryTarget: UInt64 = 0
+        /// What the step `removeDeleted` works on.
+        var deletions: DeletionCleanup.Round?
     }
 
     /// What the run may write.
@@ -91,7 +96,7 @@ package struct CleaningRun: Sendable {
         if try needsSample(of: log) { try sample(with: judge, in: log, &result) }
 
         // 2. Remove the oldest messages if they fall outside the policy's limits.
-        var sweepTarget = position.recoveryTarget
+        var sweepTarget = position.temporaryTarget
         if steps.contains(.enforcePolicy) {
             // Unlike `judge`, this one removes the messages between the policy's cursor and its new cutoff.
             var policyJudge = judge
@@ -109,6 +114,11 @@ package struct CleaningRun: Sendable {
         sweepTarget = max(sweepTarget, result.target)
         let isPassUnfinished = sweepTarget > contents.cutThrough
         if isPassUnfinished, result.carries.isEmpty { try compact(through: sweepTarget, judge, in: log, &result) }
+
+        // 4. Remove deleted messages, unless a pass does that.
+        if let round = position.deletions, !isPassUnfinished, result.carries.isEmpty {
+            try removeDeleted(in: round, judge, in: log, &result)
+        }
         return result
     }
 
@@ -143,6 +153,19 @@ package struct CleaningRun: Sendable {
         result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
         try sweep.absorbSmallBlocks()
         result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
+        result.add(sweep)
+    }
+
+    /// Sweeps in id order, from the round's cursor towards its target.
+    private func removeDeleted(
+        in round: DeletionCleanup.Round,
+        _ judge: RetentionJudge,
+        in log: SegmentedLog,
+        _ result: inout Result
+    ) throws {
+        var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
+        sweep.mayCarry = allowance.mayCarry
+        result.deletionCursor = try sweep.removeDeleted(after: round.cursor, through: round.target)
         result.add(sweep)
     }
 

@@ -14,7 +14,7 @@ package struct CleaningStatus: Hashable, Sendable {
     package var usage: StorageUsage?
     /// An estimate of the bytes that are still needed.
     package var liveBytes: Int?
-    /// Whether a pass is in progress.
+    /// Whether a pass or a `DeletionCleanup` is in progress.
     package var isCleaning: Bool = false
     package var obstacle: Obstacle?
     /// The totals since the node started.

@@ -16,8 +16,10 @@ import TandemStorage
 ///
 /// - In log order, `compact(through:)` frees the oldest entries.
 /// - In id order, `enforcePolicy(after:)` removes the oldest ids, and `absorbSmallBlocks` then tidies up.
+///   `removeDeleted(after:through:)` has that order too.
 ///
-/// `Sweep+Policy.swift` has the id order. Both orders use `Sweep+Blocks.swift` and `Sweep+Originals.swift`.
+/// `Sweep+Policy.swift` and `Sweep+Deletions.swift` have the id order. Both orders use `Sweep+Blocks.swift` and
+/// `Sweep+Originals.swift`.
 struct Sweep {
     let log: SegmentedLog
     let contents: LogContents

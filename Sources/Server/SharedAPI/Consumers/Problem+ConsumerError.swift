@@ -37,6 +37,9 @@ extension Problem {
         case .recurringFull(let share): self.init(.stateFull, share.explanation)
         case .tooManyKeys:
             self.init(.stateFull, "The queue has too many deduplication IDs from the last 5 minutes. Send more slowly.")
+        case .tooManyDeletions:
+            let cause = "Compaction has yet to remove the messages that were deleted earlier."
+            self.init(.stateFull, cause + " Wait and retry. If this lasts, check tandem status.")
         case .updateRejected(let rejection):
             self = rejection.error as? Problem ?? .invalidField("settings", "are invalid: \(rejection.error)")
         case .stateFull:

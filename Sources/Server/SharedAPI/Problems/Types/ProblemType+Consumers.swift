@@ -50,8 +50,8 @@ extension ProblemType {
         diskFull.status,
         "The consumer state is full",
         means: "Consumers, their open messages, scheduled messages and deletions together use 80 MiB or more. "
-            + "Or the scheduled or recurring messages have reached the limit that `detail` names.",
+            + "Or the scheduled, recurring or deleted messages have reached the limit that `detail` names.",
         remedy: "Remove unused consumers, discard dead letters, or remove scheduled or recurring messages. "
-            + "Retention frees the space of deletions."
+            + "Compaction frees the space of deletions, so wait and retry those."
     )
 }
