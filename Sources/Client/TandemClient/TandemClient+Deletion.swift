@@ -1,4 +1,5 @@
 import HTTPTypes
+package import Messaging
 
 extension TandemClient {
     /// The name whose messages are deleted.
@@ -24,12 +25,15 @@ extension TandemClient {
 
     /// Deletes all stored messages of a name, one page at a time. After an error, calling it again is safe.
     ///
-    /// - Parameter progress: gets the count of each page.
+    /// - Parameter progress: gets the count of each page, and the end of the last lease if any of its jobs was running.
     /// - Returns: The index through which a node must erase, so that it has none of the messages.
-    package func deleteMessages(of party: Party, progress: (Int) -> Void) async throws(TandemError) -> UInt64 {
+    package func deleteMessages(of party: Party, progress: (Int, _ leasedUntil: Timestamp?) -> Void)
+        async throws(TandemError) -> UInt64
+    {
         struct Page: Decodable {
             let count: Int
             let index: UInt64
+            let leasedUntil: Timestamp?
             let next: String
             let more: Bool
         }
@@ -37,7 +41,7 @@ extension TandemClient {
         while true {
             call.isIdempotent = true
             let page: Page = try await result(of: call)
-            progress(page.count)
+            progress(page.count, page.leasedUntil)
             guard page.more else { return page.index }
             // Take only the query from the link, so that it can't redirect the deletion.
             call = Call(.delete, "/messages" + page.next.drop { $0 != "?" }, isWrite: true)

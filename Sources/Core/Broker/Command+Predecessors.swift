@@ -1,7 +1,7 @@
 package import TandemCoding
 
 extension Command {
-    /// The ids that a message succeeds, read without decoding it: its `scheduled`, `dead.id` and `dead.scheduled`.
+    /// The ids that a message succeeds, read without decoding it: its `scheduled`, and those of its origins.
     ///
     /// A message's *successors* are its copies in `deadTo`, and the messages that a redrive has made of them. That of
     /// a schedule is the message that it has become.
@@ -13,10 +13,13 @@ extension Command {
         while !reader.isAtEnd {
             let tag = MessageExtras.Tag(rawValue: UInt8(try reader.number(bytes: 1)))
             let bytes = try reader.skip(lengthBytes: 4)
-            guard tag == .scheduled || tag == .dead || tag == .deadScheduled else { continue }
-            // Each of these values begins with the id.
             var value = ByteReader(payload[bytes])
-            ids.append(try value.number(bytes: 8))
+            switch tag {
+            // Each of these values begins with the id.
+            case .scheduled, .dead, .deadScheduled: ids.append(try value.number(bytes: 8))
+            case .earlierOrigins: ids += try value.origins().flatMap(\.ids)
+            default: break
+            }
         }
         return ids
     }

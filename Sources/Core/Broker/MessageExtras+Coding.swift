@@ -22,6 +22,8 @@ extension MessageExtras {
         case recurring = 8
         /// `DeadLetter.scheduled`, in 8 bytes. It follows `dead`. Written since the sixth format.
         case deadScheduled = 9
+        /// A list of `JobOrigin`. It needs no format, because a release that lacks a tag above 127 skips it.
+        case earlierOrigins = 129
     }
 
     func append(to payload: inout [UInt8]) {
@@ -42,6 +44,9 @@ extension MessageExtras {
         if let group = fields.group { payload.appendExtension(.group) { $0.append(group, lengthBytes: 2) } }
         if let priority = fields.priority { payload.appendExtension(.priority) { $0.append(UInt8(priority)) } }
         if let occurrence = fields.recurring { Command.mark(&payload, as: occurrence) }
+        if !fields.earlierOrigins.isEmpty {
+            payload.appendExtension(.earlierOrigins) { $0.append(origins: fields.earlierOrigins) }
+        }
     }
 
     mutating func read(_ tag: Tag, from reader: inout ByteReader) throws(ByteCodingError) {
@@ -56,6 +61,7 @@ extension MessageExtras {
         case .recurring: fields.recurring = try Occurrence(decoding: &reader)
         case .dead: fields.dead = try DeadLetter(decoding: &reader)
         case .deadScheduled: fields.dead?.scheduled = try reader.number(bytes: 8)
+        case .earlierOrigins: fields.earlierOrigins = try reader.origins()
         case .group: fields.group = try reader.text(lengthBytes: 2)
         case .priority: fields.priority = Int(try reader.number(bytes: 1))
         }

@@ -23,6 +23,7 @@ package struct Draft: Hashable, Sendable {
         extras = message.extras
         extras.fields.scheduled = nil
         extras.fields.dead = nil
+        extras.fields.earlierOrigins = []
     }
 
     /// The fields that most drafts lack, such as `attributes`.

@@ -18,6 +18,8 @@ package struct MessageExtras: Equatable, Sendable {
         package var deliver: Expiry?
         /// Set if the draft is the copy of a dead letter.
         package var dead: DeadLetter?
+        /// The moves to `deadTo` before the one that `dead` or `scheduled` names, oldest first. Clients never get them.
+        package var earlierOrigins: [JobOrigin] = []
         /// Set if a recurring message stored the draft. A dead letter keeps it, because its handler needs the time.
         package var recurring: Occurrence?
     }

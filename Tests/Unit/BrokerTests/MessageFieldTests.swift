@@ -30,7 +30,8 @@ final class MessageFieldTests: XCTestCase {
 
     private var all: Set<String> {
         let properties = Array(Mirror(reflecting: plain).children) + Mirror(reflecting: plain.extras.fields).children
-        return Set(properties.compactMap(\.label).map(Self.fieldName)).subtracting(["extras"])
+        // Only deletions use `earlierOrigins`, so no JSON, library or schema has it.
+        return Set(properties.compactMap(\.label).map(Self.fieldName)).subtracting(["extras", "earlierOrigins"])
     }
 
     /// The fields that a sender can set.

@@ -7,7 +7,7 @@ import XCTest
 final class BatchDeletionTests: XCTestCase {
     private func delete(_ deletions: [MessageDeletion], in queue: ConsumerFixture) throws -> Int {
         let result = try queue.request(.deleteMessages(deletions, readAt: .max))
-        guard case .success(.deleted(let count, let index)) = result else { throw Unexpected(result: "\(result)") }
+        guard case .success(.deleted(let count, let index, _)) = result else { throw Unexpected(result: "\(result)") }
         XCTAssertLessThanOrEqual(index, queue.replica.core.applier.broker.appliedIndex)
         return count
     }

@@ -35,28 +35,41 @@ struct PartyDeletion {
         let progress = SearchProgress()
         var cancelled = 0
         var deleted = 0
+        var leaseEnds: [Timestamp] = []
         let index: UInt64
         do throws(TandemError) {
             defer { progress.clear() }
             // Cancel first, because a schedule that becomes due meanwhile is then among the stored messages.
             cancelled += try await client.cancelScheduled(recipient: party.name)
             if party.includesSent { cancelled += try await client.cancelScheduled(sender: party.name) }
-            index = try await client.deleteMessages(of: party) { count in
+            index = try await client.deleteMessages(of: party) { count, leasedUntil in
                 deleted += count
+                if let leasedUntil { leaseEnds.append(leasedUntil) }
                 progress.show("Deleted \(deleted) messages")
             }
         } catch {
             // Earlier requests may have succeeded, so the status must not claim that nothing changed.
             let advice = "Some messages may already be deleted. Run the command again."
+            try printRunningJobs(until: leaseEnds.max())
             let status: ExitStatus = error.code == .rejected ? .refused : .uncertain
             throw CommandFailure(status: status, message: "\(error.message)\n\(advice)")
         }
         try StandardOutput.print("Deleted \(deleted) stored and \(cancelled) scheduled messages \(scope).")
+        try printRunningJobs(until: leaseEnds.max())
         let hasMatched = deleted + cancelled > 0
         if !hasMatched {
             try StandardOutput.print("No message matched. Names are compared byte by byte, so check case and spelling.")
         }
         return (index, hasMatched)
+    }
+
+    /// A worker learns of the deletion only when it next extends or ends its lease.
+    private func printRunningJobs(until end: Timestamp?) throws {
+        guard let end else { return }
+        try StandardOutput.print(
+            "A deleted job was running, and its worker may still send messages. "
+                + "Repeat the deletion once its lease has ended, at \(end)."
+        )
     }
 
     func printLeftovers() async throws {

@@ -169,8 +169,9 @@ package enum ConsumerResult: Hashable, Sendable {
     case leased([LeasedMessage])
     case extended(until: Timestamp)
     case count(Int)
-    /// How many of the first messages are now deleted. An erasure through `index` covers them.
-    case deleted(Int, index: UInt64)
+    /// How many of the first messages are now deleted. An erasure through `index` covers them. If workers were running
+    /// any, `leasedUntil` is the end of the last lease.
+    case deleted(Int, index: UInt64, leasedUntil: Timestamp? = nil)
     case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
     /// The id of each message. A duplicate has the id of its original.
     case stored([UInt64])

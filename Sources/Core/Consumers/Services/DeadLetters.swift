@@ -169,6 +169,7 @@ final class DeadLetters: DispatcherPart {
                 reason: open.visibleReason
             )
             copy.dead?.scheduled = message.scheduled
+            copy.earlierOrigins = Array(message.origins.prefix(JobOrigin.countMax))
             let copyID = context.nextMessageID
             let watched = MovedCopy(id: copyID, source: queue.name, recipient: recipient, end: expires ?? .latest)
             context.remember(.watchCopy(watched))
@@ -203,6 +204,7 @@ final class DeadLetters: DispatcherPart {
             // Workers store a job's result under `scheduled`, where its sender looks for it.
             let senderID = origin.scheduled ?? origin.id
             draft.scheduled = senderID
+            draft.earlierOrigins = copy.extras.fields.earlierOrigins
             context.remember(.link(context.nextMessageID, job: senderID))
             context.batch.send([Command.unstampedPayload(of: draft)])
         }

@@ -88,18 +88,26 @@ final class Removals: DispatcherPart {
         }
         try context.environment.deletions.requireSpace(in: context.state)
         var count = 0
+        var leasedUntil: Timestamp?
         for message in messages {
             guard count == 0 || !context.batch.isFull else { break }
             guard message.expires == nil || context.hasExpired(message.expires) else { break }
-            if isStored(message.id) { delete(message.id, message.envelope, hasExpired: message.expires != nil) }
+            if isStored(message.id) {
+                let end = delete(message.id, message.envelope, hasExpired: message.expires != nil)
+                if let end { leasedUntil = max(leasedUntil ?? end, end) }
+            }
             count += 1
         }
         if count == messages.count { context.requestErasure() }
-        return .deleted(count, index: context.lastIndex + (context.batch.byteCount > 0 ? 1 : 0))
+        let index = context.lastIndex + (context.batch.byteCount > 0 ? 1 : 0)
+        return .deleted(count, index: index, leasedUntil: leasedUntil)
     }
 
-    func delete(_ id: UInt64, _ envelope: Envelope?, hasExpired: Bool = false) {
+    /// Returns when the last of the message's leases would have ended; nil if no worker has leased it.
+    @discardableResult
+    func delete(_ id: UInt64, _ envelope: Envelope?, hasExpired: Bool = false) -> Timestamp? {
         let withOpen = context.state.consumers(withOpen: id)
+        let leases = withOpen.compactMap { context.state.open[$0]?[id] }.filter { $0.state == .leased }
         let awaiting = envelope.map { MessageClaims(context.state).watchedAwaiting(id, $0) }
         for name in awaiting ?? withOpen {
             let isDead = context.state.open[name]?[id]?.state == .dead
@@ -115,5 +123,6 @@ final class Removals: DispatcherPart {
         }
         context.write(.deleteMessage(id))
         for name in withOpen { tracker.close([id], of: name) }
+        return leases.map(\.until).max()
     }
 }

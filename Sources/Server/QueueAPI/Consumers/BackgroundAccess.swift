@@ -38,7 +38,7 @@ package struct BackgroundAccess: Sendable {
         let outcome = try await awaiting {
             replica.perform(request, key: nil, copies: 1, hold: .zero, next: nil, forwarder: nil, completion: $0)
         }
-        guard case .success(.deleted(let count, _), _) = outcome else { return 0 }
+        guard case .success(.deleted(let count, _, _), _) = outcome else { return 0 }
         return count
     }
 }

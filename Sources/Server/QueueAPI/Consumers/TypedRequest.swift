@@ -35,10 +35,10 @@ package struct TypedRequest<Value: Sendable>: Sendable {
 
     /// See `ConsumerResult.deleted`.
     static func deleteMessages(_ messages: [MessageDeletion], readAt: UInt64) -> Self
-    where Value == (count: Int, index: UInt64) {
+    where Value == (count: Int, index: UInt64, leasedUntil: Timestamp?) {
         Self(untyped: .deleteMessages(messages, readAt: readAt)) { result in
-            guard case .deleted(let count, let index) = result else { return nil }
-            return (count, index)
+            guard case .deleted(let count, let index, let leasedUntil) = result else { return nil }
+            return (count, index, leasedUntil)
         }
     }
 

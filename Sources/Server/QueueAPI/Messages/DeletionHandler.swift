@@ -47,7 +47,7 @@ struct DeletionHandler: QueueRouteHandler {
         // The id is that of a delivered schedule, or compaction has removed the message.
         var copies: Int?
         try await MessageDeleter(step: step).forEachPage(succeeding: [id]) { successors, readAt in
-            for message in successors where step.caller.mayDelete(predecessorOf: message) {
+            for message in successors where step.caller.mayDelete(id, predecessorOf: message) {
                 copies = try await delete(message, readAt: readAt, step)
             }
         }
@@ -61,7 +61,8 @@ struct DeletionHandler: QueueRouteHandler {
         let copies = try await deleter.delete(message.id, message.envelope, readAt: readAt)
         do {
             // The job can no longer move, so this search misses no copy.
-            try await deleter.deleteSuccessors(of: [message])
+            var report = MessageDeleter.Report()
+            try await deleter.deleteSuccessors(of: [message], report: &report)
         } catch let failure as ReadFailure {
             if case .storage = failure { throw failure }
             // The usual 503 would say that nothing was stored.
@@ -88,15 +89,18 @@ struct DeletionHandler: QueueRouteHandler {
             }
             let found = page.messages
             try await awaiting { done in step.access.charge(found.count, of: .deletions) { done(()) } }
-            // A copy that has moved again no longer has the name, and a job may move until its deletion.
-            var count = try await deleter.deleteSuccessors(of: found.filter(party.ownsOriginal)) + found.count
-            let (index, copies) = try await deleter.delete(found, readAt: applied)
-            count += try await deleter.deleteSuccessors(of: found, after: applied)
+            var report = MessageDeleter.Report()
+            // A copy that has moved again may no longer have the name, and a job may move until its deletion.
+            try await deleter.deleteSuccessors(of: found.filter(party.ownsOriginal), report: &report)
+            let (index, copies) = try await deleter.delete(found, readAt: applied, report: &report)
+            try await deleter.deleteSuccessors(of: found, after: applied, report: &report)
             // Keep the ids of other messages out of the link, unless it would not advance otherwise.
             let last = found.last?.id ?? (page.more ? page.scannedThrough : after)
             let response = call.page(after: "\(last)", more: page.more) { json in
-                json.add("count", count)
+                json.add("count", report.ids.count)
                 json.add("index", index)
+                // The lease may belong to a queue that another caller can't see.
+                if let end = report.leasedUntil, caller.has(.admin) { json.add("leasedUntil", end.description) }
             }
             return response.stored(copies: copies)
         }
@@ -128,5 +132,5 @@ private struct Party: Sendable {
             || ownsOriginal(of: message)
     }
 
-    func ownsOriginal(of copy: Message) -> Bool { copy.dead.map { ExactText($0.recipient) } == name }
+    func ownsOriginal(of copy: Message) -> Bool { copy.origins.contains { $0.recipient == name } }
 }

@@ -6,6 +6,14 @@ import TandemThreads
 
 /// Deletes stored messages, and their successors, such as the copies in `deadTo`. The caller checks the scopes.
 struct MessageDeleter: AttemptPart {
+    /// What one request has deleted so far.
+    struct Report: Sendable {
+        /// A copy can be found both by its name and as a successor, but counts once.
+        var ids: Set<UInt64> = []
+        /// When the last lease of a deleted job ends; nil if none was running.
+        var leasedUntil: Timestamp?
+    }
+
     let step: ConsumerAttempt
 
     /// Reads the stored messages that may belong to a name, until the wanted ones fill a page or a quarter of the time
@@ -48,16 +56,20 @@ struct MessageDeleter: AttemptPart {
     }
 
     /// Returns the index through which an erasure covers the messages, and the number of copies of the deletion.
-    func delete(_ messages: [Message], readAt: UInt64) async throws -> (index: UInt64, copies: Int) {
+    func delete(_ messages: [Message], readAt: UInt64, report: inout Report) async throws
+        -> (index: UInt64, copies: Int)
+    {
+        report.ids.formUnion(messages.map(\.id))
         let request = TypedRequest.deleteMessages(messages.map { MessageDeletion($0) }, readAt: readAt)
         if let (deleted, copies) = try await commitUnlessOutdated(request) {
+            if let end = deleted.leasedUntil { report.leasedUntil = max(report.leasedUntil ?? end, end) }
             guard deleted.count < messages.count else { return (deleted.index, copies) }
-            return try await delete(Array(messages.dropFirst(deleted.count)), readAt: readAt)
+            return try await delete(Array(messages.dropFirst(deleted.count)), readAt: readAt, report: &report)
         }
         let applied = try await step.snapshot().log.applied
         var stored: [Message] = []
         for message in messages where try await step.reader.storedMessage(message.id) != nil { stored.append(message) }
-        return try await delete(stored, readAt: applied)
+        return try await delete(stored, readAt: applied, report: &report)
     }
 
     /// Returns nil if compaction has overtaken the read. The caller must then read again, because no queue may count a
@@ -103,35 +115,33 @@ struct MessageDeleter: AttemptPart {
         }
     }
 
-    /// Deletes the successors of messages and all of theirs, and returns their number.
+    /// Deletes the successors of messages and all of theirs.
     ///
     /// - Parameter after: no successor up to this id is left.
-    @discardableResult
-    func deleteSuccessors(of messages: [Message], after: UInt64 = 0) async throws -> Int {
-        var count = 0
+    func deleteSuccessors(of messages: [Message], after: UInt64 = 0, report: inout Report) async throws {
         try await forEachPage(succeeding: messages.map(\.id), after: after) { found, readAt in
             // A copy may have moved again. Delete the later one first, because a retry may no longer find this one.
-            count += try await deleteSuccessors(of: found)
+            try await deleteSuccessors(of: found, report: &report)
             let snapshot = try await step.staleSnapshot()
             let remaining = found.filter { !snapshot.isDeleted($0.id) }
-            if !remaining.isEmpty { _ = try await delete(remaining, readAt: readAt) }
+            if !remaining.isEmpty { _ = try await delete(remaining, readAt: readAt, report: &report) }
             // It could also move until its deletion.
-            count += try await deleteSuccessors(of: found, after: readAt) + remaining.count
+            try await deleteSuccessors(of: found, after: readAt, report: &report)
         }
-        return count
     }
 }
 
 extension Caller {
     func mayDelete(_ message: Message) -> Bool { mayDelete(from: message.sender, to: ExactText(message.recipient)) }
 
-    /// Whether the caller could have sent the message or the schedule that this one succeeds.
-    func mayDelete(predecessorOf message: Message) -> Bool {
-        message.dead == nil ? mayDelete(message) : mayDelete(original: message)
+    /// Whether the caller could have sent the message or the schedule with this id, which `message` succeeds.
+    func mayDelete(_ id: UInt64, predecessorOf message: Message) -> Bool {
+        let origin = message.origins.first { $0.ids.contains(id) }
+        return mayDelete(from: message.sender, to: origin?.recipient ?? ExactText(message.recipient))
     }
 
-    /// Whether the message is a moved dead letter whose original the caller may delete.
+    /// Whether the caller may delete one of the messages from which this one's job was moved to `deadTo`.
     func mayDelete(original copy: Message) -> Bool {
-        copy.dead.map { mayDelete(from: copy.sender, to: ExactText($0.recipient)) } ?? false
+        copy.origins.contains { mayDelete(from: copy.sender, to: $0.recipient) }
     }
 }
