@@ -21,6 +21,8 @@ extension SeedRunner.Result {
             (\(statistics.promotionsWithLoss) with data loss), \(statistics.promotedApart) detected split brains
             messages: \(statistics.acknowledged) acknowledged, \(statistics.refused) refused, \
             \(statistics.unknown) with an unknown outcome; \(statistics.reads) reads
+            conditional sends: \(statistics.conditionsMet) stored, \(statistics.conditionsFailed) refused, \
+            \(statistics.conditionsOutdated) repeated reads
             leases: \(statistics.leased), with \(statistics.leasedEarly) in the same append as their message
             \(statistics.runs) seeds, \(failures.values.joined().count) violations
             """

@@ -44,9 +44,49 @@ final class HistoryCheckerTests: XCTestCase {
         history.end(operation, .read(RecordedRead(after: after, through: through, messages: messages)))
     }
 
+    /// All messages have the same recipient.
+    private var checker: HistoryChecker {
+        HistoryChecker(log: log) { [log] _, index in log.last { $0.id <= index }?.id ?? 0 }
+    }
+
+    private func send(ifLast id: UInt64) -> Int {
+        history.begin(.send(count: 1), client: 2, condition: LastMessageCondition(recipient: "r", lastID: id))
+    }
+
     private func assertRules(_ rules: Violation.Rule..., file: StaticString = #filePath, line: UInt = #line) {
-        let found = HistoryChecker(log: log).violations(of: history)
+        let found = checker.violations(of: history)
         XCTAssertEqual(Set(found.map(\.rule)), Set(rules), "\(found)", file: file, line: line)
+    }
+
+    // MARK: Conditional sends
+
+    func testStoredConditionalSendMustFollowItsMessage() {
+        acknowledged(2...2)
+        let (winner, loser) = (send(ifLast: 2), send(ifLast: 2))
+        store(winner, at: 4)
+        acknowledge(winner, 4...4)
+        assertRules()
+        store(loser, at: 5)
+        assertRules(.conditionIgnored)
+    }
+
+    func testRefusalMustNameAnotherCurrentMessage() {
+        let cases: [(reported: UInt64, rules: [Violation.Rule])] = [
+            (4, []), (2, [.staleRead]), (5, [.wronglyRefused]), (0, [.wronglyRefused, .staleRead]),
+        ]
+        for (reported, rules) in cases {
+            setUp()
+            acknowledged(2...2)
+            acknowledged(4...4)
+            history.end(send(ifLast: 0), .lastDiffers(lastID: reported))
+            XCTAssertEqual(checker.violations(of: history).map(\.rule), rules, "\(reported)")
+        }
+    }
+
+    func testRefusalMustNotNameAMessageThatIsSentLater() {
+        history.end(send(ifLast: 0), .lastDiffers(lastID: 2))
+        acknowledged(2...2)
+        assertRules(.realTimeOrder)
     }
 
     // MARK: A valid history

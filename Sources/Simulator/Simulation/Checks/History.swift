@@ -9,9 +9,11 @@ package struct History: Hashable, Sendable {
 
     package init() {}
 
-    package mutating func begin(_ kind: ClientOperation.Kind, client: Int) -> Int {
+    package mutating func begin(_ kind: ClientOperation.Kind, client: Int, condition: LastMessageCondition? = nil)
+        -> Int
+    {
         moment += 1
-        operations.append(ClientOperation(client: client, kind: kind, begun: moment))
+        operations.append(ClientOperation(client: client, kind: kind, condition: condition, begun: moment))
         return operations.count - 1
     }
 
@@ -37,7 +39,7 @@ package struct History: Hashable, Sendable {
                 switch operations[number].outcome {
                 case .acknowledged(let ids, _): ids.upperBound <= shared[other]
                 case .notAccepted: isRefused[other]
-                case .read, .unknown: false
+                case .read, .lastDiffers, .unknown: false
                 }
             if !isKnown { judged.operations[number].outcome = .unknown }
         }
@@ -60,6 +62,8 @@ package struct ClientOperation: Hashable, Sendable {
         case acknowledged(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
         /// Nothing was stored.
         case notAccepted
+        /// Nothing was stored, because the recipient's last message has this ID.
+        case lastDiffers(lastID: UInt64)
         case read(RecordedRead)
         /// The message may have been stored.
         case unknown
@@ -67,6 +71,8 @@ package struct ClientOperation: Hashable, Sendable {
 
     package var client: Int
     package var kind: Kind
+    /// Set for a conditional send.
+    package var condition: LastMessageCondition?
     package var begun: Int
     package var ended: Int?
     package var outcome = Outcome.unknown

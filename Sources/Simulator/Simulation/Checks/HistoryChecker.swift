@@ -9,8 +9,15 @@ package struct HistoryChecker {
     private let time: Instant
     /// The positions in `log` of each operation's messages.
     private var places: [Int: [Int]] = [:]
+    /// The ID of the last message to a recipient up to an index, including those that no client has sent.
+    let lastMessage: (_ recipient: String, _ through: UInt64) -> UInt64
 
-    package init(log: [RecordedMessage], at time: Instant = .zero) {
+    package init(
+        log: [RecordedMessage],
+        at time: Instant = .zero,
+        lastMessage: @escaping (_ recipient: String, _ through: UInt64) -> UInt64
+    ) {
+        self.lastMessage = lastMessage
         self.log = log
         self.time = time
         for (place, message) in log.enumerated() { places[message.operation, default: []].append(place) }
@@ -23,11 +30,15 @@ package struct HistoryChecker {
             case .send(let count): found += check(number, operation, count: count)
             case .linearizableRead, .prefixRead: found += checkRead(number, operation)
             }
+            if let condition = operation.condition { found += check(condition, of: number, operation) }
         }
         return found + checkOrder(history)
     }
 
-    private func violation(_ rule: Violation.Rule, _ explanation: String) -> Violation {
+    /// The ID of an operation's first message; nil if the log has none.
+    func firstID(of operation: Int) -> UInt64? { places[operation]?.first.map { log[$0].id } }
+
+    func violation(_ rule: Violation.Rule, _ explanation: String) -> Violation {
         Violation(rule, at: time, explanation)
     }
 
@@ -64,7 +75,7 @@ package struct HistoryChecker {
         switch operation.outcome {
         case .acknowledged(let ids, let stamps):
             return checkAcknowledged(number, ids, stamps.map(\.rawValue), messages)
-        case .notAccepted:
+        case .notAccepted, .lastDiffers:
             guard let message = messages.first else { return [] }
             return [violation(.refusedMessageAppears, "operation \(number) was refused and is at \(message.id)")]
         case .unknown, .read:
@@ -146,11 +157,13 @@ package struct HistoryChecker {
         for (_, number, begins) in moments {
             let operation = history.operations[number]
             if begins {
-                found += checkBegun(number, operation, known)
+                found += checkBegun(number, operation, known) + checkRefusal(of: number, operation, known: known)
             } else if case .acknowledged(let ids, _) = operation.outcome {
                 known = max(known, ids.upperBound)
             } else if case .read(let result) = operation.outcome {
                 known = max(known, result.through)
+            } else if case .lastDiffers(let id) = operation.outcome {
+                known = max(known, id)
             }
         }
         return found
@@ -159,13 +172,8 @@ package struct HistoryChecker {
     private func checkBegun(_ number: Int, _ operation: ClientOperation, _ known: UInt64) -> [Violation] {
         switch operation.kind {
         case .send:
-            guard let place = places[number]?.first, log[place].id <= known else { return [] }
-            return [
-                violation(
-                    .realTimeOrder,
-                    "operation \(number) is at \(log[place].id), but began when \(known) was known"
-                )
-            ]
+            guard let id = firstID(of: number), id <= known else { return [] }
+            return [violation(.realTimeOrder, "operation \(number) is at \(id), but began when \(known) was known")]
         case .linearizableRead:
             guard case .read(let result) = operation.outcome, result.through < known else { return [] }
             return [violation(.staleRead, "read \(number) saw up to \(result.through) when \(known) was known")]

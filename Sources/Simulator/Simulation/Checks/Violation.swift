@@ -18,7 +18,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         // Rules for responses to clients.
         case idGivenTwice, acknowledgedMessageMissing, acknowledgedMessageMoved, messageTwice
         case refusedMessageAppears, unknownMessageTwice, batchTorn, stampDiffers, keyForgotten
-        case realTimeOrder, readIsNoPrefix, staleRead
+        case realTimeOrder, readIsNoPrefix, staleRead, conditionIgnored, wronglyRefused
         // Rules for consumers.
         case leasedTwice, leasedAfterAck, leaseNotAllowed, messageSkipped, notStoredOnce, workerMisled, consumerStalls
         case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, leasingInconsistent

@@ -1,4 +1,5 @@
 import TandemBroker
+import TandemReplica
 
 /// One request of a client to one machine.
 final class ClientCall {
@@ -20,6 +21,15 @@ final class ClientCall {
         let line: Int
     }
 
+    /// The result of comparing a send's condition with the recipient's last message.
+    enum Verdict {
+        case matches(WriteBasis)
+        case differs(lastID: UInt64)
+
+        var basis: WriteBasis? { if case .matches(let basis) = self { basis } else { nil } }
+        var differingID: UInt64? { if case .differs(let id) = self { id } else { nil } }
+    }
+
     enum Consistency: Hashable {
         /// A read that sees everything acknowledged before it began.
         case linearizable
@@ -34,6 +44,10 @@ final class ClientCall {
     let operation: Int
     let machine: Int
     var request: Request
+    /// Set for a conditional send.
+    var condition: LastMessageCondition?
+    /// Nil until the node has read the recipient's last message.
+    var verdict: Verdict?
     /// The timeline of the responding node.
     var line = 0
     /// Whether the call has completed or timed out.
@@ -53,6 +67,7 @@ enum CallOutcome {
     case acknowledged(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp], copies: Int)
     /// The request had no effect; `primary` is the machine to ask instead.
     case notAccepted(primary: Int?)
+    case lastDiffers(lastID: UInt64)
     case read(RecordedRead)
     /// The connection closed before a response arrived.
     case unknown

@@ -23,6 +23,7 @@ extension World {
             machine: client.target,
             request: request
         )
+        call.condition = oracle.history.operations[operation].condition
         schedule(.step(machine: call.machine) { self.arrive(call) }, in: clientDelay(number))
         schedule(.action { self.expire(call) }, in: .microseconds(knobs.requestTimeout))
     }
@@ -61,7 +62,8 @@ extension World {
     private func chooseMessages(_ client: inout SimulatedClient) {
         if client.random.next(below: 8) == 0 { client.target = anyMachine(&client) }
         let count = client.random.next(in: 1...knobs.batchMax)
-        let operation = oracle.history.begin(.send(count: count), client: client.number)
+        let condition = chooseCondition(of: oracle.history.operations.count, by: &client)
+        let operation = oracle.history.begin(.send(count: count), client: client.number, condition: condition)
         let drafts = (0..<count).map { place in
             let bytes = client.random.next(in: 0...knobs.contentBytesMax)
             let content = RecordedMessage.content(operation: operation, place: place, bytes: bytes)
@@ -78,15 +80,25 @@ extension World {
         client.operation = operation
         client.request = .send(
             drafts,
-            keys: keys(of: operation, by: client),
+            keys: keys(of: operation, repeating: condition == nil ? client.lastKeyedBatch : nil),
             copies: wantsMore ? client.random.next(in: 1...scenario.topology.voters) : 1
         )
     }
 
+    /// Requires the last message that the client's target has applied, as after a stale read.
+    private func chooseCondition(of operation: Int, by client: inout SimulatedClient) -> LastMessageCondition? {
+        guard client.random.hits(permille: knobs.conditionPermille) else { return nil }
+        let machine: Machine = machines[client.target]
+        let name: String = recipient(of: operation)
+        let applied: UInt64 = machine.replica?.broker.appliedIndex ?? 0
+        let lastID: UInt64 = oracle(of: machine).applied.lastMessage(to: name, through: applied)
+        return LastMessageCondition(recipient: name, lastID: lastID)
+    }
+
     /// Chooses without a random number, so that enabling keys does not change the rest of the run.
-    private func keys(of operation: Int, by client: SimulatedClient) -> ClientCall.Keys? {
+    private func keys(of operation: Int, repeating earlier: ClientCall.AcknowledgedBatch?) -> ClientCall.Keys? {
         guard operation * 617 % 1000 < knobs.keyPermille else { return nil }
-        if operation * 379 % 1000 < knobs.messageKeyPermille { return .ofMessages(repeating: client.lastKeyedBatch) }
+        if operation * 379 % 1000 < knobs.messageKeyPermille { return .ofMessages(repeating: earlier) }
         return IdempotencyKey("operation \(operation)").map { .ofRequest($0) }
     }
 
@@ -149,6 +161,7 @@ extension World {
         switch outcome {
         case .acknowledged(let ids, let stamps, _):
             statistics.acknowledged += stamps.count
+            if call.condition != nil { statistics.conditionsMet += 1 }
             clients[call.client].seen = max(clients[call.client].seen, ids.upperBound)
             if case .send(let drafts, .ofMessages, _) = call.request {
                 clients[call.client].lastKeyedBatch = .init(drafts: drafts, ids: ids, line: call.line)
@@ -160,6 +173,10 @@ extension World {
                 probe?.isAcknowledged = true
                 clients[call.client].isDone = true
             }
+        case .lastDiffers(let id):
+            statistics.conditionsFailed += 1
+            hash.mix(id)
+            end(call, .lastDiffers(lastID: id))
         case .read(let result):
             statistics.reads += 1
             clients[call.client].seen = max(clients[call.client].seen, result.messages.last?.id ?? 0)

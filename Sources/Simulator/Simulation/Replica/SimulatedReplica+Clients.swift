@@ -8,28 +8,43 @@ import TandemStorage
 extension SimulatedReplica {
     func serve(_ call: ClientCall) {
         openCalls[call.number] = call
-        let holdUntil = now + .microseconds(world.knobs.hold)
-        let completions = completions
-        let number = call.number
+        if let condition = call.condition, call.verdict == nil { return check(condition, of: call) }
         switch call.request {
         case .send(let drafts, let keys, let copies):
-            let batch = SimulatedBatch(drafts, keys: keys)
-            let write = ClientWrite(
-                payloads: batch.payloads,
-                key: batch.key,
-                messageKeys: batch.messageKeys,
-                isRepetition: batch.repeated != nil,
-                copies: copies,
-                holdUntil: holdUntil
-            ) { completions.enqueue(.write(number, $0)) }
-            core.handle(.write(write))
-        case .read(.linearizable):
-            core.handle(.read(ClientRead(holdUntil: holdUntil) { completions.enqueue(.read(number, $0)) }))
+            propose(SimulatedBatch(drafts, keys: keys), copies: copies, for: call)
+        case .read(.linearizable): awaitBarrier(for: call)
         case .read(.stale): completeRead(call)
-        case .read(.after(let id)):
-            let waiter = AppliedWaiter(index: id, until: holdUntil) { completions.enqueue(.applied(number, $0)) }
-            core.handle(.whenApplied(waiter))
+        case .read(.after(let id)): awaitApplied(id, for: call)
         }
+    }
+
+    private var holdUntil: Instant { now + .microseconds(world.knobs.hold) }
+
+    private func propose(_ batch: SimulatedBatch, copies: Int, for call: ClientCall) {
+        let write = ClientWrite(
+            payloads: batch.payloads,
+            key: batch.key,
+            messageKeys: batch.messageKeys,
+            isRepetition: batch.repeated != nil || call.verdict?.differingID != nil,
+            basis: call.verdict?.basis,
+            copies: copies,
+            holdUntil: holdUntil
+        ) { [completions, number = call.number] in completions.enqueue(.write(number, $0)) }
+        core.handle(.write(write))
+    }
+
+    func awaitBarrier(for call: ClientCall) {
+        let read = ClientRead(holdUntil: holdUntil) { [completions, number = call.number] in
+            completions.enqueue(.read(number, $0))
+        }
+        core.handle(.read(read))
+    }
+
+    func awaitApplied(_ index: UInt64, for call: ClientCall) {
+        let waiter = AppliedWaiter(index: index, until: holdUntil) { [completions, number = call.number] in
+            completions.enqueue(.applied(number, $0))
+        }
+        core.handle(.whenApplied(waiter))
     }
 
     func answer(_ call: ClientCall, _ outcome: CallOutcome) {
@@ -48,7 +63,10 @@ extension SimulatedReplica {
             guard let stamps = try? stamps(of: ids) else { return answer(call, .unknown) }
             answer(call, .acknowledged(ids: ids, stamps: stamps, copies: copies))
         case .keysTaken(let ids, let copies): resume(call, taken: ids, copies: copies)
-        case .notAccepted(.expired): resume(call, taken: [:], copies: 0)
+        case .notAccepted(.expired):
+            guard let last = call.verdict?.differingID else { return resume(call, taken: [:], copies: 0) }
+            answer(call, .lastDiffers(lastID: last))
+        case .notAccepted(.outdatedBasis(let index)): receive(.request { $0.readAgain(for: call, after: index) })
         case .notAccepted(let reason):
             answer(call, .notAccepted(primary: machineNumber(of: reason)))
         }
@@ -56,12 +74,18 @@ extension SimulatedReplica {
 
     func answer(to call: ClientCall, _ outcome: ReadOutcome) {
         switch outcome {
-        case .readable: completeRead(call)
+        case .readable(let index):
+            if let condition = call.condition {
+                compare(condition, of: call, through: index)
+            } else {
+                completeRead(call)
+            }
         case .notAccepted(let reason): answer(call, .notAccepted(primary: machineNumber(of: reason)))
         }
     }
 
     func answer(to call: ClientCall, isApplied: Bool) {
+        guard call.condition == nil else { return receive(.request { $0.awaitBarrier(for: call) }) }
         if isApplied { completeRead(call) } else { answer(call, .notAccepted(primary: nil)) }
     }
 

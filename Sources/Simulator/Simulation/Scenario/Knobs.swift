@@ -70,6 +70,8 @@ package struct Knobs: Hashable, Sendable {
     package var keyPermille = 0
     /// The share of those that have a key for each message, and also repeat the client's last such write.
     package var messageKeyPermille = 0
+    /// The share of writes that require the recipient's last ID.
+    package var conditionPermille: Int = 0
     /// The number of clients that use consumers.
     package var workers = 0
     /// The number of recurring messages. They require `workers`.
@@ -116,7 +118,7 @@ package struct Knobs: Hashable, Sendable {
         ("duplicatePermille", \.duplicatePermille), ("lateAnswers", \.lateAnswers), ("appendStall", \.appendStall),
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
-        ("messageKeyPermille", \.messageKeyPermille),
+        ("messageKeyPermille", \.messageKeyPermille), ("conditionPermille", \.conditionPermille),
         ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers), ("recurring", \.recurring),
         ("timeoutPermille", \.timeoutPermille), ("stallTimeout", \.stallTimeout), ("liveFrom", \.liveFrom),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),

@@ -38,6 +38,7 @@ package struct Swarm {
         addresses.change(&swarm.knobs, &faults)
         swarm.drawLifecycle(seed: seed, &faults)
         swarm.drawKeys(seed: seed)
+        swarm.drawConditions(seed: seed)
         swarm.drawRetention(seed: seed)
         swarm.drawWorkers(seed: seed)
         swarm.drawIdleness(seed: seed)
@@ -101,6 +102,13 @@ package struct Swarm {
         var random = Seeds(seed: seed).random(.swarm, 8)
         if knobs.trimAfter == 0 { knobs.keyPermille = random.pick([0, 500, 1000]) }
         if knobs.keyPermille > 0 { knobs.messageKeyPermille = random.pick([0, 500, 1000]) }
+    }
+
+    /// Enables conditional sends, using its own random stream. The first seeds have none, because `deploy/mutants`
+    /// relies on their runs to find rare bugs.
+    private mutating func drawConditions(seed: UInt64) {
+        var random = Seeds(seed: seed).random(.swarm, 13)
+        if seed > 100 { knobs.conditionPermille = random.pick([0, 0, 0, 300, 600, 900]) }
     }
 
     /// Enables retention, using its own random stream.

@@ -24,6 +24,11 @@ package struct Statistics: Hashable, Sendable {
     package var acknowledged = 0
     package var refused = 0
     package var unknown = 0
+    /// Conditional sends that were acknowledged, or refused because the last message differs.
+    package var conditionsMet: Int = 0
+    package var conditionsFailed: Int = 0
+    /// How often a replica made a conditional send read again.
+    package var conditionsOutdated: Int = 0
     package var reads = 0
     package var leased = 0
     /// Leases that were proposed in the same append as their message.
@@ -50,6 +55,7 @@ package struct Statistics: Hashable, Sendable {
             \.runs, \.messagesLost, \.messagesDuplicated, \.messagesEchoed, \.elections, \.needlessElections,
             \.damaged, \.repaired, \.membershipChanges, \.transfers, \.promotions, \.promotionsWithLoss,
             \.promotedApart, \.acknowledged, \.refused, \.unknown, \.reads, \.leased, \.leasedEarly, \.carries, \.steps,
+            \.conditionsMet, \.conditionsFailed, \.conditionsOutdated,
         ]
         for counter in counters { self[keyPath: counter] += other[keyPath: counter] }
     }

@@ -119,6 +119,7 @@ extension World {
         knobs.readPermille = 0
         knobs.echoPermille = 0
         knobs.copiesPermille = 0
+        knobs.conditionPermille = 0
         act(client.number, in: .zero)
         schedule(.action(inspect), in: .milliseconds(10))
     }
@@ -336,7 +337,11 @@ extension World {
                 shared: lines.map { $0.committed.commonEnd(with: line.committed).rawValue },
                 isRefused: lines.map(line.hasEverything(of:))
             )
-            let checker = HistoryChecker(log: line.applied.compactMap(RecordedMessage.init), at: now)
+            let checker = HistoryChecker(
+                log: line.applied.compactMap(RecordedMessage.init),
+                at: now,
+                lastMessage: line.applied.lastMessage
+            )
             for violation in checker.violations(of: history) {
                 oracle.violation(violation.rule, violation.explanation)
             }
