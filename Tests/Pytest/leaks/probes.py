@@ -88,6 +88,9 @@ class Probes:
     def request(self, operation, query):
         arguments = self.arguments(operation)
         body = self.body(operation, arguments) if operation.has_body else None
+        if "ifLast" in query and isinstance(body, list):
+            # A conditional batch may have only one recipient.
+            body = body[:1]
         return Request(operation.method, operation.route, arguments, query, body)
 
     def some(self, names):
@@ -138,6 +141,7 @@ class Probes:
             "expires": ["1d"],
             "from": ["2100-01-01T00:00:00Z"],
             "header": ["Accept"],
+            "ifLast": [0, *self.ids[-3:]],
             "incarnation": ["0123456789abcdef"],
             "limit": [1, 2, 5, 100],
             "offset": [0, 1],

@@ -81,6 +81,8 @@ final class GatewayContractTests: CommandTestCase {
             ("GET /messages?participant=a", "", "participant"), (read + "contains=a", "", "contains"),
             ("GET /conversations?participant=a", "", "/conversations"),
             ("GET /messages?recipientPrefix=a", "", "recipientPrefix"),
+            ("POST /messages?ifLast=0", message("1"), "ifLast"),
+            ("POST /messages/batch?ifLast=0", "[\(message("1"))]", "ifLast"),
             ("POST /messages", message("1", extra: #","group":"g""#), "group"),
             ("POST /messages", message("1", extra: #","priority":7"#), "priority"),
             ("PUT /consumers/a", #"{"recipient":"a","ordered":true}"#, "ordered"),
