@@ -278,10 +278,16 @@ class Model:
         for each in self.consumers.values():
             count = sum(map(each.matches, batch))
             jobs = [job for job in each.having(*PENDING) if not (job.doubts or self.may_have_expired(job.message))]
-            unhandled = len(jobs) if certain else each.bounds(PENDING)[1]
+            unhandled = len(jobs) if certain else sum(map(self.may_fill_queue, [*each.jobs.values(), *each.former]))
             if count and unhandled + count > each.settings.get("maxMessages", math.inf):
                 return True
         return False
+
+    def may_fill_queue(self, job: Job) -> bool:
+        # Tolerance: a quota rounds an expiry up by as much as 128 ms, while lookups and leases use the exact time. So a
+        # job that they have just shown to be expired may still count.
+        has_just_expired = job.outcomes & {"expired", "expiredDead"} and not self.has_expired(job.message)
+        return bool(job.outcomes & PENDING or has_just_expired)
 
     # Time and compaction
 
