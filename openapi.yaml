@@ -497,7 +497,7 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Delete a message.
       description: |
-        Scope: `send:SENDER`. Other messages get 404.
+        Scope: `post:SENDER`. Other messages get 404.
 
         Lists, streams and leases skip a deleted message, and `GET` returns 410. Its bytes stay on disk until retention
         removes them. The request is idempotent. With the number of a scheduled message, it cancels that message, or
@@ -652,7 +652,7 @@ paths:
         Give `recipient`, `sender` or both in the URL; a body gets 400. One request cancels up to 1,000 messages. While
         `more` is true, send `DELETE` to `next`.
 
-        Scope: `send:SENDER` with that `sender`, otherwise `send`. Messages outside the token's `to` claim stay.
+        Scope: `post:SENDER` with that `sender`, otherwise `send`. Messages outside the token's `to` claim stay.
 
         ```
         curl -s -X DELETE 'http://127.0.0.1:12345/scheduled?recipient=bob'
@@ -726,7 +726,7 @@ paths:
       security: [{ bearer: [] }, {}]
       summary: Cancel a scheduled message.
       description: |
-        Scope: `send:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
+        Scope: `post:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/scheduled/20
@@ -3595,9 +3595,10 @@ components:
         Wherever an operation accepts a scope such as `send:NAME`, it also accepts `send-prefix:TEXT` if NAME starts with
         TEXT. A token with the claim `tandem_prefix` can use only names that start with it, and lists show only those.
 
-        `post:NAME` can replace `send:NAME`, except for recurring messages. Both include `append:NAME`, which permits only
+        `send:NAME` includes `post:NAME`, which permits no recurring messages. Both include `append:NAME`, which permits only
         sending. The claim `to` limits the recipients of all three: each element is a name, or an object such as
-        `{"prefix":"user:"}`. A token has at most 15 KiB.
+        `{"prefix":"user:"}`. An application's token that names its sender can send only if it has `to`, `tandem_prefix` or
+        `"tandem_to_any": true`. A token has at most 15 KiB.
 
   parameters:
     Tandem-Worker:
@@ -5981,7 +5982,7 @@ components:
         firstId: { type: integer, format: int64, description: The first ID after the gap. It is at most `before`. }
         lastId: { type: integer, format: int64, description: 'The ID of the recipient''s last message, or 0 if it has none.' }
         primary: { $ref: '#/components/schemas/NodeAddress' }
-        scope: { type: string, description: The scope that the request would need. It may be another user's. }
+        scope: { type: string, description: A scope for the request. It may be another user's. `detail` names the weakest. }
         leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
         message: { type: string, description: 'The same as `detail`, in the response of a gateway to an SQS client.' }
     ProblemType:
