@@ -2062,7 +2062,8 @@ paths:
       summary: Get the recipients and the sender filter of a consumer.
       description: |
         The client libraries use it to address a job. Besides the scopes that can read the consumer, `append:NAME` or
-        `send:NAME` for the consumer's own name is enough.
+        `send:NAME` for the consumer's own name is enough. If another queue has replaced a removed one, the 404 has
+        `formerFilter`.
 
         ```
         curl -s http://127.0.0.1:12345/consumers/jobs/recipients
@@ -5984,6 +5985,7 @@ components:
         primary: { $ref: '#/components/schemas/NodeAddress' }
         scope: { type: string, description: A scope for the request. It may be another user's. `detail` names the weakest. }
         leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
+        formerFilter: { $ref: '#/components/schemas/ConsumerRecipients' }
         message: { type: string, description: 'The same as `detail`, in the response of a gateway to an SQS client.' }
     ProblemType:
       type: string
