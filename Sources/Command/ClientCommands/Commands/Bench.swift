@@ -70,6 +70,9 @@ struct Bench: AsyncParsableCommand {
             }
             let report = BenchReport(figures, clients: clients, batch: batch)
             try StandardOutput.print(json ? try JSONLine.text(of: report) : report.text)
+            if !BuildMode.isOptimized {
+                StandardError.write("This build is not optimized, so these figures are too low: \(BuildMode.remedy).")
+            }
         }
     }
 }

@@ -104,6 +104,9 @@ struct Server {
             let api = makeAPI(of: replica)
             // Listen first: a node that can't bind its port must not take part in elections.
             _ = try api.start()
+            if !BuildMode.isOptimized {
+                logger.info("this build is not optimized, and needs much more CPU time: \(BuildMode.remedy)")
+            }
             let refreshers = KeyRefresher.start(
                 for: configuration.api.server.credentials,
                 options: providers,

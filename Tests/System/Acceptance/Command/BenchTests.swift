@@ -1,4 +1,5 @@
 import Foundation
+import TandemTesting
 import XCTest
 
 /// `tandem bench` against a cluster.
@@ -17,6 +18,14 @@ final class BenchTests: CommandTestCase {
         let ordered = try ["median", "p90", "p99", "longest"].map { try XCTUnwrap(times[$0]) }
         XCTAssertEqual(ordered, ordered.sorted())
         XCTAssertGreaterThan(ordered[0], 0)
+    }
+
+    func testAnUnoptimizedBuildSaysSo() async throws {
+        let result = try tandem("bench", "--clients", "1", "--duration", "100ms")
+        // The tests and the program come from the same build.
+        XCTAssertEqual(result.errors.contains("not optimized"), _isDebugAssertConfiguration(), result.errors)
+        let log = try await withThrowawayCluster(nodes: 1) { $0.log(of: "a") }
+        XCTAssertEqual(log.contains("not optimized"), _isDebugAssertConfiguration(), log)
     }
 
     func testRejectedMessageFailsWithTheServersReason() throws {
