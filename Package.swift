@@ -348,7 +348,10 @@ let package = Package(
                 "TandemCron", "TandemFormat", "TandemRaft", "TandemReplica", "TandemSecurity", "TandemStateMachine",
                 "TandemTesting",
             ],
-            exclude: ["API", "Directories", "Encodings.txt", "Interface.txt", "Packages", "releases.txt"]
+            exclude: [
+                "API", "ChangedExamples.txt", "Directories", "Encodings.txt", "Interface.txt", "Packages",
+                "releases.txt",
+            ]
         ),
 
         .systemLibrary(name: "CTandemGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
@@ -376,7 +379,7 @@ let package = Package(
         ),
         testSupport("Tests/Support/ConsumerTestSupport", ["TandemBroker", "TandemConsumers"]),
         testSupport("Tests/Support/OpenAPITestSupport", ["TandemYAML", httpTypes]),
-        testSupport("Tests/Support/ProcessTestSupport", ["TandemTesting"]),
+        testSupport("Tests/Support/ProcessTestSupport", ["TandemClient", "TandemTesting"]),
     ]
 )
 
