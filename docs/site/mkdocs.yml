@@ -69,6 +69,7 @@ nav:
       - reference/command.md
       - reference/options.md
       - reference/guarantees.md
+      - reference/compatibility.md
       - reference/failures.md
       - reference/limits.md
       - reference/retention-details.md
