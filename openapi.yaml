@@ -5026,6 +5026,12 @@ components:
           format: int64
           minimum: 0
           description: A node has erased the messages once `storage.erasedThrough` in its `/status` reaches this.
+        leasedUntil:
+          type: string
+          format: date-time
+          description: |
+            Set if a deleted job was running and the caller has the scope `admin`. Its worker may still send messages, so
+            repeat the deletion after this time, when the lease has ended.
         next: { type: string, format: uri-reference, description: The request that continues the deletion. }
         more: { type: boolean }
     Occurrence:
