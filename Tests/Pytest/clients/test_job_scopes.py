@@ -7,7 +7,7 @@ import pytest
 from harness import TANDEM, TIMEOUT, Node, Sandbox
 from jetstream import Nats
 from secured import Secret
-from tandem_client import JobFailed, Tandem
+from tandem_client import Tandem
 from workers import COMMANDS, start_worker
 
 
@@ -212,7 +212,7 @@ def test_a_library_works_and_returns_results(sandbox: Sandbox, server: Node, sec
 def start_job_with_result(sandbox: Sandbox, server: Node, secret: Secret, language: str, scope: str) -> Any:
     """Runs a job under a token with this scope for its queue. Swift uses typed jobs."""
     queue = Tandem(server.url, ca=secret.ca, token=secret.admin).queue(f"{language}-{scope}")
-    queue.create(backoff=[0])
+    server.call("PUT", f"/consumers/{queue.name}", {"recipient": queue.name, "deadTo": f"{queue.name}.dead"})
     worker = User(server, secret, f"--scope={scope}:{queue.name}")
     if language != "swift":
         start_worker(sandbox, language, worker.environment, queue.name)
@@ -230,9 +230,11 @@ def test_a_typed_swift_job_needs_only_work(sandbox: Sandbox, server: Node, secre
 def test_a_job_runs_once_if_its_result_lacks_a_scope(
     sandbox: Sandbox, server: Node, secret: Secret, language: str
 ) -> None:
-    with pytest.raises(JobFailed, match="lacks the scope") as failure:
-        start_job_with_result(sandbox, server, secret, language, "receive").result(TIMEOUT)
-    assert failure.value.attempt == 1
+    start_job_with_result(sandbox, server, secret, language, "receive")
+    path = f"/messages?recipient={language}-receive.dead&wait=20s"
+    [letter] = server.get(path).json()["messages"]
+    assert letter["dead"]["attempts"] == 1
+    assert "scope" in letter["dead"]["reason"]
 
 
 def test_the_command_needs_only_work(sandbox: Sandbox, server: Node, secret: Secret) -> None:
