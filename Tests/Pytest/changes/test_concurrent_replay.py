@@ -34,6 +34,7 @@ def test_a_dead_letter_stays_or_is_counted(node: Node, route: str) -> None:
             statuses = tuple(request.result() for request in requests)
             report = node.get(path).json()
             if_replay_is_first = ((422, 204), 0, 1, 0) if route == "patch" else ((200, 204), 0, 0, 1)
-            if_filter_is_first = ((200, 422), 1, 0, 0)
+            # After POST /changes, the messages that the queue has passed keep their filter.
+            if_filter_is_first = ((200, 204), 0, 1, 0) if route == "changes" else ((200, 422), 1, 0, 0)
             result = (statuses, report["dead"], report["unread"], report["totals"]["skipped"])
             assert result in (if_replay_is_first, if_filter_is_first)

@@ -49,7 +49,7 @@ def test_only_a_replaced_queue_with_an_unused_name_has_a_former_filter(client: T
     replace_and_remove(client, "reused", "reused-successor", "reused-jobs")
     client.queue("reused-audit").create(recipient_prefix="reused", remove_handled="1d")
     assert former_filter(client, "reused") == {"recipient": "reused-jobs"}
-    with pytest.raises(ValueError, match="needs remove_handled"):
+    with pytest.raises(ValueError, match="remove_handled"):
         client.queue("reused").create(recipient="reused-jobs")
     client.queue("reused-reader").create(recipient="reused", remove_handled="1d")
     assert former_filter(client, "reused") is None

@@ -287,6 +287,7 @@ package final class ConsumerDispatcher {
                 }
             }
             guard isVisible?(consumer.settings) ?? true else { throw .noSuchConsumer }
+            guard !operation.isOutdated(for: name, in: context) else { throw .outdatedRead }
             return try perform(operation, on: consumer, key: key, call)
         case .schedule(let drafts):
             scheduler.schedule(try scheduler.schedules(for: drafts), key: key, for: call)
@@ -312,10 +313,6 @@ package final class ConsumerDispatcher {
             let settings = try update(consumer.settings).get()
             guard settings.filter == consumer.settings.filter else { throw .consumerDiffers(consumer.settings) }
             return try admin.change(consumer, to: settings)
-        case .change(_, let basis?, _) where context.state.hasReplayed(name, since: basis.state): throw .outdatedRead
-        case .change(_, let basis?, _) where !context.state.hasSameFilter(name, as: basis.state),
-            .seek(_, _, _, _, _, let basis?) where !context.state.hasSameFilter(name, as: basis.state):
-            throw .outdatedRead
         case .change(let unread, _, let update):
             return try admin.allowingTakeovers(from: consumer) { () throws(ConsumerError) in
                 try admin.change(consumer, to: update(consumer.settings).get(), unread: unread)
