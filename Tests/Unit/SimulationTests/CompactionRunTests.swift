@@ -19,6 +19,19 @@ final class CompactionRunTests: XCTestCase {
         }
     }
 
+    /// Without a rule or a reachable limit, the log has too little garbage for most passes.
+    func testDeletedMessagesAreCompactedThroughAFailover() throws {
+        try skipUnlessExhaustive()
+        let knobs = "keepMessages 100000\nworkers 3\ncontentBytesMax 700\nduration 3000000"
+        let faults = "at 300000 transfer a\nat 1200000 pause a\nat 2000000 resume a"
+        let carries = try [0, 1].map { limit -> Int in
+            let world = World(try Scenario(text: "seed 1\nnodes 3\n\(knobs)\ndeletionsMax \(limit)\n\(faults)"))
+            XCTAssertEqual(world.run(), [], "limit \(limit)")
+            return world.statistics.carries
+        }
+        XCTAssertGreaterThan(carries[1], carries[0])
+    }
+
     func testMessagesKeepTheirOwnKeysThroughFailoversAndCompactions() throws {
         let knobs = "compaction 2\nbatchMax 4\nkeyPermille 1000\nmessageKeyPermille 1000\nthinkMax 200000"
         let faults = ["a", "b", "c"].enumerated().map { number, node in

@@ -108,7 +108,7 @@ extension RetentionTuning {
         blockBytes = random.pick([300, 1500])
         readBytes = random.pick([2000, 20_000])
         talliesMax = random.pick([1, 3, 1000])
-        deletions.compactionCount = random.pick([1, 2, 4, deletions.compactionCount])
+        if scenario.knobs.deletionsMax > 0 { deletions.compactionCount = scenario.knobs.deletionsMax }
         writeBytes = 1500...6000
         sampleCount = 24
         sampleInterval = .milliseconds(400)

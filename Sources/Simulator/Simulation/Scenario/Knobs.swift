@@ -28,6 +28,8 @@ package struct Knobs: Hashable, Sendable {
     package var keepMessages = 0
     /// If 1, an operator keeps changing the retention rules. If 2, the cleaner also carries messages needlessly.
     package var compaction = 0
+    /// The number of deleted messages at which the cleaner removes them; 0: as in a real node.
+    package var deletionsMax = 0
     /// The number of applied entries between checkpoints.
     package var checkpointAfter = 50
     /// The time for a full scan of the log for corruption; 0: no scans.
@@ -110,7 +112,7 @@ package struct Knobs: Hashable, Sendable {
         ("degradeAfter", \.degradeAfter), ("catchUpFactor", \.catchUpFactor), ("appendSpacing", \.appendSpacing),
         ("segmentBytes", \.segmentBytes), ("firstSegmentBytes", \.firstSegmentBytes), ("reserveBytes", \.reserveBytes),
         ("trimAfter", \.trimAfter), ("keepMessages", \.keepMessages), ("checkpointAfter", \.checkpointAfter),
-        ("scrub", \.scrub), ("compaction", \.compaction),
+        ("scrub", \.scrub), ("compaction", \.compaction), ("deletionsMax", \.deletionsMax),
         ("turnMax", \.turnMax), ("diskMin", \.diskMin), ("diskMax", \.diskMax),
         ("diskSpikePermille", \.diskSpikePermille), ("diskSpikeMax", \.diskSpikeMax), ("restart", \.restart),
         ("delayMin", \.delayMin), ("delayMax", \.delayMax), ("delaySpikePermille", \.delaySpikePermille),

@@ -117,6 +117,7 @@ package struct Swarm {
         guard knobs.trimAfter == 0 else { return }
         if knobs.keyPermille == 0 { knobs.keepMessages = random.pick([0, 1, 5, 30]) }
         knobs.compaction = random.pick([0, 1, 1, 2])
+        knobs.deletionsMax = random.pick([0, 1, 1, 2])
     }
 
     /// Chooses the idle heartbeat settings, using its own random stream. Short times make the leader switch between the
