@@ -125,7 +125,7 @@ paths:
         **With a `key` in each message**, the header is ignored, and the new messages are stored atomically and in
         order. A repeated one keeps its first ID, so the IDs of the response need not ascend. A key that was used for
         another message fails the whole batch with 422 and its `position`. Once such batches have stored 500,000 keys in
-        ten minutes, one with a new message gets 429.
+        ten minutes, one with over 100 new messages gets 429. From 750,000 keys, so does one with any new message.
       parameters:
         - $ref: '#/components/parameters/copies'
         - $ref: '#/components/parameters/textSender'
@@ -3921,7 +3921,8 @@ components:
       in: query
       description: |
         A request header that a raw body keeps as an attribute, with its name in lower case. Repeat the parameter for
-        each header. `Authorization`, `Cookie`, `Tandem-*` and hop-by-hop headers are refused.
+        each header. `Authorization`, `Cookie`, `Tandem-*` and hop-by-hop headers are refused. A value that is not UTF-8
+        gets 422.
       schema: { type: array, maxItems: 16, items: { type: string, pattern: '^[A-Za-z0-9-]{1,64}$' } }
     recurringName:
       name: name
