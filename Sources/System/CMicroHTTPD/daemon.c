@@ -42,6 +42,8 @@ static void on_log(void *closure, const char *format, va_list arguments) {
     unsigned int status = va_arg(copy, unsigned int);
     const char *body = va_arg(copy, const char *);
     va_end(copy);
+    /* 1.0.1 responds with 400. 0.9.75 leaves this check to headers.c. */
+    if (strstr(body, "Unsupported Transfer-Encoding") != NULL) status = MHD_HTTP_NOT_IMPLEMENTED;
     bool is_chunks = strstr(body, "chunk") != NULL;
     daemon->callbacks.refusal_due(daemon->callbacks.loop, status,
                                   is_chunks ? CMICROHTTPD_OWN_CHUNKS : CMICROHTTPD_OWN_HEAD);

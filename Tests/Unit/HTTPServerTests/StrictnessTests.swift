@@ -1,3 +1,4 @@
+import HTTPTypes
 import XCTest
 
 @testable import TandemHTTPServer
@@ -6,10 +7,13 @@ import XCTest
 /// without calling the handler.
 class StrictnessTests: XCTestCase {
     /// Checks that the request is refused on a new connection, on a reused one, and when pipelined.
+    ///
+    /// - Parameter hasBadName: whether the parser of 1.0 may reject a later request with its own HTML.
     private func assertRefused(
         _ request: String,
         status: Int,
         saying refusal: String? = nil,
+        hasBadName: Bool = false,
         file: StaticString = #filePath,
         line: UInt = #line
     ) throws {
@@ -28,7 +32,9 @@ class StrictnessTests: XCTestCase {
             }
             let reply = try client.reply()
             XCTAssertEqual(reply.status, status, "\(earlier)", file: file, line: line)
-            if let refusal { XCTAssertEqual(reply.body, refusal, "\(earlier)", file: file, line: line) }
+            let mayBeHTML: Bool = hasBadName && LibraryVersion.hasNewParser && earlier != .none
+            let isAllowedHTML: Bool = mayBeHTML && reply.body.hasPrefix("<html>")
+            if let refusal, !isAllowedHTML { XCTAssertEqual(reply.body, refusal, "\(earlier)", file: file, line: line) }
             XCTAssertTrue(reply.closes, "\(earlier) \(reply.headers)", file: file, line: line)
             XCTAssertEqual(try client.rest(), "", "\(earlier)", file: file, line: line)
             let expected = earlier == .none ? [] : ["GET /harmless"]
@@ -44,12 +50,14 @@ class StrictnessTests: XCTestCase {
         try assertRefused(
             "POST / HTTP/1.1\r\nHost: h\r\nContent-Length : 5\r\n\r\nGET /",
             status: 400,
-            saying: "bad_request"
+            saying: "bad_request",
+            hasBadName: true
         )
     }
 
     func testInvalidCharacterInHeaderNameIsRefused() throws {
-        try assertRefused("GET / HTTP/1.1\r\nHost: h\r\nA(b): c\r\n\r\n", status: 400, saying: "bad_request")
+        let request = "GET / HTTP/1.1\r\nHost: h\r\nA(b): c\r\n\r\n"
+        try assertRefused(request, status: 400, saying: "bad_request", hasBadName: true)
     }
 
     func testControlCharacterInHeaderValueIsRefused() throws {
@@ -93,8 +101,10 @@ class StrictnessTests: XCTestCase {
     }
 
     func testHeaderWithoutNameIsRefused() throws {
-        try assertRefused("GET / HTTP/1.1\r\nHost: h\r\n: b\r\n\r\n", status: 400, saying: "bad_request")
-        try assertRefused("GET / HTTP/1.1\r\n: b\r\nHost: h\r\n\r\n", status: 400, saying: "bad_request")
+        for headers in ["Host: h\r\n: b", ": b\r\nHost: h"] {
+            let request = "GET / HTTP/1.1\r\n\(headers)\r\n\r\n"
+            try assertRefused(request, status: 400, saying: "bad_request", hasBadName: true)
+        }
     }
 
     func testTooManyHeadersGet431() throws {
@@ -182,10 +192,25 @@ class StrictnessTests: XCTestCase {
         }
     }
 
-    func testFoldedHeaderIsRefused() throws {
+    func testFoldedHeaderCannotForgeAName() throws {
         for header in ["A: b\r\n c", "A:\r\n\tb", "A: b\n c\n d"] {
-            try assertRefused("GET / HTTP/1.1\r\nHost: h\r\n\(header)\r\nZ: z\r\n\r\n", status: 400)
+            let request = "GET / HTTP/1.1\r\nHost: h\r\n\(header)\r\nZ: z\r\n\r\n"
+            if LibraryVersion.hasNewParser {
+                try assertUnfolded(request)
+            } else {
+                try assertRefused(request, status: 400)
+            }
         }
+    }
+
+    /// RFC 9112 §5.2 lets a server either refuse a folded line, or replace its line break with spaces.
+    private func assertUnfolded(_ request: String) throws {
+        let server = try ServerUnderTest(self) { exchange in
+            exchange.respond(.text(exchange.request.headers.map(\.name.rawName).joined(separator: " ")))
+        }
+        let client = try server.connect()
+        try client.send(Self.harmless + request)
+        XCTAssertEqual([try client.reply().body, try client.reply().body], ["Host", "Host A Z"])
     }
 
     func testUnusualButValidHeadersAreAccepted() throws {

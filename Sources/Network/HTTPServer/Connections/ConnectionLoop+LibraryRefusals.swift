@@ -9,6 +9,7 @@ extension ConnectionLoop {
         switch status {
         case 413: turnAway(connection, .bodyTooLarge(limit: environment.bodyBytesMax))
         case 431: turnAway(connection, .headersTooLarge)
+        case 501: turnAway(connection, .unsupportedTransferEncoding)
         case _ where isAboutChunks: turnAway(connection, .badRequest("The chunked body is malformed."))
         default:
             // The library's version decides which of these headers it checks itself.
