@@ -16,7 +16,7 @@ jobs:
         # A job may take six hours. The phases of a group share their builds.
         phases:
           - build unit seeds tidy
-          - acceptance failover system
+          - acceptance failover system microhttpd
           - simulation model
           - mutants
           - upgrade
