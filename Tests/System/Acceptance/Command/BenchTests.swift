@@ -21,11 +21,13 @@ final class BenchTests: CommandTestCase {
     }
 
     func testAnUnoptimizedBuildSaysSo() async throws {
-        let result = try tandem("bench", "--clients", "1", "--duration", "100ms")
+        // Another test counts the benchmark's messages in the shared cluster.
+        let texts = try await withThrowawayCluster(nodes: 1) { cluster in
+            let result = try tandem("bench", "--clients", "1", "--duration", "100ms", "--url", cluster.urls[0])
+            return [result.errors, cluster.log(of: "a")]
+        }
         // The tests and the program come from the same build.
-        XCTAssertEqual(result.errors.contains("not optimized"), _isDebugAssertConfiguration(), result.errors)
-        let log = try await withThrowawayCluster(nodes: 1) { $0.log(of: "a") }
-        XCTAssertEqual(log.contains("not optimized"), _isDebugAssertConfiguration(), log)
+        for text in texts { XCTAssertEqual(text.contains("not optimized"), _isDebugAssertConfiguration(), text) }
     }
 
     func testRejectedMessageFailsWithTheServersReason() throws {
