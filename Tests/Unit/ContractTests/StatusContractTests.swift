@@ -187,7 +187,11 @@ final class StatusContractTests: XCTestCase {
         return refusals([.lengthRequired] + Self.anywhere).merging([
             "201": send(), "202": { try Self.schedule(on: $0, at: path) }, "400": send("?copies=x"),
             "403": send("", Self.foreignForm),
-            "415": send("", [.contentType: "text/xml"]), "422": send("?copies=7"),
+            "415": send("", [.contentType: "text/xml"]), "422": send("?copies=7"), "409": send("?ifLast=7"),
+            "500": { node in
+                node.replica.update { $0.readFailure = .storage("an I/O error") }
+                return try send("?ifLast=0")(node)
+            },
             "307": outcome(.notAccepted(.notPrimary(Self.primary)), .redirect),
             "421": outcome(.notAccepted(.notPrimary(Self.primary)), .reject),
             "503": outcome(.notAccepted(.noQuorum)), "507": outcome(.notAccepted(.diskFull)),
