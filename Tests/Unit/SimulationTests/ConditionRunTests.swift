@@ -8,9 +8,9 @@ final class ConditionRunTests: XCTestCase {
         let text = """
             seed 1
             nodes 3
-            duration 1000000
-            clients 5
-            thinkMax 20000
+            duration 2000000
+            clients 8
+            thinkMax 5000
             readPermille 0
             delayMax 10000
             conditionPermille 900

@@ -85,14 +85,15 @@ extension World {
         )
     }
 
-    /// Requires the last message that the client's target has applied, as after a stale read.
+    /// Requires the ID that a read would have found: on the client's target, on the most advanced node, or earlier.
     private func chooseCondition(of operation: Int, by client: inout SimulatedClient) -> LastMessageCondition? {
         guard client.random.hits(permille: knobs.conditionPermille) else { return nil }
         let machine: Machine = machines[client.target]
         let name: String = recipient(of: operation)
         let applied: UInt64 = machine.replica?.broker.appliedIndex ?? 0
-        let lastID: UInt64 = oracle(of: machine).applied.lastMessage(to: name, through: applied)
-        return LastMessageCondition(recipient: name, lastID: lastID)
+        let log: [Entry] = oracle(of: machine).applied
+        let index: UInt64 = client.random.pick([applied, UInt64(log.count), applied - min(applied, 8)])
+        return LastMessageCondition(recipient: name, lastID: log.lastMessage(to: name, through: index))
     }
 
     /// Chooses without a random number, so that enabling keys does not change the rest of the run.
