@@ -48,6 +48,10 @@ class Peers:
             "TLS and tokens": (lambda: self.connected(Secured), {"plain HTTP": lambda: self.connected(Plain)}),
             "256 clients": (lambda: self.tandem(256), self.all_peers(256)),
             "pair, 256 clients": (lambda: self.tandem(256, voters=2), {"Redis": self.redis}),
+            "conditional sends, 64 writers": (
+                lambda: self.tandem_writers("conditional"),
+                {"plain sends": lambda: self.tandem_writers("plain"), "NATS with fsync": self.nats_writers},
+            ),
             "batches of 100": (lambda: self.tandem(4, batch=100), {"NATS": lambda: self.nats(0)}),
             "work queue, one job": (lambda: self.tandem_queue(1), self.queues(1)),
             "work queue, 100 jobs": (lambda: self.tandem_queue(100), self.queues(100)),
@@ -194,6 +198,21 @@ class Peers:
     def nats(self, clients, fsync=False, link=None, content=""):
         with Nats(fsync, link) as cluster:
             return self.warmed_up(functools.partial(self.programs.run, "nats", cluster.url, clients, content=content))
+
+    def writers(self, protocol: str, port: int) -> loads.Speed:
+        return self.warmed_up(functools.partial(self.programs.run, "writers", protocol, port, 64))
+
+    def tandem_writers(self, protocol: str) -> loads.Speed:
+        with Tandem() as cluster:
+            data.grow_log(cluster.url)
+            wait_until_idle(cluster)
+            return self.writers(protocol, cluster.ports[cluster.primary])
+
+    def nats_writers(self) -> loads.Speed:
+        with Nats(fsync=True) as cluster:
+            # This brief load creates the stream.
+            self.programs.run("nats", cluster.url, 1, 0.1)
+            return self.writers("nats", cluster.leader_port())
 
     def tandem_queue(self, batch, groups=0, is_random=False):
         with Tandem() as cluster:

@@ -235,6 +235,12 @@ class Nats(Servers):
         views = [(ask(f"http://127.0.0.1:1452{number}/jsz") or {}).get("meta_cluster", {}) for number in self.numbers]
         return all(view.get("leader") and view.get("cluster_size") == len(self.numbers) for view in views)
 
+    def leader_port(self) -> int:
+        """The clients' port of the server that leads the only stream."""
+        [account] = ask("http://127.0.0.1:14521/jsz?streams=true", seconds=10)["account_details"]
+        [stream] = account["stream_detail"]
+        return 14420 + int(stream["cluster"]["leader"].removeprefix("n"))
+
 
 class Redis(Servers):
     """A primary and its replica, both with an fsync for each write."""
