@@ -5,7 +5,7 @@ import TandemCollections
 // comparisons tell whether that judgement still holds. Sends, leases and acks don't affect them.
 extension ConsumerState {
     /// Whether the consumer exists in both states, and gets the same messages.
-    fileprivate func hasSameFilter(_ name: ExactText, as earlier: ConsumerState) -> Bool {
+    func hasSameFilter(_ name: ExactText, as earlier: ConsumerState) -> Bool {
         guard let current = table[name], let old = earlier.table[name] else { return false }
         return current.created == old.created && current.settings.filter == old.settings.filter
             && current.periods == old.periods
@@ -17,17 +17,5 @@ extension ConsumerState {
         if lastPassed(by: current) < earlier.lastPassed(by: old) { return true }
         guard let cursors = lanes[name]?.byLane else { return false }
         return cursors.contains { unreadAfter(current, in: $0.key) < earlier.unreadAfter(old, in: $0.key) }
-    }
-}
-
-extension ConsumerOperation {
-    /// Whether another request has changed the consumer since the caller judged this operation.
-    func isOutdated(for name: ExactText, in context: DispatchContext) -> Bool {
-        switch self {
-        case .change(_, let basis?, _):
-            !context.state.hasSameFilter(name, as: basis.state) || context.state.hasReplayed(name, since: basis.state)
-        case .seek(_, _, _, _, _, let basis?): !context.state.hasSameFilter(name, as: basis.state)
-        default: false
-        }
     }
 }
