@@ -73,6 +73,20 @@ def test_a_file_must_choose_before_a_new_queue_gets_old_messages(aged: Node) -> 
     assert apply_file(aged, {"queues": {"ops": {}}}) == "No changes."
 
 
+@pytest.mark.parametrize("age", ["90d", None])
+def test_a_file_must_choose_before_an_existing_queue_loses_old_messages(aged: Node, age: str | None) -> None:
+    apply_file(aged, {"queues": {name: {"removeHandled": age} for name in ("ops", "young")}})
+    queue(aged, "create", "mail", "--after=latest", f"--remove-handled={age or 'off'}")
+    assert len(work(aged, "ops")) == 2
+    send(aged, "young")
+    status, errors = attempt_file(aged, {"queues": {"ops": {}, "mail": {}, "young": {}}}, "--force")
+    assert status == 1 and errors.count(RISK) == 1 and f"{RISK} ops" in errors
+    assert cleanup(aged, "ops") == (age, True)
+    apply_file(aged, {"queues": {"ops": {"removeHandled": "1d"}, "mail": {}, "young": {}}})
+    apply_file(aged, {"queues": {"ops": {"attempts": 3}}})
+    assert [cleanup(aged, name) for name in ("ops", "mail", "young")] == [("1d", True)] * 3
+
+
 @pytest.mark.parametrize("options", [["--after=latest"], ["--match=kind=paid"], ["--from=web"]])
 def test_a_queue_that_gets_no_old_message_has_the_default(aged: Node, options: list[str]) -> None:
     send(aged, "ops", sender="web", attributes={"kind": "paid"})

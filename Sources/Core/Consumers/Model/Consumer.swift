@@ -13,7 +13,7 @@ package struct Consumer: Hashable, Sendable {
     package var counts = OpenCounts()
     /// The position at which the consumer began to receive its filter's messages. `removeHandled` spares earlier
     /// ones. Nil if it was not stored: before format 5, and for a consumer without `keep` that skipped messages.
-    var start: UInt64?
+    package internal(set) var start: UInt64?
     /// Whether a worker has asked for a lease. It is stored from format 5 on, unless the consumer has `keep` or `push`.
     package var hasWorkers = false
     /// What the consumer received before each of its cutovers. Since format 7.
