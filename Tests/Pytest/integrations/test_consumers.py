@@ -126,7 +126,7 @@ def test_a_410_pauses_and_a_put_resumes_with_the_same_secrets(sandbox, receiver)
     first = receiver.next()
     wait_until("the release", lambda: node.get("/consumers/hook/open").json()["open"][0]["reason"] == "HTTP 410")
     assert node.get("/consumers/hook").json()["paused"]
-    receiver.subscribe(node, push={"url": f"{receiver.origin}/hook"})
+    receiver.subscribe(node, push={"url": f"{receiver.origin}/hook"}, paused=False)
     assert receiver.next()["webhook-id"] == first["webhook-id"]
 
 

@@ -71,7 +71,8 @@ def receive(queue, ledger, stop):
 
 @pytest.mark.timeout(900)
 def test_every_group_arrives_once_and_in_order_through_three_failovers(sandbox, report):
-    nodes = sandbox.cluster(3)
+    # The handled messages must stay, to be counted.
+    nodes = sandbox.cluster(3, "--sqs-remove-handled=1h")
     queue = Queue(client(nodes[2], attempts=12), FifoQueue="true", VisibilityTimeout="10")
     groups = [f"g{number}" for number in range(GROUPS)]
     ledger, stop, start = Ledger(), threading.Event(), time.monotonic()

@@ -78,7 +78,8 @@ def test_invalid_tasks_are_refused_or_fail(sqs, queue):
 
 
 def test_a_task_survives_a_failover_and_keeps_the_order(sandbox):
-    nodes = sandbox.cluster(3)
+    # The handled messages must stay, to be counted.
+    nodes = sandbox.cluster(3, "--sqs-remove-handled=1h")
     dead = Queue(client(nodes[2]), FifoQueue="true")
     source = fill(dead, 100)
     dead.sqs.start_message_move_task(SourceArn=dead.arn(), MaxNumberOfMessagesPerSecond=10)
