@@ -111,6 +111,17 @@ def test_a_worker_starts_on_an_old_backlog_and_its_queue_can_be_continued(aged: 
     assert len(work(aged, "ops")) == 2
 
 
+def test_a_queue_needs_a_choice_to_continue_one_that_kept_old_messages(aged: Node) -> None:
+    queue(aged, "create", "ops", "--remove-handled=90d")
+    assert len(work(aged, "ops")) == 2
+    queue(aged, "remove", "ops")
+    assert attempt(aged, "queue", "create", "ops") == (1, CHOICE.replace("parcel.*", "ops"))
+    status, errors = attempt_file(aged, {"queues": {"ops": {}}})
+    assert status == 1 and RISK in errors and names(aged) == []
+    queue(aged, "create", "ops", "--remove-handled=90d")
+    assert work(aged, "ops") == []
+
+
 def test_a_file_and_commands_of_the_last_release_change_nothing_on_old_messages(sandbox: Sandbox) -> None:
     [node] = sandbox.cluster(1, program=RELEASED, node_type=TravellingNode)
     setup: JSON = {"queues": {"ops": {}, "jobs": {"recipients": ["jobs", "mail"]}}, "retention": {"maxAge": "90d"}}

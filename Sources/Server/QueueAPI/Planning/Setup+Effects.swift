@@ -61,11 +61,6 @@ extension QueueChange {
         guard let new, new.settings.removeHandled != nil, new.created == old.created else { return true }
         return !isCutover && old.settings.filter.subtracting(new.settings.filter) != nil
     }
-    /// Whether an existing queue gets its first `removeHandled`, or a shorter one.
-    var shortensHistory: Bool {
-        guard let old, let age = new?.settings.removeHandled else { return false }
-        return old.settings.removeHandled.map { age < $0 } ?? true
-    }
     var beginsCollapse: Bool { old?.settings.collapse != true && new?.settings.collapse == true }
     var losesKeep: Bool { old?.settings.keep == true && new?.settings.keep == false }
 }

@@ -41,7 +41,9 @@ struct RouteNotices {
                 notice(about: $0, continuedBy: new, hasChosenStart: isCreated && queue.hasChosenStart)
             }
             if isCreated, let notice = try await skippedJobs(of: new, reader) { notices.append(notice) }
-            if queue.shortensHistory, let notice = try await oldMessages(of: new, after: new.start ?? 0, reader) {
+            let former: [Consumer] = queue.old.map { [$0] } ?? continued.map(\.consumer)
+            let keptLonger = former.contains { $0.settings.removeHandled.map { $0 > DefaultCleanup.age } ?? true }
+            if keptLonger, let notice = try await oldMessages(of: new, after: new.start ?? 0, reader) {
                 notices.append(notice)
             }
             guard isCreated, continued.isEmpty, after.mayHaveUnread(new) else { continue }
