@@ -60,6 +60,22 @@ extension CompactionTests {
         XCTAssertLessThan(carriedBytes - firstCopy, firstCopy / 10)
     }
 
+    func testOnlyALogBeyondHalfOfMaxBytesIsCopiedAgain() throws {
+        for (maxBytes, isCopiedAgain): (UInt64, Bool) in [(1_000_000, false), (120_000, true)] {
+            let history = try startWithHistory()
+            try change(.policy(RetentionPolicy(maxBytes: maxBytes)))
+            try deleteSession(of: 10)
+            try run(for: 4)
+            let firstCopy = carriedBytes
+            try deleteSession(of: 10)
+            try run(for: 4)
+            XCTAssertLessThanOrEqual(deletedCount, 5)
+            XCTAssertEqual(try stored("history"), history)
+            let secondCopy = carriedBytes - firstCopy
+            XCTAssertEqual(secondCopy > firstCopy / 10, isCopiedAgain, "\(secondCopy) after \(firstCopy) bytes")
+        }
+    }
+
     func testCompactionForDeletionsStopsAtHalfOfTheLimit() throws {
         let history = try startWithHistory()
         try delete(stride(from: 0, to: 200, by: 20).map { history[$0] })

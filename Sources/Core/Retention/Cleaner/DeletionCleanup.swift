@@ -31,7 +31,8 @@ final class DeletionCleanup: RetentionComponent {
     /// can grow the log until a later pass, so it needs spare space.
     var passTarget: UInt64 {
         guard let round else { return 0 }
-        let mayGrowLog = disk.hasPlenty && !disk.isShortOfSpace && broker.retention?.maxBytes == nil
+        let isFarBelowMaxBytes = broker.retention?.maxBytes.map { log.uncutBytes(of: broker) < $0 / 2 } ?? true
+        let mayGrowLog = disk.hasPlenty && !disk.isShortOfSpace && isFarBelowMaxBytes
         return mayGrowLog ? 0 : round.target
     }
 
