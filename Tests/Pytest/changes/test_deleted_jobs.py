@@ -42,6 +42,19 @@ def test_the_first_id_deletes_a_job_that_was_redriven_from_the_last_copy(node: N
     assert node.contents("failed") == ["b"]
 
 
+@pytest.mark.parametrize("by_id", [False, True])
+def test_one_request_deletes_the_copies_of_a_job_that_moved_in_a_circle(node: Node, by_id: bool) -> None:
+    add_queue(node, "ping", deadTo="pong")
+    add_queue(node, "pong", deadTo="ping")
+    # Large copies fill many pages of the search.
+    [job] = send(node, draft("shop", "ping", "x" * 900_000))
+    for queue in ["ping", "pong"] * 20:
+        [delivery] = lease(node, queue)
+        node.call("POST", f"/consumers/{queue}/nack", {"leases": [delivery["lease"]], "dead": True})
+    node.call("DELETE", f"/messages/{job}" if by_id else "/messages?recipient=ping")
+    assert stored(node) == []
+
+
 def test_only_a_token_that_could_send_the_job_deletes_its_last_copy_by_the_first_id(sandbox: Sandbox) -> None:
     secret = Secret(sandbox)
     [node] = sandbox.cluster(1, "--secret", secret.path)

@@ -12,6 +12,8 @@ struct MessageDeleter: AttemptPart {
         var ids: Set<UInt64> = []
         /// When the last lease of a deleted job ends; nil if none was running.
         var leasedUntil: Timestamp?
+        /// The successors that are deleted with all of theirs. Each of a copy's origins leads to it again.
+        fileprivate var finished: Set<UInt64> = []
     }
 
     let step: ConsumerAttempt
@@ -119,7 +121,8 @@ struct MessageDeleter: AttemptPart {
     ///
     /// - Parameter after: no successor up to this id is left.
     func deleteSuccessors(of messages: [Message], after: UInt64 = 0, report: inout Report) async throws {
-        try await forEachPage(succeeding: messages.map(\.id), after: after) { found, readAt in
+        try await forEachPage(succeeding: messages.map(\.id), after: after) { page, readAt in
+            let found = page.filter { !report.finished.contains($0.id) }
             // A copy may have moved again. Delete the later one first, because a retry may no longer find this one.
             try await deleteSuccessors(of: found, report: &report)
             let snapshot = try await step.staleSnapshot()
@@ -127,6 +130,7 @@ struct MessageDeleter: AttemptPart {
             if !remaining.isEmpty { _ = try await delete(remaining, readAt: readAt, report: &report) }
             // It could also move until its deletion.
             try await deleteSuccessors(of: found, after: readAt, report: &report)
+            report.finished.formUnion(found.map(\.id))
         }
     }
 }
