@@ -39,7 +39,7 @@ def fill(client, queue, attempts):
 def command(sandbox, kind, queue):
     if kind == "command":
         return [TANDEM, "work", queue.name, "--until-empty", "--", "sh", "-c", SCRIPT]
-    if kind in ["console", "writeSync", "child", "script", "spawn"]:
+    if kind in ["console", "writeSync", "child", "script", "spawn", "spawnSync"]:
         return [NODE, HERE / "javascript/printing-worker.mjs", queue.name, kind]
     sandbox.write("program.py", PROGRAM)
     return [PYTHON, "program.py", kind]
@@ -99,7 +99,7 @@ def test_the_command_starts_no_job_after_the_reader_has_ended(sandbox, plain, cl
 
 
 @pytest.mark.parametrize("channel", ["pipe", "socket"])
-@pytest.mark.parametrize("kind", ["script", "spawn"])
+@pytest.mark.parametrize("kind", ["script", "spawn", "spawnSync"])
 def test_a_javascript_worker_stops_after_a_script_has_failed_to_print(sandbox, plain, client, queue, kind, channel):
     fill(client, queue, attempts=2)
     sandbox.write("closed", "")
@@ -134,7 +134,7 @@ def run_through_a_logout(sandbox, plain, queue, kind):
     return worker.wait(TIMEOUT)
 
 
-@pytest.mark.parametrize("kind", ["command", "concurrency", "processes", "console"])
+@pytest.mark.parametrize("kind", ["command", "concurrency", "processes", "console", "writeSync", "spawn", "spawnSync"])
 def test_a_worker_continues_after_a_logout(sandbox, plain, client, queue, kind):
     client.request("PATCH", consumer_path(queue.name), {"attempts": 2, "backoff": []})
     queue.enqueue_many([*range(4), "fail", *range(JOBS - 5)])
@@ -144,20 +144,13 @@ def test_a_worker_continues_after_a_logout(sandbox, plain, client, queue, kind):
     assert [job["message"]["content"] for job in dead] == ["fail"]
 
 
-@pytest.mark.parametrize("kind", ["command", "processes"])
+@pytest.mark.parametrize("kind", ["command", "processes", "spawnSync"])
 def test_a_logout_costs_the_running_job_no_attempt(sandbox, plain, client, queue, kind):
     client.request("PATCH", consumer_path(queue.name), {"attempts": 2, "backoff": ["1h"]})
     queue.enqueue("print")
     # After a failed attempt, the worker would wait for the backoff.
     assert run_through_a_logout(sandbox, plain, queue, kind) == 0
     assert queue.status()["dead"] == 0
-
-
-@pytest.mark.parametrize("kind", ["writeSync", "spawn"])
-def test_a_javascript_worker_keeps_the_jobs_that_need_the_terminal(sandbox, plain, client, queue, kind):
-    fill(client, queue, attempts=2)
-    assert run_through_a_logout(sandbox, plain, queue, kind) == 1
-    assert {"unread": JOBS - 1, "leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
 
 
 def test_send_says_how_far_it_got(sandbox, plain, queue):

@@ -1,40 +1,43 @@
-// Detects that the reader of the process's output has ended. Every handler that prints could then fail.
-import { channel } from "node:diagnostics_channel";
-import { fstatSync, writeSync } from "node:fs";
+// Detects that the process's output has no reader. Every handler that prints could then fail.
+import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import process from "node:process";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { isatty } from "node:tty";
 import { now } from "./timers.js";
 
+const descriptors = [1, 2];
 /** @type {Set<(cause?: string) => void>} All workers share their listeners, because Node.js warns of more than ten. */
 const watchers = new Set();
-const childProcesses = channel("child_process");
-/** When a child process that may have shared the output has last failed. */
-let childFailedAt = -Infinity;
+/** @type {Set<number>} The descriptors whose terminal has hung up. */
+const redirected = new Set();
+let redirectedAt = -Infinity;
+let childEndedAt = -Infinity;
+
+/** @param {string} [cause] */
+function notify(cause) {
+  for (const watcher of watchers) watcher(cause);
+}
 
 /**
  * @this {{fd: number}}
  * @param {Error} error
  */
-function notify(error) {
-  // After a logout, the streams discard their output, and no handler fails for that.
-  if (isHangUp(error, this.fd)) return;
-  const cause = isBrokenPipe(error) ? undefined : `its output has failed (${error.message})`;
-  for (const watcher of watchers) watcher(cause);
+function noteStreamError(error) {
+  leaveHungUpTerminal();
+  // A stream has its own descriptor for the terminal. It discards its output, and no handler fails for that.
+  if (redirected.has(this.fd)) return;
+  notify(Object(error).code === "EPIPE" ? undefined : `its output has failed (${error.message})`);
 }
 
-/**
- * A handler that calls `spawn` throws an error of its own, which does not reveal the child.
- * @param {any} message
- */
-function watchChild({ process: child }) {
-  child.once("exit", (/** @type {number | null} */ status) => {
-    if (status !== 0 && !(child.stdout && child.stderr)) childFailedAt = now();
-  });
+/** Only the signal reveals the child of a handler that calls `spawnSync`, and throws an error of its own. */
+function noteChildEnd() {
+  childEndedAt = now();
 }
 
 /** @param {"on" | "off"} method */
 function listen(method) {
-  for (const stream of [process.stdout, process.stderr]) stream[method]("error", notify);
-  childProcesses[method === "on" ? "subscribe" : "unsubscribe"](watchChild);
+  for (const stream of [process.stdout, process.stderr]) stream[method]("error", noteStreamError);
+  process[method]("SIGCHLD", noteChildEnd);
 }
 
 /**
@@ -47,53 +50,75 @@ export function onOutputClosed(watcher) {
   watchers.add(watcher);
   return () => {
     watchers.delete(watcher);
-    if (watchers.size === 0) listen("off");
+    if (watchers.size > 0) return;
+    listen("off");
+    // At its exit, Node.js aborts if it can't restore the settings of a terminal.
+    leaveHungUpTerminal();
   };
 }
 
-/**
- * Whether a handler has failed for this reason. `writeSync` and child processes bypass the streams. That includes a
- * terminal that has hung up, because Node.js has no `dup2` with which to replace it.
- * @param {unknown} error
- * @param {number} startedAt When the handler's job started.
- */
-export function isFromClosedOutput(error, startedAt) {
-  // The check writes a line break, so other failures must not cause it.
-  return (childFailedAt >= startedAt || mayBeFromOutput(error)) && [1, 2].some(isClosed);
-}
-
-/** @param {unknown} error */
-function mayBeFromOutput(error) {
-  const chain = new Set();
-  for (let link = Object(error); link && !chain.has(link); link = link.cause) chain.add(link);
-  return [...chain].some(({ message, signal, output }) => {
-    // `execSync` and `execFileSync` list the output that they have captured.
-    const isFromChild = signal === "SIGPIPE" || (Array.isArray(output) && output.slice(1, 3).includes(null));
-    // The error of a socket has the same code, but another message.
-    return isFromChild || (typeof message === "string" && /^(EPIPE|EIO):/.test(message));
-  });
-}
-
-/** @param {number} descriptor */
-function isClosed(descriptor) {
-  try {
-    // Node.js can't poll a descriptor, and an empty write to a pipe always succeeds.
-    writeSync(descriptor, fstatSync(descriptor).isFIFO() ? "\n" : "");
-    return false;
-  } catch (error) {
-    return isBrokenPipe(error) || isHangUp(error, descriptor);
+/** After a logout, redirects the output of the process and of its later children to /dev/null. */
+export function leaveHungUpTerminal() {
+  for (const descriptor of descriptors.filter(hasHungUp)) {
+    // Node.js has no `dup2`, but a new descriptor gets the lowest free number.
+    closeSync(descriptor);
+    if (openSync("/dev/null", "w") !== descriptor) notify("its terminal has hung up");
+    redirected.add(descriptor);
+    redirectedAt = now();
   }
 }
 
-/** @param {unknown} error */
-function isBrokenPipe(error) {
-  return Object(error).code === "EPIPE";
+/**
+ * Whether a handler may only have failed to print, because `writeSync` and child processes bypass the streams. Tells
+ * the watchers if the reader has ended.
+ * @param {unknown} error
+ * @param {number} startedAt When the handler started.
+ */
+export async function isFromLostOutput(error, startedAt) {
+  // The event loop polls for signals between two turns.
+  await nextTurn();
+  await nextTurn();
+  leaveHungUpTerminal();
+  // The check writes a line break to a pipe, so other failures must not cause it.
+  const isClosed = mayBeFromOutput(error, startedAt) && descriptors.some(hasLostReader);
+  if (isClosed) notify();
+  return isClosed || redirectedAt >= startedAt;
 }
 
 /**
  * @param {unknown} error
- * @param {number} descriptor
+ * @param {number} startedAt
  */
-function isHangUp(error, descriptor) {
-  return Object(error).code === "EIO" && fstatSync(descriptor).isCharacterDevice();
+function mayBeFromOutput(error, startedAt) {
+  const chain = new Set();
+  for (let link = Object(error); link && !chain.has(link); link = link.cause) chain.add(link);
+  const links = [...chain];
+  // The error of a socket has the same code, but another message.
+  const isWriteError = links.some(({ message }) => typeof message === "string" && message.startsWith("EPIPE:"));
+  if (isWriteError || links.some(({ signal }) => signal === "SIGPIPE")) return true;
+  // The errors of `exec` and its variants have the output that they have captured.
+  const isCaptured = links.some(({ stdout, stderr }) => stdout != null && stderr != null);
+  return childEndedAt >= startedAt && !isCaptured;
+}
+
+/** @param {number} descriptor */
+function hasLostReader(descriptor) {
+  // Node.js can't poll a descriptor, and an empty write to a pipe always succeeds.
+  return errorCode(() => writeSync(descriptor, fstatSync(descriptor).isFIFO() ? "\n" : "")) === "EPIPE";
+}
+
+/** @param {number} descriptor */
+function hasHungUp(descriptor) {
+  if (isatty(descriptor)) return false;
+  return errorCode(() => fstatSync(descriptor).isCharacterDevice() && writeSync(descriptor, "")) === "EIO";
+}
+
+/** @param {() => unknown} action */
+function errorCode(action) {
+  try {
+    action();
+    return undefined;
+  } catch (error) {
+    return Object(error).code;
+  }
 }

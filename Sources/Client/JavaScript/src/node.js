@@ -7,7 +7,7 @@ import { env, pid, versions } from "node:process";
 import { clientOptions, Tandem as Client } from "./client.js";
 import { checkToken } from "./credentials.js";
 import { defaultFetch, directFetch, isFetchCustomized } from "./node-fetch.js";
-import { isFromClosedOutput, onOutputClosed } from "./node-output.js";
+import { isFromLostOutput, leaveHungUpTerminal, onOutputClosed } from "./node-output.js";
 import { Standby } from "./node-standby.js";
 import { check } from "./values.js";
 
@@ -29,7 +29,8 @@ export class Tandem extends Client {
       workerName,
       captureContext,
       onOutputClosed,
-      isFromClosedOutput,
+      isFromLostOutput,
+      leaveHungUpTerminal,
     };
     if (!prefersBuiltIn && !given.fetch) {
       const certificates = ca === undefined ? undefined : readCA(ca);

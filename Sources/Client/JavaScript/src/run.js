@@ -123,6 +123,9 @@ export class Run {
     this.timerCancellations.push(cancelTimeout);
     worker.leases.standby?.renew();
     this.hasStarted = true;
+    const { platform } = worker.queue.cluster;
+    platform.leaveHungUpTerminal?.();
+    const calledAt = now();
     try {
       const value = await worker.call(job);
       // A handler that returns after a cancellation may have stopped early.
@@ -132,11 +135,10 @@ export class Run {
       return { action: "ack", result };
     } catch (error) {
       if (this.state !== "running") return this.endCancelled();
+      cancelTimeout();
       worker.log(error, job);
-      if (worker.queue.cluster.platform.isFromClosedOutput?.(error, this.startedAt)) {
-        worker.noteClosedOutput();
-        if (this.mayRestart) return this.end({ action: "release" });
-      }
+      const isExcused = await platform.isFromLostOutput?.(error, calledAt);
+      if (isExcused && this.mayRestart) return this.end({ action: "release" });
       return this.end({ action: "nack", ...describe(error) });
     } finally {
       cancelTimeout();

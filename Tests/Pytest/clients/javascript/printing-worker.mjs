@@ -1,8 +1,8 @@
 // The worker for test_closed_output.py. Usage: node printing-worker.mjs QUEUE METHOD
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import console from "node:console";
 import { once } from "node:events";
-import { closeSync, existsSync, writeSync } from "node:fs";
+import { existsSync, writeSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Tandem } from "../../../../Sources/Client/JavaScript/src/node.js";
@@ -19,6 +19,9 @@ const print = {
     const [status] = await once(spawn(...script(line)), "exit");
     if (status !== 0) throw new Error("the script has failed");
   },
+  spawnSync: (line) => {
+    if (spawnSync(...script(line)).status !== 0) throw new Error("the script has failed");
+  },
 }[method];
 
 async function handle({ content }) {
@@ -31,6 +34,4 @@ async function handle({ content }) {
   await sleep(0);
 }
 
-// At its exit, Node.js aborts if it can't restore the settings of a terminal that has hung up.
-if (process.stdout.isTTY) process.on("exit", () => [1, 2].forEach((descriptor) => closeSync(descriptor)));
 await new Tandem().queue(queue).work(handle, { untilEmpty: true });
