@@ -47,6 +47,18 @@ final class OutdatedSnapshotTests: XCTestCase {
         }
     }
 
+    func testAReplayOutdatesANewFilterEvenAfterWorkersHaveContinued() throws {
+        for replays in [false, true] {
+            let queue = try ConsumerFixture { $0.keep = true }
+            for group in ["a", "b", "c"] { try send(3, in: group, to: queue) }
+            XCTAssertEqual(try queue.lease(4).count, 4)
+            let basis = snapshot(of: queue)
+            if replays { _ = try queue.run(.seek(.after(0), skip: false, countedIn: basis)).get() }
+            XCTAssertEqual(try queue.lease(3).count, 3)
+            XCTAssertEqual(try queue.run(narrowing(countedIn: basis)) == .failure(.outdatedRead), replays)
+        }
+    }
+
     func testWorkersOutdateNeither() throws {
         for group in groups {
             let queue = try ConsumerFixture { $0.keep = true }

@@ -16,6 +16,16 @@ extension ConsumerState {
         guard let current = table[name], let old = earlier.table[name] else { return false }
         if lastPassed(by: current) < earlier.lastPassed(by: old) { return true }
         guard let cursors = lanes[name]?.byLane else { return false }
-        return cursors.contains { unreadAfter(current, in: $0.key) < earlier.unreadAfter(old, in: $0.key) }
+        let (watermark, oldWatermark) = (unreadAfter(current), earlier.unreadAfter(old))
+        let oldLanes = earlier.lanes[name] ?? LaneCursors()
+        // Walk both maps in their order, because a lookup for each of 200,000 lanes could cause an election.
+        var oldCursors = oldLanes.byLane.makeIterator()
+        var oldCursor = oldCursors.next()
+        for (lane, after) in cursors {
+            while let passed = oldCursor, passed.key < lane { oldCursor = oldCursors.next() }
+            let oldAfter = oldCursor.flatMap { $0.key == lane ? $0.value : nil } ?? oldLanes.frontier
+            if max(watermark, after) < max(oldWatermark, oldAfter) { return true }
+        }
+        return false
     }
 }
