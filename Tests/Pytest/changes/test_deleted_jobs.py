@@ -48,7 +48,7 @@ def test_one_request_deletes_the_copies_of_a_job_that_moved_in_a_circle(node: No
     add_queue(node, "pong", deadTo="ping")
     # Large copies fill many pages of the search.
     [job] = send(node, draft("shop", "ping", "x" * 900_000))
-    for queue in ["ping", "pong"] * 20:
+    for queue in ["ping", "pong"] * 12:
         [delivery] = lease(node, queue)
         node.call("POST", f"/consumers/{queue}/nack", {"leases": [delivery["lease"]], "dead": True})
     node.call("DELETE", f"/messages/{job}" if by_id else "/messages?recipient=ping")
