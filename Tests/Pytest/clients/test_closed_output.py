@@ -99,8 +99,10 @@ def test_the_command_starts_no_job_after_the_reader_has_ended(sandbox, plain, cl
 
 
 @pytest.mark.parametrize("channel", ["pipe", "socket"])
-@pytest.mark.parametrize("kind", ["script", "spawn", "spawnSync"])
+@pytest.mark.parametrize("kind", ["script", "spawn"])
 def test_a_javascript_worker_stops_after_a_script_has_failed_to_print(sandbox, plain, client, queue, kind, channel):
+    if kind == "spawn" and sandbox.run(NODE, "--version").startswith("v18."):
+        pytest.skip("Node.js 18 has no diagnostics channel for child processes")
     fill(client, queue, attempts=2)
     sandbox.write("closed", "")
     reader, writer = os.pipe() if channel == "pipe" else (end.detach() for end in socket.socketpair())
@@ -113,8 +115,9 @@ def test_a_javascript_worker_stops_after_a_script_has_failed_to_print(sandbox, p
     assert {"unread": JOBS - 1, "leased": 0, "waiting": 1, "dead": 0}.items() <= queue.status().items()
 
 
-def test_a_javascript_worker_adds_nothing_to_its_output_after_other_failures(sandbox, plain, queue):
-    queue.enqueue("fail")
+@pytest.mark.parametrize("content", ["fail", "throw"])
+def test_a_javascript_worker_adds_nothing_to_its_output_after_other_failures(sandbox, plain, queue, content):
+    queue.enqueue(content)
     sandbox.write("closed", "")
     worker = sandbox.start(*command(sandbox, "spawn", queue), env={"TANDEM_URL": plain.url}, stdout=subprocess.PIPE)
     assert worker.communicate(timeout=TIMEOUT)[0] == "start\nend\n"

@@ -1,7 +1,7 @@
 // Detects that the process's output has no reader. Every handler that prints could then fail.
+import { channel } from "node:diagnostics_channel";
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import process from "node:process";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { isatty } from "node:tty";
 import { now } from "./timers.js";
 
@@ -11,7 +11,9 @@ const watchers = new Set();
 /** @type {Set<number>} The descriptors whose terminal has hung up. */
 const redirected = new Set();
 let redirectedAt = -Infinity;
-let childEndedAt = -Infinity;
+const childProcesses = channel("child_process");
+/** When a child process that may have shared the output has last failed. */
+let childFailedAt = -Infinity;
 
 /** @param {string} [cause] */
 function notify(cause) {
@@ -29,15 +31,21 @@ function noteStreamError(error) {
   notify(Object(error).code === "EPIPE" ? undefined : `its output has failed (${error.message})`);
 }
 
-/** Only the signal reveals the child of a handler that calls `spawnSync`, and throws an error of its own. */
-function noteChildEnd() {
-  childEndedAt = now();
+/**
+ * A handler that calls `spawn` throws an error of its own, which does not reveal the child. SIGCHLD would reveal that
+ * of `spawnSync` too, but it does not say whether a child has failed.
+ * @param {any} message
+ */
+function watchChild({ process: child }) {
+  child.once("exit", (/** @type {number | null} */ status) => {
+    if (status !== 0 && !(child.stdout && child.stderr)) childFailedAt = now();
+  });
 }
 
 /** @param {"on" | "off"} method */
 function listen(method) {
   for (const stream of [process.stdout, process.stderr]) stream[method]("error", noteStreamError);
-  process[method]("SIGCHLD", noteChildEnd);
+  childProcesses[method === "on" ? "subscribe" : "unsubscribe"](watchChild);
 }
 
 /**
@@ -74,31 +82,24 @@ export function leaveHungUpTerminal() {
  * @param {unknown} error
  * @param {number} startedAt When the handler started.
  */
-export async function isFromLostOutput(error, startedAt) {
-  // The event loop polls for signals between two turns.
-  await nextTurn();
-  await nextTurn();
+export function isFromLostOutput(error, startedAt) {
   leaveHungUpTerminal();
   // The check writes a line break to a pipe, so other failures must not cause it.
-  const isClosed = mayBeFromOutput(error, startedAt) && descriptors.some(hasLostReader);
+  const isClosed = (childFailedAt >= startedAt || mayBeFromOutput(error)) && descriptors.some(hasLostReader);
   if (isClosed) notify();
   return isClosed || redirectedAt >= startedAt;
 }
 
-/**
- * @param {unknown} error
- * @param {number} startedAt
- */
-function mayBeFromOutput(error, startedAt) {
+/** @param {unknown} error */
+function mayBeFromOutput(error) {
   const chain = new Set();
   for (let link = Object(error); link && !chain.has(link); link = link.cause) chain.add(link);
-  const links = [...chain];
-  // The error of a socket has the same code, but another message.
-  const isWriteError = links.some(({ message }) => typeof message === "string" && message.startsWith("EPIPE:"));
-  if (isWriteError || links.some(({ signal }) => signal === "SIGPIPE")) return true;
-  // The errors of `exec` and its variants have the output that they have captured.
-  const isCaptured = links.some(({ stdout, stderr }) => stdout != null && stderr != null);
-  return childEndedAt >= startedAt && !isCaptured;
+  return [...chain].some(({ message, signal, output }) => {
+    // `execSync` and `execFileSync` list the output that they have captured.
+    const isFromChild = signal === "SIGPIPE" || (Array.isArray(output) && output.slice(1, 3).includes(null));
+    // The error of a socket has the same code, but another message.
+    return isFromChild || (typeof message === "string" && message.startsWith("EPIPE:"));
+  });
 }
 
 /** @param {number} descriptor */

@@ -135,9 +135,8 @@ export class Run {
       return { action: "ack", result };
     } catch (error) {
       if (this.state !== "running") return this.endCancelled();
-      cancelTimeout();
       worker.log(error, job);
-      const isExcused = await platform.isFromLostOutput?.(error, calledAt);
+      const isExcused = platform.isFromLostOutput?.(error, calledAt);
       if (isExcused && this.mayRestart) return this.end({ action: "release" });
       return this.end({ action: "nack", ...describe(error) });
     } finally {

@@ -30,6 +30,7 @@ async function handle({ content }) {
   await print("end");
   // The output of this child is captured, so it can't be the cause.
   if (content === "fail") execFileSync("false");
+  if (content === "throw") throw new Error("a step after the script has failed");
   // A stream reports its error in a later turn.
   await sleep(0);
 }
