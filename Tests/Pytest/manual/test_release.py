@@ -7,6 +7,7 @@ import pytest
 from harness import ROOT, TIMEOUT
 
 RELEASES = "Tests/Released/releases.txt"
+EXAMPLES = "Tests/Released/ChangedExamples.txt"
 STEPS = ["deploy/test", "Tests/Tools/phases/api", "Tests/Tools/phases/packages"]
 STAND_IN = """#!/bin/sh
 case "$TANDEM_NOTE_INTERFACE$TANDEM_NOTE_ENCODINGS $*" in
@@ -37,6 +38,7 @@ def clone(tmp_path):
     for path in STEPS:
         (tmp_path / path).write_text(STAND_IN)
         (tmp_path / path).chmod(0o755)
+    (tmp_path / EXAMPLES).write_text("# A heading\nREADME.md: tandem status\n  An upgrade step\n")
     git(tmp_path, "init", "--quiet")
     git(tmp_path, "add", ".")
     for subject in ["released", "new"]:
@@ -52,6 +54,7 @@ def test_a_release_is_recorded_after_the_checks(clone):
     commit, data_format = (clone / RELEASES).read_text().split()[-2:]
     assert git(clone, "rev-parse", "HEAD").startswith(commit)
     assert int(data_format) >= int((ROOT / RELEASES).read_text().split()[-1])
+    assert (clone / EXAMPLES).read_text() == "# A heading\n"
 
 
 @pytest.mark.parametrize("step", STEPS)
