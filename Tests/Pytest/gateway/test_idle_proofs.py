@@ -31,11 +31,14 @@ def bytes_read(servers: Nats) -> int:
 
 
 def direct_headers(servers: Nats, body: object) -> dict[str, str]:
-    """The headers of the reply from whichever replica or mirror gets the request."""
+    """The headers of the reply from whichever replica or mirror gets the request. Empty if none listens yet."""
 
     async def call() -> dict[str, str]:
         async with await nats.connect(list(servers.addresses.values())) as client:
-            reply = await client.request(f"$JS.API.DIRECT.GET.{STREAM}", json.dumps(body).encode(), timeout=TIMEOUT)
+            try:
+                reply = await client.request(f"$JS.API.DIRECT.GET.{STREAM}", json.dumps(body).encode(), timeout=TIMEOUT)
+            except nats.errors.NoRespondersError:
+                return {}
             return dict(reply.headers or {})
 
     return asyncio.run(call())
