@@ -8,6 +8,7 @@ import pytest
 from harness import TANDEM, TIMEOUT, recipe, wait_until
 from tandem_client import JobFailed, Rejected, Retry, Tandem, current_job
 from tandem_client._drift import warn_of_drift
+from tandem_client._values import QueueSettings
 
 
 def printed_command(caplog):
@@ -160,10 +161,22 @@ def test_wrong_options_are_explained(queue):
             queue.work(queue.tasks, until_empty=True)
 
 
+def test_the_printed_command_for_other_recipients_has_only_a_declared_cleanup(sandbox, plain, queue, caplog):
+    warn_of_drift(queue.name, {"recipients": ["x"]}, queue.status(), plain.url)
+    status, errors = sandbox.attempt(*printed_command(caplog))
+    assert status == 1 and "--remove-handled 1d" in errors
+    settings: QueueSettings = {"recipients": ["x"], "remove_handled": "1d"}
+    warn_of_drift(queue.name, settings, queue.status(), plain.url)
+    assert caplog.text.count("instead of") == 1
+    sandbox.run(*printed_command(caplog))
+    warn_of_drift(queue.name, settings, queue.status(), plain.url)
+    assert not caplog.messages
+
+
 def test_the_printed_command_gives_a_queue_its_declared_settings(sandbox, plain, queue, caplog):
     changes: list = [
         {"attempts": 0, "lease": 60, "timeout": "90s", "backoff": [0.5, "60m"], "rate": "10/60s", "dead_to": "a b"},
-        {"ordered": True, "max_leased": 5, "labels": {"team": "a"}, "match": {"kind": ["b", "a"]}, "recipients": ["x"]},
+        {"ordered": True, "max_leased": 5, "labels": {"team": "a"}, "match": {"kind": ["b", "a"]}},
         {"ordered": False, "timeout": None, "backoff": [], "rate": None, "dead_to": None, "remove_handled": None},
         {"max_messages": 5, "max_bytes": "1GiB"},
         {"max_messages": None, "max_bytes": None},

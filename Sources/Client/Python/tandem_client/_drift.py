@@ -30,19 +30,25 @@ _SIZE_UNITS = ("B", "KiB", "MiB", "GiB", "TiB")
 
 def warn_of_drift(queue: str, declared: QueueSettings, status: JSON, url: str) -> None:
     """The worker changes nothing itself, because an operator may have chosen the present value."""
-    differences = []
-    command = ["tandem", "queue", "set", queue, f"--url={url}"]
-    for name, value in settings_json(declared).items():
+    settings = settings_json(declared)
+    changes = {}
+    for name, value in settings.items():
         is_left_to_cluster = value is None and name not in _OFF
-        if name in _IGNORED or is_left_to_cluster or _matches(name, value, status):
-            continue
-        differences.append(f"{name} is {status.get(name)!r} instead of {value!r}")
+        if not (name in _IGNORED or is_left_to_cluster or _matches(name, value, status)):
+            changes[name] = value
+    if not changes:
+        return
+    differences = [f"{name} is {status.get(name)!r} instead of {value!r}" for name, value in changes.items()]
+    # Before it gives a queue other recipients, the command asks for the cleanup. Only the application can choose one.
+    if "removeHandled" in settings and any(name.startswith("recipient") for name in changes):
+        changes["removeHandled"] = settings["removeHandled"]
+    command = ["tandem", "queue", "set", queue, f"--url={url}"]
+    for name, value in changes.items():
         flag = _FLAGS.get(name) or re.sub("([A-Z])", r"-\1", name).lower()
         for argument in _arguments(name, value):
             command += [f"--{flag}", argument]
-    if differences:
-        text = "The queue %s differs from QUEUE_SETTINGS: %s. To change it, run: %s"
-        log.warning(text, queue, ", ".join(differences), shlex.join(command))
+    text = "The queue %s differs from QUEUE_SETTINGS: %s. To change it, run: %s"
+    log.warning(text, queue, ", ".join(differences), shlex.join(command))
 
 
 def warn_if_draining(queue: str, status: JSON) -> None:
