@@ -51,6 +51,10 @@ class Team:
         self.removed: Layout = {}
         self.with_second_reader: set[str] = set()
         self.handled: dict[int, str] = {}
+        # The ID of each recipient's first job.
+        self.first_jobs: dict[str, int] = {}
+        # The recipients of queues that were created to drain, and started after a stored job. Successors skip it too.
+        self.with_late_start: set[str] = set()
         self.groups: list[str | None] = [None, "f", "g"] if self.random.random() < 0.5 else [None]
 
     def refresh(self) -> None:
@@ -68,7 +72,10 @@ class Team:
             {"sender": "a", "recipient": recipient, "content": "", "group": self.random.choice(self.groups)}
             for recipient in RECIPIENTS * 2
         ]
-        return {message["id"] for message in self.driver.call("POST", "/messages", drafts)}
+        messages = self.driver.call("POST", "/messages", drafts)
+        for message in messages:
+            self.first_jobs.setdefault(message["recipient"], message["id"])
+        return {message["id"] for message in messages}
 
     def run_jobs(self, name: str, count: int, endings: list[str]) -> bool:
         deliveries = self.driver.call("POST", f"/consumers/{name}/lease", {"max": count})["deliveries"]
@@ -100,6 +107,9 @@ class Team:
         response = self.driver.call("PUT", f"/consumers/{name}", settings_for(recipients), also=422 if is_new else 409)
         if self.driver.status == 422:
             self.check_refusal(response["detail"], {name: recipients})
+        elif is_new and "draining" in response:
+            passed = {recipient for recipient, id in self.first_jobs.items() if id <= response["after"]}
+            self.with_late_start |= passed.intersection(recipients)
         return self.driver.status != 422
 
     def check_refusal(self, error: str, layout: Layout) -> str:
@@ -108,7 +118,8 @@ class Team:
         require(refusals, "status", error)
         [(name, removed)] = refusals
         was_wider = any(set(each.get(removed, [])) - set(layout[name]) for each in self.files)
-        require(was_wider and self.handled, "refusal", f"{name} would skip no job of a wider queue: {error}")
+        may_skip = self.handled or self.with_late_start.intersection(layout[name])
+        require(was_wider and may_skip, "refusal", f"{name} would skip no job of a wider queue: {error}")
         return str(name)
 
     def start_worker(self) -> None:
