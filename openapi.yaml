@@ -4651,6 +4651,7 @@ components:
 
         - Counting the `skipped` messages takes more than half of `--request-timeout`, or jobs arrive or are deleted
           during that count. Conversely, a job that is leased and acknowledged during it still counts as `skipped`.
+          One that compaction removes during it can count as both `skipped` and `dropped`.
         - A consumer without `keep` changes while compaction scans its messages.
         - `movedLost` covers about the latest 100,000 unhandled copies in the cluster, and fewer if the queues have long
           names.
