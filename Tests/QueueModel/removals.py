@@ -67,6 +67,19 @@ class Team:
         active = [each for each in self.queues.values() if "draining" not in each or len(recipients_of(each)) > 1]
         return {each["name"] for each in active if recipient in recipients_of(each)}
 
+    def has_reader(self, recipient: str) -> bool:
+        """Only a probe shows whether a draining queue with one recipient gets new jobs, as a restored one can."""
+        if self.readers(recipient):
+            return True
+        draining = [name for name, queue in self.queues.items() if recipient in recipients_of(queue)]
+        return any(self.gets_new_job(name, recipient) for name in draining)
+
+    def gets_new_job(self, name: str, recipient: str) -> bool:
+        id = self.driver.call("POST", "/messages", {"sender": "a", "recipient": recipient, "content": ""})["id"]
+        report = self.driver.call("GET", f"/consumers/{name}/messages/{id}", also=404)
+        self.driver.call("DELETE", f"/messages/{id}", also=404)  # The policy may have removed it.
+        return bool(report.get("state") == "unread")
+
     def send(self) -> set[int]:
         drafts = [
             {"sender": "a", "recipient": recipient, "content": "", "group": self.random.choice(self.groups)}
@@ -100,7 +113,7 @@ class Team:
         """Does what a worker does when it starts. Returns False if the queue would skip jobs."""
         if name not in self.queues:
             new = set(recipients) - set(self.removed.get(name, []))
-            self.with_second_reader |= set(filter(self.readers, new))
+            self.with_second_reader |= set(filter(self.has_reader, new))
         elif "draining" not in self.queues[name]:
             return True
         is_new = name not in self.queues
