@@ -59,7 +59,8 @@ struct RecurringBody: Sendable {
     ///
     /// - Parameter isRevoked: whether the creator of `current` is revoked.
     func plan(for current: Recurring?, isRevoked: Bool, caller: Caller) throws(Problem) -> Plan {
-        let wasPaused = current?.progress.state == .paused
+        // A revocation replaces a pause, whether or not the primary has recorded it yet.
+        let wasPaused = !isRevoked && current?.progress.state == .paused
         let isPaused = self.isPaused ?? wasPaused
         let changesDefinition = draft != nil || cron != nil || zone != nil || interval != nil
         if let current, !changesDefinition {

@@ -57,8 +57,6 @@ final class SchedulingAccessTests: SecuredClusterTestCase {
         XCTAssertEqual(stopped.next, [])
         try await api.expect(422, "POST /recurring/r/run", "{}", headers: admin)
         let adopted: RecurringMessage = try await cluster.client().setRecurring(stopped)
-        XCTAssertEqual(adopted.state, "paused")
-        let resumed: RecurringMessage = try await cluster.client().setRecurring("r", paused: false)
-        XCTAssertEqual(resumed.state, "active")
+        XCTAssertEqual(adopted.state, "active")
     }
 }
