@@ -117,7 +117,7 @@ let package = Package(
             ]
         ),
         library(
-            "Sources/Server/Push",
+            "Sources/Queues/Push",
             [
                 "TandemAPI", "TandemBroker", "TandemConsumers", "TandemHTTPClient", "TandemHTTPServer",
                 "TandemHTTPTransport", "TandemNodeRuntime", "TandemQueueAPI", "TandemReplica", "TandemSecurity",
@@ -125,7 +125,7 @@ let package = Package(
             ]
         ),
         library(
-            "Sources/Server/QueueAPI",
+            "Sources/Queues/QueueAPI",
             [
                 "TandemAPI", "TandemBroker", "TandemCoding", "TandemConsumers", "TandemCron",
                 "TandemHTTPServer", "TandemHTTPTransport", "TandemMessageQueries", "TandemNodeAPI", "TandemNodeRuntime",
@@ -134,7 +134,7 @@ let package = Package(
             ]
         ),
         library(
-            "Sources/Server/SQS",
+            "Sources/Queues/SQS",
             [
                 "TandemBroker", "TandemCoding", "TandemConsumers", "TandemHTTPServer", "TandemHTTPTransport",
                 "TandemQueueAPI", "TandemSecurity", "TandemSharedAPI", httpTypes, logging,
