@@ -7,30 +7,42 @@ from typing import Any
 import yaml
 
 DOCS = Path(__file__).resolve().parents[1]
-# The pages that only the site has, with the links that replace them.
-SUBSTITUTES = {
-    "index.md": ["[Quick start](../README.md)"],
-    "contents.md": [],
-    "reference/api.md": ["[API reference](../openapi.yaml)"],
-}
+# The site generates these pages from README.md and docs/README.md.
+FRONT_PAGES = [{"Quick start": "index.md"}, "contents.md"]
+API_SECTION = {"API": ["reference/api.md"]}
 
 
-def links(entry: Any) -> Iterator[str]:
-    """An entry of the navigation is a path, a list of entries, or a title with an entry."""
-    if not isinstance(entry, str):
-        for child in entry.values() if isinstance(entry, dict) else entry:
-            yield from links(child)
-    elif entry in SUBSTITUTES:
-        yield from SUBSTITUTES[entry]
-    else:
-        heading = (DOCS / entry).read_text(encoding="utf-8").partition("\n")[0]
-        yield f"[{heading.removeprefix('# ')}]({entry})"
+def read(page: str) -> str:
+    return (DOCS / page).read_text(encoding="utf-8")
+
+
+def link(page: str) -> str:
+    heading = read(page).partition("\n")[0]
+    return f"[{heading.removeprefix('# ')}]({page})"
+
+
+def items(entries: list[Any]) -> Iterator[str]:
+    """An entry of the navigation is a path, or a title with a list of entries."""
+    for entry in entries:
+        if entry == API_SECTION:
+            yield "- [API reference](../openapi.yaml)"
+        elif isinstance(entry, str):
+            yield f"- {link(entry)}"
+        else:
+            [(title, children)] = entry.items()
+            yield f"- {title}"
+            yield from (f"  {item}" for item in items(children))
+
+
+def reading_path(entries: list[Any]) -> Iterator[str]:
+    pages = [entry for entry in entries if entry not in FRONT_PAGES]
+    return (f"{number}. {link(page)}" for number, page in enumerate(pages, start=1))
 
 
 def describe(configuration: str) -> str:
     blocks = []
     # This loader ignores the tags that name Python objects.
-    for section in yaml.load(configuration, yaml.BaseLoader)["nav"]:
-        [title] = section
-        blocks += [f"**{title}**", "\n".join(f"- {link}" for link in links(section))]
+    for position, section in enumerate(yaml.load(configuration, yaml.BaseLoader)["nav"]):
+        [(title, entries)] = section.items()
+        blocks += [f"## {title}", "\n".join(reading_path(entries) if position == 0 else items(entries))]
     return "\n\n".join(blocks)

@@ -119,9 +119,8 @@ def on_config(config: MkDocsConfig) -> None:
     """Generates the API reference, and lists its pages where the navigation has its index."""
     pages = api.Reference((ROOT / "openapi.yaml").read_text(encoding="utf-8")).pages()
     config.extra["api_pages"] = pages
-    [section] = [entry["API"] for entry in config.nav if "API" in entry]
-    position = section.index(api.INDEX)
-    section[position : position + 1] = pages
+    [reference] = [section["Reference"] for section in config.nav if "Reference" in section]
+    reference[reference.index({"API": [api.INDEX]})] = {"API": list(pages)}
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:

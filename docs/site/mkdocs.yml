@@ -10,37 +10,41 @@ watch: [../../README.md, ../../openapi.yaml]
 
 # hooks.py adds index.md (the README), contents.md (docs/README.md) and reference/api.md with the pages that follow it.
 nav:
-  - Start:
+  # The pages that a newcomer needs, in reading order.
+  - Start here:
       - Quick start: index.md
       - use/concepts.md
-      - use/faq.md
-      - contents.md
-  - Messaging:
       - use/sending.md
       - use/reading.md
       - use/streaming.md
-      - use/libraries.md
-      - use/chat.md
-      - Status and monitoring: operate/monitoring.md
-      - use/clients.md
-      - use/languages.md
-      - use/scheduling.md
-      - use/webhooks.md
-      - use/integrations.md
-  - Queues:
-      - use/consumers.md
-      - use/tutorial.md
-      - use/workers.md
-      - use/jobs.md
-      - use/routing.md
-      - use/patterns.md
-      - use/tasks.md
-      - use/django.md
-      - use/sqs.md
-      - use/troubleshooting.md
+      - reference/http.md
+      - reference/guarantees.md
+      - operate/operating.md
+      - operate/monitoring.md
+      - contents.md
+  - Optional features:
+      - Clients:
+          - use/libraries.md
+          - use/clients.md
+          - use/languages.md
+          - use/integrations.md
+      - Messaging:
+          - use/chat.md
+          - use/scheduling.md
+          - use/webhooks.md
+      - Queues:
+          - use/consumers.md
+          - use/tutorial.md
+          - use/workers.md
+          - use/jobs.md
+          - use/routing.md
+          - use/patterns.md
+          - use/tasks.md
+          - use/django.md
+          - use/sqs.md
+          - use/troubleshooting.md
   - Operations:
       - Install:
-          - operate/operating.md
           - operate/containers.md
           - operate/kubernetes.md
           - operate/regions.md
@@ -61,14 +65,11 @@ nav:
       - Scale:
           - operate/scaling.md
           - operate/gateway.md
-  - API:
-      - reference/http.md
-      - reference/api.md
-      - reference/errors.md
   - Reference:
+      - use/faq.md
+      - reference/errors.md
       - reference/command.md
       - reference/options.md
-      - reference/guarantees.md
       - reference/compatibility.md
       - reference/failures.md
       - reference/limits.md
@@ -79,6 +80,8 @@ nav:
       - reference/chats-at-scale.md
       - reference/glossary.md
       - CHANGELOG.md
+      - API:
+          - reference/api.md
   - Contributing:
       - CONTRIBUTING.md
       - develop/design.md
