@@ -63,7 +63,6 @@ nav:
           - operate/membership.md
           - operate/upgrading.md
       - Scale:
-          - operate/scaling.md
           - operate/gateway.md
   - Reference:
       - use/faq.md

@@ -83,6 +83,7 @@ struct StreamConfiguration: Codable, Sendable {
                 "the stream \(name) is one of \(count) partitions, which can't change: use --partitions \(count)"
             )
         }
+        // Other settings could lose messages, hide them from gateways, or delete some where readers see no gap.
         let rules: [(isMet: Bool, setting: String)] = [
             (subjects == wanted.subjects, "the subject \(wanted.subjects?.first ?? "")"),
             (storage == "file", "file storage"),
