@@ -252,7 +252,7 @@ groups:
           summary: "Requests are waiting for memory on {{ $labels.instance }}"
           description: Raise --max-memory, or send smaller batches.
           runbook_url: docs/operate/alerts.md#tandemmemorybudgetexhausted
-        #| See [Memory](operating.md#memory).
+        #| See [Memory](deployment.md#memory).
 
       # Unlike tandem_problem, this counter also exists on gateways.
       - alert: TandemConnectionsFull

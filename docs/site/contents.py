@@ -10,6 +10,8 @@ DOCS = Path(__file__).resolve().parents[1]
 # The site generates these pages from README.md and docs/README.md.
 FRONT_PAGES = [{"Quick start": "index.md"}, "contents.md"]
 API_SECTION = {"API": ["reference/api.md"]}
+# For the pages of the first section together, as `wc -w` counts them.
+PATH_WORDS_MAX = 8000
 
 
 def read(page: str) -> str:
@@ -36,6 +38,12 @@ def items(entries: list[Any]) -> Iterator[str]:
 
 def reading_path(entries: list[Any]) -> Iterator[str]:
     pages = [entry for entry in entries if entry not in FRONT_PAGES]
+    words = sum(len(read(page).split()) for page in pages)
+    if words > PATH_WORDS_MAX:
+        raise ValueError(
+            f"the first {len(pages)} pages have {words} words, but may have {PATH_WORDS_MAX}. "
+            "Delete a rare case, or move it to a later page."
+        )
     return (f"{number}. {link(page)}" for number, page in enumerate(pages, start=1))
 
 

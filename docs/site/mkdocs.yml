@@ -10,7 +10,7 @@ watch: [../../README.md, ../../openapi.yaml]
 
 # hooks.py adds index.md (the README), contents.md (docs/README.md) and reference/api.md with the pages that follow it.
 nav:
-  # The pages that a newcomer needs, in reading order.
+  # The pages that a newcomer needs, in reading order. contents.py limits their total length.
   - Start here:
       - Quick start: index.md
       - use/concepts.md
@@ -45,6 +45,7 @@ nav:
           - use/troubleshooting.md
   - Operations:
       - Install:
+          - operate/deployment.md
           - operate/containers.md
           - operate/kubernetes.md
           - operate/regions.md

@@ -132,14 +132,14 @@ def test_webhooks_trust_the_systems_cas_and_no_others(sandbox, family, adds_a_ca
 def test_the_manual_starts_a_node(sandbox):
     """The suite has a network of its own, so the default port is free."""
     shutil.copy(os.environ["ARCHIVE_FILE"], sandbox.directory)
-    sandbox.start("bash", "-ec", recipe("On any Linux", {}, name="operating"))
+    sandbox.start("bash", "-ec", recipe("On any Linux", {}, name="deployment"))
     wait_for_http("http://127.0.0.1:12345/readyz")
 
 
 def test_the_manual_installs_it_and_upgrades_it(sandbox):
     system = System(sandbox, "debian-13")
     shutil.copy(os.environ["ARCHIVE_FILE"], system.root)
-    commands = recipe("On any Linux", {"sudo systemctl daemon-reload": "", "sudo ": ""}, index=1, name="operating")
+    commands = recipe("On any Linux", {"sudo systemctl daemon-reload": "", "sudo ": ""}, index=1, name="deployment")
     # Hardened systems have this umask, and the service's user must still be able to run the program.
     commands = f"umask 027\n{commands}"
     inside = ["unshare", "--root", system.root, "--mount-proc", "env", "PATH=/usr/sbin:/usr/bin", "sh", "-ec"]

@@ -106,7 +106,7 @@ def test_wiped_backup_of_a_pair_follows_its_advice(sandbox: Sandbox) -> None:
 @pytest.mark.parametrize("needs_two_copies", [True, False])
 def test_documented_pair_loses_its_primary(sandbox: Sandbox, needs_two_copies: bool) -> None:
     addresses = {f"10.0.0.{number}:12345": f"127.0.0.1:{sandbox.port()}" for number in (1, 2, 3)}
-    settings = re.findall(r"TANDEM_(\w+)=(.+)", recipe("Set up two nodes and a witness", addresses, 1, "operating"))
+    settings = re.findall(r"TANDEM_(\w+)=(.+)", recipe("Set up two nodes and a witness", addresses, 0, "deployment"))
     flags = [f"--{name.lower().replace('_', '-')}={value}" for name, values in settings for value in values.split(",")]
     if not needs_two_copies:
         flags[flags.index("--min-copies=2")] = "--min-copies=1"

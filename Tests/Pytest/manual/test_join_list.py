@@ -82,4 +82,4 @@ def test_single_node_that_grows(sandbox: Sandbox, machines: Machines) -> None:
     [single] = sandbox.cluster(1)
     single.send("hello")
     kill(single.process)
-    machines.check(machines.join_flags("operating", "Grow from one node to three"))
+    machines.check(machines.join_flags("deployment", "Grow from one node to three"))

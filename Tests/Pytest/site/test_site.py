@@ -105,7 +105,7 @@ def test_a_search_finds_the_right_place_first(page, site):
         "--max-message": "reference/limits.html",
         "since": "use/reading.html",
         "lag_seconds": "reference/metrics.html#replication",
-        "--scrub": "operate/operating.html#heartbeats-the-reserve-and-the-scrub",
+        "--scrub": "reference/options.html",
         "list topics": "use/faq.html#how-do-i-list-all-topics",
         "wildcards": "use/faq.html#can-i-subscribe-with-wildcards-or-to-multiple-topics",
         "WebSocket": "use/faq.html#does-tandem-support-websockets-mqtt-amqp-or-grpc",
