@@ -63,7 +63,10 @@ class AsyncJobHandle:
             is_last_round = time.monotonic() >= deadline
 
     async def cancel(self) -> bool:
-        """Deletes the job, even if it runs or is a dead letter. False if it had already left the queue."""
+        """Deletes the job for every queue of its recipient, even if it runs or is a dead letter.
+
+        Returns False if the job had already left the queue.
+        """
         deadline = time.monotonic() + self._transport.timeout
         attempted: str | None = None
         refusal: TandemError | None = None
