@@ -4,35 +4,16 @@ from __future__ import annotations
 
 import contextlib
 import time
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from ._errors import Intercepted, Rejected, TandemError, Unavailable
+from ._settings import Route
+from ._transport import Transport
 from ._values import JSON, consumer_path
 
-if TYPE_CHECKING:
-    from ._transport import Transport
-
-_REFRESH_SECONDS = 10.0
 _ROUTES_MAX = 10_000
 _LAST_REQUEST_SECONDS = 1.0
 # A load balancer may pass some requests to a node that is down, so one failure does not show that a path is blocked.
 _BLOCKED_READS = 4
-
-
-@dataclass
-class Route:
-    """What a client remembers about a queue's name."""
-
-    # The latest settings that the client could read.
-    settings: JSON
-    read_at: float
-    # The queue that had the latest job which this one lacked.
-    successor: str | None = None
-
-    @property
-    def is_fresh(self) -> bool:
-        return 0 <= time.monotonic() - self.read_at < _REFRESH_SECONDS
 
 
 def receives(settings: JSON, recipient: str) -> bool:

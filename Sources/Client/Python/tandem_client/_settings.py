@@ -7,15 +7,32 @@ import ipaddress
 import os
 import re
 import ssl
+import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
 from ._health import Health
-from ._routes import Route
-from ._values import Duration, seconds
+from ._values import JSON, Duration, seconds
 
 _URL_USAGE = "Use http://HOST:PORT, https://HOST:PORT or HOST:PORT."
+_REFRESH_SECONDS = 10.0
+
+
+@dataclass
+class Route:
+    """What a client remembers about a queue's name."""
+
+    # The latest settings that the client could read.
+    settings: JSON
+    read_at: float
+    # The queue that had the latest job which this one lacked.
+    successor: str | None = None
+
+    @property
+    def is_fresh(self) -> bool:
+        return 0 <= time.monotonic() - self.read_at < _REFRESH_SECONDS
 
 
 class Settings:
