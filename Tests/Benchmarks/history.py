@@ -17,7 +17,7 @@ from collections.abc import Iterator
 import data
 import loads
 from metered import LONG_SECONDS_MAX
-from servers import Failure, Tandem, ask, wait_until_idle
+from servers import Tandem, ask, wait_until_idle
 
 RECIPIENTS = 100_000
 CLIENTS = 64
@@ -119,7 +119,7 @@ class Cluster(Tandem):
                 if self.status(url).get("lastIndex", 0) < last_index:
                     return False
                 log_seconds = time.monotonic() - start
-            if time.monotonic() < next_page or not is_ready(url):
+            if time.monotonic() < next_page or not self.is_node_ready(self.backup):
                 return False
             asked = time.monotonic()
             page = ask(url + OLDEST_PAGE, seconds=30) or {}
@@ -133,15 +133,6 @@ class Cluster(Tandem):
         self.wait(is_serving, LONG_SECONDS_MAX, pause=POLL_SECONDS)
         assert log_seconds is not None
         return Recovery(log_seconds, time.monotonic() - start, memory_bytes)
-
-
-def is_ready(url: str) -> bool:
-    try:
-        with data.Client(url) as client:
-            client.request("GET", "/readyz")
-    except (Failure, OSError):
-        return False
-    return True
 
 
 def anonymous_memory(pid: int) -> int:

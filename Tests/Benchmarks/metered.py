@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 import data
-from servers import Failure, Tandem, is_listening, memory_and_time
+from servers import Failure, Tandem, is_listening, memory_and_time, terminate
 
 LONG_SECONDS_MAX = 3600
 
@@ -69,8 +69,7 @@ class MeteredNode(Tandem):
 
     def restart(self) -> Cost:
         """Stops the node cleanly, and returns the cost of starting it."""
-        self.processes["a"].terminate()
-        self.processes["a"].wait(LONG_SECONDS_MAX)
+        terminate(self.processes["a"], LONG_SECONDS_MAX)
         return self.resume()
 
     def reboot(self) -> Cost:

@@ -6,19 +6,18 @@ import json
 import os
 import pathlib
 import shutil
-import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.error
 import urllib.request
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Support"))
+from local_nodes import Failure, Processes, is_ready, member_flags, terminate
+
 START_SECONDS_MAX = 120
-
-
-class Failure(Exception):
-    """What keeps a measurement from being made."""
 
 
 def ask(url, body=None, seconds=1.0):
@@ -51,7 +50,7 @@ class Servers:
     def __init__(self, link: Link | None = None):
         self.link = link
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="tandem-benchmark-"))
-        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.processes = Processes(self.folder)
         if link:
             spread = link.round_trip_ms * link.jitter
             (self.folder / "link").symlink_to(f"{link.round_trip_ms - spread},{2 * spread}")
@@ -77,29 +76,15 @@ class Servers:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def kill_all(self) -> None:
-        for process in self.processes.values():
-            if process.poll() is None:
-                process.kill()
-            process.wait()
+        self.processes.kill_all()
 
     def run(self, name, *arguments, **options):
         """Starts a process, whose output goes to a file of its name."""
-        with open(self.folder / f"{name}.log", "ab") as log:
-            self.processes[name] = subprocess.Popen(
-                [str(argument) for argument in arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
-            )
+        self.processes.start(name, arguments, **options)
 
     def wait(self, condition, seconds=START_SECONDS_MAX, pause=0.05):
         """Waits for a condition, and returns what it gives."""
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            for name, process in self.processes.items():
-                if process.poll() is not None:
-                    raise Failure(f"{name} ended: {(self.folder / f'{name}.log').read_text()[-500:]}")
-            if found := condition():
-                return found
-            time.sleep(pause)
-        raise Failure(f"{type(self).__name__} was not ready within {seconds} s")
+        return self.processes.wait_until(f"{type(self).__name__} ({seconds} s)", condition, seconds, pause)
 
 
 class Tandem(Servers):
@@ -111,17 +96,21 @@ class Tandem(Servers):
         super().__init__(link)
         names = "abcdefg"[:voters]
         self.ports = {name: port + place for place, name in enumerate(names)}
-        self.urls = {name: f"http://127.0.0.1:{port}" for name, port in self.ports.items()}
-        self.peer_urls = {name: f"http://127.0.0.1:{self.peer_port(port)}" for name, port in self.ports.items()}
-        self.members = [f"--voter={name}={url}" for name, url in self.peer_urls.items()] if voters > 1 else []
+        self.addresses = {name: f"127.0.0.1:{port}" for name, port in self.ports.items()}
+        self.urls = {name: f"http://{address}" for name, address in self.addresses.items()}
+        self.peer_addresses = {name: f"127.0.0.1:{self.peer_port(port)}" for name, port in self.ports.items()}
+        self.members = member_flags(self.peer_addresses) if voters > 1 else []
 
     def launch(self, name, *flags):
-        address = self.urls[name].split("//")[1]
+        address = self.addresses[name]
         options = [f"--id={name}", f"--listen={address}", f"--data={self.folder / name}", "--log-level=warning"]
         if self.link:
             timeout = max(150, 10 * self.link.round_trip_ms)
-            options += [f"--advertise={self.peer_urls[name]}", f"--election-timeout={timeout:.0f}ms"]
+            options += [f"--advertise=http://{self.peer_addresses[name]}", f"--election-timeout={timeout:.0f}ms"]
         self.run(name, self.binary, "serve", *options, *self.members, *flags)
+
+    def is_node_ready(self, name):
+        return is_ready(self.addresses[name])
 
     def status(self, url):
         return ask(url + "/status") or {}
@@ -285,10 +274,8 @@ class Nchan(Servers):
 
     def __exit__(self, *_):
         # Its worker would outlive it otherwise.
-        process = self.processes.get("nginx")
-        if process and process.poll() is None:
-            process.send_signal(signal.SIGTERM)
-            process.wait(10)
+        if process := self.processes.get("nginx"):
+            terminate(process, 10)
         super().__exit__()
 
 

@@ -12,7 +12,6 @@ import tempfile
 
 import data
 import loads
-from history import is_ready
 from security import Plain, Secured
 from servers import Failure, Tandem, wait_until_idle
 
@@ -54,15 +53,14 @@ def read_pages(cluster: Patient) -> None:
 def catch_up(cluster: Patient) -> None:
     """Replaces a backup node, and then restarts it."""
     name = next(name for name in cluster.urls if name != cluster.primary)
-    url = cluster.urls[name]
     cluster.stop(name)
     shutil.rmtree(cluster.folder / name)
     cluster.members = [f"--join={cluster.url}"]
     cluster.launch(name, "--rejoin")
-    cluster.wait(lambda: is_ready(url), CATCH_UP_SECONDS_MAX, pause=0.5)
+    cluster.wait(lambda: cluster.is_node_ready(name), CATCH_UP_SECONDS_MAX, pause=0.5)
     cluster.stop(name)
     cluster.launch(name)
-    cluster.wait(lambda: is_ready(url), CATCH_UP_SECONDS_MAX, pause=0.5)
+    cluster.wait(lambda: cluster.is_node_ready(name), CATCH_UP_SECONDS_MAX, pause=0.5)
 
 
 def send(cluster: Patient) -> None:

@@ -5,19 +5,20 @@ import http.client
 import os
 import re
 import shutil
-import signal
-import socket
 import subprocess
+import sys
 import time
 from pathlib import Path
 
 import requests
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "Support"))
+from local_nodes import TIMEOUT, is_ready, kill, member_flags, reserve_port, start_process, terminate, wait_until
+
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "deploy/examples"
 DEBIAN = ROOT / ".build/tools/debian"
 TANDEM = os.environ["TESTED_TANDEM"]
-TIMEOUT = 60
 # An idle connection would count toward --connections-max.
 CLOSE = {"Connection": "close"}
 # For tests that are not about timing: less disk space, and no elections on a busy machine.
@@ -41,14 +42,6 @@ def write_task_example(sandbox):
     sandbox.write("app.py", f"import tasks\ntasks.emails.create()\n{application}")
 
 
-def wait_until(description, condition, timeout=TIMEOUT, pause=0.05):
-    deadline = time.monotonic() + timeout
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"timed out waiting for {description}"
-        time.sleep(pause)
-    return result
-
-
 def wait_for_http(url, headers=None):
     def responds():
         try:
@@ -57,12 +50,6 @@ def wait_for_http(url, headers=None):
             return False
 
     wait_until(url, responds)
-
-
-def kill(process):
-    if process.returncode is None:
-        os.killpg(process.pid, signal.SIGKILL)
-        process.wait(TIMEOUT)
 
 
 def find_primary(nodes):
@@ -98,11 +85,7 @@ class Sandbox(contextlib.ExitStack):
         self.directory = directory
 
     def port(self):
-        # The socket stays bound, so the kernel gives the port to no other program. A server can still listen on it.
-        reservation = self.enter_context(socket.socket())
-        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reservation.bind(("127.0.0.1", 0))
-        return reservation.getsockname()[1]
+        return reserve_port(self)
 
     def write(self, name, text):
         path = self.directory / name
@@ -110,12 +93,10 @@ class Sandbox(contextlib.ExitStack):
         return path
 
     def start(self, *command, env=None, **options):
-        # An inherited TANDEM_ variable could point at a real cluster.
-        environment = {name: value for name, value in os.environ.items() if not name.startswith(("TANDEM_", "XDG_"))}
-        environment |= {"HOME": str(self.directory)} | (env or {})
+        environment = {"HOME": str(self.directory)} | (env or {})
         # A new session would also get its own CPU share (autogroup), which starves an overloaded primary.
         process = self.enter_context(
-            subprocess.Popen(command, cwd=self.directory, env=environment, process_group=0, text=True, **options)
+            start_process(command, environment, cwd=self.directory, process_group=0, text=True, **options)
         )
         self.callback(kill, process)
         return process
@@ -150,14 +131,13 @@ class Sandbox(contextlib.ExitStack):
 
     def cluster(self, size, *flags, tuning=RELAXED, program=TANDEM, node_type=None, witness=False):
         addresses = {name: f"127.0.0.1:{self.port()}" for name in "abcde"[:size] + "w" * witness}
-        voters = [f"--{'witness' if name == 'w' else 'voter'}={name}=http://{url}" for name, url in addresses.items()]
-        voters += ["--min-copies=1"] * witness
+        members = member_flags(addresses, witness="w") + ["--min-copies=1"] * witness
         nodes = [
-            (node_type or Node)(self, program, address, "--id", name, *voters, *tuning, *flags)
+            (node_type or Node)(self, program, address, "--id", name, *members, *tuning, *flags)
             for name, address in addresses.items()
         ]
         for node in nodes:
-            wait_for_http(f"{node.url}/readyz")
+            node.wait_until_ready()
         return nodes
 
     def nginx(self, block):
@@ -188,14 +168,16 @@ class Node:
     def launch(self):
         self.process = self.sandbox.start(self.program, "serve", *self.flags)
 
+    def wait_until_ready(self):
+        wait_until(f"{self.address} to be ready", lambda: is_ready(self.address))
+
     def restart(self):
         kill(self.process)
         self.launch()
-        wait_for_http(f"http://{self.address}/readyz")
+        self.wait_until_ready()
 
     def stop_and_restart(self):
-        self.process.terminate()
-        assert self.process.wait(TIMEOUT) == 0
+        assert terminate(self.process) == 0
         self.restart()
 
     def use_tls(self, ca, token):

@@ -4,10 +4,9 @@ import contextlib
 import http.client
 import http.server
 import json
-import os
 import queue
-import socket
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -16,6 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from jobs import JSON, Violation, require
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "Support"))
+from local_nodes import Failure, Processes, clean_environment, is_ready, kill, member_flags, reserve_port, terminate
 
 TIMEOUT = 90
 # Small segments make compaction run after a few messages. Long timeouts keep a slow machine from causing a 504.
@@ -59,88 +61,67 @@ class Node(contextlib.ExitStack):
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tandem-model-")))
         self.receiver = self.enter_context(Receiver())
         self.callback(self.receiver.shutdown)
-        self.addresses = {name: self.reserve_address() for name in "abc"[:size]}
+        self.addresses = {name: f"127.0.0.1:{reserve_port(self)}" for name in "abc"[:size]}
         self.witness = max(self.addresses) if has_witness else None
         self.primary = "a"
         self.connection = http.client.HTTPConnection(self.addresses["a"], timeout=TIMEOUT)
-        self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        # An inherited TANDEM_ variable could point at a real cluster.
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("TANDEM_")}
-
-    def reserve_address(self) -> str:
-        # The socket stays bound, so the kernel gives the port to no other program. The node can still listen on it.
-        reservation = self.enter_context(socket.socket())
-        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reservation.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{reservation.getsockname()[1]}"
+        self.processes = Processes(self.directory)
+        self.callback(self.processes.kill_all)
 
     def start(self) -> None:
         """Starts the nodes that are not running, and connects to the primary."""
         if self.processes:
             # Another node must take over before the stopped one returns.
             self.await_primary()
-        roles = {name: "witness" if name == self.witness else "voter" for name in self.addresses}
-        members = [f"--{roles[name]}={name}=http://{address}" for name, address in self.addresses.items()]
+        members = member_flags(self.addresses, self.witness)
         flags = [*FLAGS, f"--push-to={self.receiver.url}", *(members + CLUSTER_FLAGS if len(members) > 1 else [])]
         for name in self.addresses.keys() - self.processes.keys():
             serve = [self.program, "serve", f"--id={name}", f"--listen={self.addresses[name]}", *flags]
-            with open(self.directory / "log", "ab") as log:
-                command = ["setpriv", "--pdeathsig", "KILL", *serve]
-                process = subprocess.Popen(command, cwd=self.directory, env=self.environment, stdout=log, stderr=log)
-            self.processes[name] = self.enter_context(process)
-            self.callback(process.kill)
-        for name in self.processes:
-            self.connect(name)
-            self.request("GET", "/readyz")
+            self.processes.start(name, ["setpriv", "--pdeathsig", "KILL", *serve], cwd=self.directory)
+        self.wait_until("every node to be ready", lambda: all(map(is_ready, self.addresses.values())))
         self.connect(self.await_primary())
 
     def connect(self, name: str) -> None:
         self.connection.close()
         self.connection = http.client.HTTPConnection(self.addresses[name], timeout=TIMEOUT)
         self.callback(self.connection.close)
-        deadline = time.monotonic() + TIMEOUT
-        while True:
-            with contextlib.suppress(ConnectionRefusedError):
-                return self.connection.connect()
-            require(self.processes[name].poll() is None and time.monotonic() < deadline, "start", self.log())
-            time.sleep(0.05)
+
+    def wait_until(self, description: str, condition: Callable[[], object]) -> None:
+        try:
+            self.processes.wait_until(description, condition, TIMEOUT)
+        except Failure as failure:
+            raise Violation("start", f"{failure}; {self.log()}") from failure
 
     def await_primary(self) -> str:
-        deadline = time.monotonic() + TIMEOUT
-        while (name := (self.request("GET", "/status")[1].get("leader") or {}).get("id")) not in self.processes:
-            require(time.monotonic() < deadline, "start", f"there is no primary; {self.log()}")
-            time.sleep(0.05)
-        self.primary = name
-        return name
+        def has_primary() -> bool:
+            self.primary = (self.request("GET", "/status")[1].get("leader") or {}).get("id", "")
+            return self.primary in self.processes
+
+        self.wait_until("a primary", has_primary)
+        return self.primary
 
     def await_backup(self) -> None:
         """A degraded pair can't fail over."""
-        deadline = time.monotonic() + TIMEOUT
-        while (status := self.request("GET", "/status")[1])["degraded"]:
-            require(time.monotonic() < deadline, "start", f"the backup does not catch up: {status}")
-            time.sleep(0.05)
+        self.wait_until("the backup to catch up", lambda: not self.request("GET", "/status")[1]["degraded"])
 
     def stop(self, gracefully: bool) -> None:
         """Stops the primary. If there are other nodes, one of them takes over."""
         if self.witness:
             self.await_backup()
         self.connection.close()
-        process = self.processes.pop(self.primary)
         if gracefully:
-            process.terminate()
-            require(process.wait(TIMEOUT) == 0, "exit", self.log())
-        process.kill()
-        process.wait(TIMEOUT)
+            require(terminate(self.processes[self.primary], TIMEOUT) == 0, "exit", self.log())
+        kill(self.processes.pop(self.primary))
         if self.processes:
             self.connect(min(self.processes))
 
     def run(self, arguments: tuple[str, ...], text: str) -> subprocess.CompletedProcess[str]:
         """Runs a command against the last node, which need not be the primary."""
         command = [self.program, *arguments, f"--url=http://{self.addresses[max(self.addresses)]}", "--timeout=60s"]
-        return subprocess.run(command, input=text, env=self.environment, capture_output=True, text=True, timeout=300)
+        return subprocess.run(command, input=text, env=clean_environment(), capture_output=True, text=True, timeout=300)
 
     def log(self) -> str:
-        return "the node's log ends with:\n" + (self.directory / "log").read_text(errors="replace")[-2000:]
+        return "\n".join(map(self.processes.log_tail, self.addresses))
 
     def request(self, method: str, path: str, body: JSON | list[JSON] | None = None, key: str = "") -> tuple[int, Any]:
         """Repeats the request after a 503, which means that nothing was stored."""
