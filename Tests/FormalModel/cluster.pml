@@ -1,6 +1,13 @@
 /*
  * A model of Tandem's extensions of Raft: the witness, the replacement of a voter, and forced promotion. `check` runs
  * it with the bounds of each cluster. This file has the processes and most properties. Read state.pml first.
+ *
+ * Any node can crash, and any append can be lost, repeated or delayed, at every step. The properties are:
+ * - Every later leader has each acknowledged entry, unless an operator accepted a loss. Even then, no other node
+ *   deletes an entry whose commit may have counted its copy.
+ * - Some voter can always be elected, and the witness is never ahead of all voters.
+ * - A backup that counts as in sync can be elected without its primary.
+ * - A promoted node gives no new entry the ID of an entry that was acknowledged in the epoch that it left.
  */
 
 #include "settings.pml"

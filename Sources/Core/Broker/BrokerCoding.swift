@@ -14,6 +14,7 @@ package import TandemCoding
 /// 3 = the consumer state, if it was ever used. A witness never gets it.
 /// 5 = the `CompactionState`, if it was ever used
 /// 6 = the carry that completes the snapshot: index (8), term (8)
+/// 7 = the `BlockDirectory`, only in a checkpoint
 /// ```
 /// A snapshot has no message count, because the messages that it covers were trimmed with their entries.
 extension Broker {

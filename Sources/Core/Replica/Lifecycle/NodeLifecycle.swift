@@ -4,7 +4,8 @@ package import TandemStorage
 /// Takes a node from an empty data directory to a running member, through `ClusterBootstrap` or `ClusterJoin`.
 ///
 /// Each step derives the state from the data directory, so a restart is only another retry.
-/// `docs/develop/replication.md` has the state diagram.
+/// `docs/develop/replication.md` has the state diagram. Raft does not run in the states Polling, Replacing, Applying
+/// and Removed. At a restart, a node repairs a corrupt log from its peers before it runs Raft.
 package final class NodeLifecycle {
     let settings: ReplicaSettings
     let directory: DataDirectory

@@ -6,6 +6,8 @@ import TandemStorage
 /// The binary form of an RPC or reply: a marker byte, the envelope, any log entries, and a CRC-32C of all that.
 ///
 /// Fields are identified only by their order, so a change to them requires a new `CompactMediaType.name`.
+/// Integers have a fixed width, strings and collections start with a 4-byte count, and optional fields start with 0
+/// (absent) or 1. Instead of entries, a reply has the byte 1 if the node's disk is slow.
 package enum CompactFrame {
     /// No JSON text starts with this byte.
     private static let marker: UInt8 = 0xB1
