@@ -329,8 +329,8 @@ paths:
       description: |
         Give either `participant` or `recipient` in the URL; a body gets 400. One request deletes up to 1,000 stored
         messages, including hidden ones, open jobs and their copies in `deadTo`. While `more` is true, send `DELETE` to
-        `next`. Cancel the scheduled messages first, with `DELETE /scheduled`. With `eraseWithin`, each request causes an
-        erasure.
+        `next`. Cancel the scheduled messages first, with `DELETE /scheduled`. With `eraseWithin`, the next erasure
+        removes the bytes. It can take a third of `eraseWithin` until that begins.
 
         To find every copy whose `dead.recipient` is the name, the requests also read all messages with `dead` or
         `scheduled`. A page can therefore have a `count` of 0 while `more` is true.

@@ -7,7 +7,7 @@ import DequeModule
 /// the two lists alternate in *passes*: each new flow supplies one job, and then the old flows supply as many, but at
 /// most one for each old flow. With 5 new and 3 old flows, a pass is 5 jobs from new flows and then 3 from old ones.
 ///
-/// These are rules 8 and 9 in `docs/develop/leasing.md`.
+/// This is rule 8 in `docs/develop/leasing.md`.
 struct ActiveLists<Member: Flow> {
     /// How many jobs each list may still supply before the next pass.
     private struct Credit {

@@ -5,7 +5,7 @@ import TandemCollections
 /// Checks what the primary keeps in memory for leasing against the replicated state. Only the simulator and tests do.
 ///
 /// A `Lane` caches a queue's unread messages of one group and priority. A `LeasePlan` holds the messages chosen for one
-/// lease request so far. `docs/develop/leasing.md` has the other terms.
+/// lease request so far. `Consumers.docc` has the other terms.
 ///
 /// The methods that return a string describe a broken invariant, or return nil if all hold.
 struct LeasingInvariants {
