@@ -17,6 +17,9 @@ extension MessageFilter {
         return rest.recipients.isEmpty ? nil : rest
     }
 
+    /// Whether `other` matches every message that this filter matches.
+    package func isWithin(_ other: MessageFilter?) -> Bool { subtracting(other) == nil }
+
     /// The recipients and the sender that both filters accept; nil if there are none.
     package func intersection(_ other: MessageFilter) -> MessageFilter? {
         if let sender, let otherSender = other.sender, sender != otherSender { return nil }
@@ -38,8 +41,8 @@ extension MessageFilter {
     /// The messages that match both filters; nil if there are none.
     package func narrowed(to other: MessageFilter?) -> MessageFilter? {
         guard let other, overlaps(other) else { return nil }
-        if other.subtracting(self) == nil { return other }
-        if subtracting(other) == nil { return self }
+        if other.isWithin(self) { return other }
+        if isWithin(other) { return self }
         var shared = intersection(other)
         shared?.match = match.merging(other.match) { $0.filter($1.contains) }
         return shared
@@ -56,14 +59,14 @@ extension MessageFilter {
 
     /// A filter for at least the messages of both. It drops the conditions in which the two differ.
     package func covering(_ other: MessageFilter) -> MessageFilter {
-        if other.subtracting(self) == nil { return self }
-        if subtracting(other) == nil { return other }
+        if other.isWithin(self) { return self }
+        if isWithin(other) { return other }
         var both = MessageFilter()
         if !recipientNames.isEmpty, !other.recipientNames.isEmpty {
             both.recipients = Set(recipientNames + other.recipientNames).sorted()
-        } else if other.recipientsOnly.subtracting(recipientsOnly) == nil {
+        } else if other.recipientsOnly.isWithin(recipientsOnly) {
             both = recipientsOnly
-        } else if recipientsOnly.subtracting(other.recipientsOnly) == nil {
+        } else if recipientsOnly.isWithin(other.recipientsOnly) {
             both = other.recipientsOnly
         }
         both.sender = sender == other.sender ? sender : nil

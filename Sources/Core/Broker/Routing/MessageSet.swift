@@ -49,7 +49,7 @@ package final class MessageSet: Sendable {
         if other.isOnlyFilter, filter.canExclude(other.filter) { return narrowed(to: filter.subtracting(other.filter)) }
         // Subtracting "all except these" leaves those.
         let isComplement = other.position == nil && other.exceptions.count == 1 && other.exceptions[0].position == nil
-        if isComplement, filter.subtracting(other.filter) == nil { return intersection(other.exceptions[0]) }
+        if isComplement, filter.isWithin(other.filter) { return intersection(other.exceptions[0]) }
         guard !exceptions.contains(other) else { return self }
         return MessageSet(filter, passedBy: position, except: exceptions + [other])
     }
@@ -82,7 +82,7 @@ package final class MessageSet: Sendable {
         guard let first = parts.first, parts.count > 1 else { return parts.first }
         let filters = parts.map(\.filter)
         var covering = filters.reduce(first.filter) { $0.covering($1) }
-        if filters.allSatisfy({ $0.subtracting(bound) == nil }) { covering = covering.narrowed(to: bound) ?? covering }
+        if filters.allSatisfy({ $0.isWithin(bound) }) { covering = covering.narrowed(to: bound) ?? covering }
         // This exception is always small. So a period that drops the other one still has no foreign recipient.
         let inNoFilter = MessageSet(covering).subtracting(filters: filters)
         let simplified = parts.compactMap(\.simplified)

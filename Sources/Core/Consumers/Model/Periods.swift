@@ -126,6 +126,6 @@ package struct Periods: Hashable, Sendable {
 
     /// Whether a period or a mark that ends in these ids lacks some of the filter's messages.
     func lacks(_ filter: MessageFilter, from first: UInt64, before end: UInt64) -> Bool {
-        stored.contains { first <= $0.through && $0.through < end && filter.subtracting($0.filter) != nil }
+        stored.contains { first <= $0.through && $0.through < end && !filter.isWithin($0.filter) }
     }
 }

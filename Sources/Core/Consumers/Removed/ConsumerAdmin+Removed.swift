@@ -27,7 +27,7 @@ extension ConsumerAdmin {
         for (filter, after, through) in consumer.filter.segments(after: 0, through: consumer.lastCutover) {
             guard let last = open.ids(in: after + 1...through).max() else { continue }
             let isProtected = context.state.formerFilters(of: consumer.name).contains {
-                $0.through >= last && filter.recipientsOnly.subtracting($0.recipients) == nil
+                $0.through >= last && filter.recipientsOnly.isWithin($0.recipients)
             }
             if !isProtected { addFormer(filter.withoutExceptions, of: consumer.name, through: last, cleanup: nil) }
         }
@@ -51,7 +51,7 @@ extension ConsumerAdmin {
         mayRead: (MessageFilter) -> Bool
     ) -> Consumer {
         let (name, old, filter) = (removed.consumer.name, removed.consumer.settings.filter, settings.filter)
-        let coversOldFilter = old.subtracting(filter) == nil
+        let coversOldFilter = old.isWithin(filter)
         let everyFilter = [old] + context.state.formerFilters(of: removed).map(\.recipients)
         let keepsOpen = coversOldFilter || everyFilter.allSatisfy(mayRead)
         let queue = rewindIfNeeded(removed, for: settings, after: start, keepsOpen: keepsOpen)
@@ -83,7 +83,7 @@ extension ConsumerAdmin {
         after start: UInt64,
         keepsOpen: Bool
     ) -> RemovedQueue {
-        let isWider = settings.filter.subtracting(removed.consumer.settings.filter) != nil
+        let isWider = !settings.filter.isWithin(removed.consumer.settings.filter)
         let mayTakeOver = isWider || removed.consumer.isDraining
         var position = isWider ? start : UInt64.max
         if mayTakeOver { position = min(position, positionForTakeover(with: settings)) }
@@ -193,7 +193,7 @@ extension ConsumerAdmin {
         var covered: [MessageFilter] = []
         for segment in predecessor.focused.filter.segments(after: after) {
             guard let filter = messages.filter.narrowed(to: segment.filter.withoutExceptions) else { continue }
-            guard covered.allSatisfy({ filter.subtracting($0) != nil }) else { continue }
+            guard covered.allSatisfy({ !filter.isWithin($0) }) else { continue }
             covered.append(filter)
             extendCleanup(of: successor, to: filter, after: segment.after)
         }

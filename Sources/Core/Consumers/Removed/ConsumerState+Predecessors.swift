@@ -13,7 +13,7 @@ extension ConsumerState {
             let consumer = predecessor.queue.consumer
             // Another queue may have replaced it for these messages already.
             let isReplacedNow = predecessor.messages?.intersection(consumer.routed) != nil
-            return isReplacedNow && consumer.settings.filter.subtracting(settings.filter) != nil
+            return isReplacedNow && !consumer.settings.filter.isWithin(settings.filter)
         }
         return wider?.queue.consumer.name
     }

@@ -99,15 +99,15 @@ struct Takeover {
         guard earlier == nil, withJobs.count == 1, let route = successor.route, gained == MessageSet(route) else {
             return nil
         }
-        return route.subtracting(withJobs[0].queue.consumer.route) == nil ? withJobs[0].queue : nil
+        return route.isWithin(withJobs[0].queue.consumer.route) ? withJobs[0].queue : nil
     }
 
     /// Whether a predecessor's open messages can move to the successor. The state does not know their recipients,
     /// so the successor must take over all that the predecessor has had.
     func movesOpen(of predecessor: Predecessor) -> Bool {
         guard let messages = predecessor.messages, messages.exceptions.isEmpty else { return false }
-        return predecessor.queue.consumer.settings.filter.subtracting(messages.filter) == nil
-            && predecessor.formers.allSatisfy { $0.recipients.subtracting(messages.filter.recipientsOnly) == nil }
+        return predecessor.queue.consumer.settings.filter.isWithin(messages.filter)
+            && predecessor.formers.allSatisfy { $0.recipients.isWithin(messages.filter.recipientsOnly) }
     }
 
     /// A takeover rewrites the periods of its predecessors, and compares each pair of them in each range of ids.

@@ -9,7 +9,7 @@ extension ConsumerState {
         // Within the queue's own filter, an exception only says that some queue has had a job.
         var plain = consumer
         plain.periods = consumer.periods.changingMessages(splitAt: [target]) { own, end in
-            guard let own, target < end, own.filter.subtracting(consumer.settings.filter) == nil else { return own }
+            guard let own, target < end, own.filter.isWithin(consumer.settings.filter) else { return own }
             return MessageSet(own.filter)
         }
         return periods(of: plain, replayingAfter: target) ?? (plain.periods == consumer.periods ? nil : plain.periods)
@@ -22,7 +22,7 @@ extension ConsumerState {
             if period.through > consumer.drainedAfter { return false }
             guard let filter = period.filter else { return true }
             // The seek makes open jobs unread, so a narrower filter would lose them.
-            let isCovered = filter.subtracting(consumer.settings.filter) == nil
+            let isCovered = filter.isWithin(consumer.settings.filter)
             return period.through <= (isCovered ? position : handled)
         }
         guard let last = passed.last?.through, target < min(last, position) else { return nil }
