@@ -56,7 +56,7 @@ extension ConsumerAdmin {
         try endPeriod(of: consumer, through: last)
         setPeriods(Periods(try existing(name).periods.ended, then: .draining(route: nil)), of: name)
         // Its cleanup must not remove the later messages, which it never delivers.
-        endFilter(of: consumer, through: last, cleanup: consumer.cleanup)
+        endFilter(of: consumer, through: last)
         startCleanup(of: name, after: .max)
     }
 

@@ -107,7 +107,7 @@ final class ConsumerAdmin: DispatcherPart {
         // The consumer has passed the earlier messages that only its new filter matches without receiving them, so its
         // cleanup must not cover those. The former filter keeps covering the ones that it has received.
         let passed = max(context.state.lastPassed(by: consumer), consumer.lastCutover)
-        endFilter(of: consumer, through: passed, cleanup: consumer.cleanup)
+        endFilter(of: consumer, through: passed)
         return max(passed, consumer.start ?? 0)
     }
 
@@ -129,9 +129,9 @@ final class ConsumerAdmin: DispatcherPart {
         }
     }
 
-    func endFilter(of consumer: Consumer, through last: UInt64, cleanup: Cleanup?) {
-        guard cleanup != nil || context.state.open[consumer.name] != nil else { return }
-        addFormer(consumer.settings.filter, of: consumer.name, through: last, cleanup: cleanup)
+    func endFilter(of consumer: Consumer, through last: UInt64) {
+        guard consumer.cleanup != nil || context.state.open[consumer.name] != nil else { return }
+        addFormer(consumer.settings.filter, of: consumer.name, through: last, cleanup: consumer.cleanup)
     }
 
     func addFormer(_ filter: MessageFilter, of name: ExactText, through last: UInt64, cleanup: Cleanup?) {
@@ -193,7 +193,7 @@ final class ConsumerAdmin: DispatcherPart {
 
     func retire(_ consumer: Consumer) {
         remove(consumer.name)
-        endFilter(of: consumer, through: context.lastIndex, cleanup: consumer.cleanup)
+        endFilter(of: consumer, through: context.lastIndex)
     }
 
     /// - Parameter basis: the state in which the caller has counted `unread`.

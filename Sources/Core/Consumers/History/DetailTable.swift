@@ -44,9 +44,8 @@ struct DetailTable: Sendable {
     }
 
     func encode(into bytes: inout [UInt8]) {
-        bytes.append(list: byConsumer) { bytes, entry in
-            bytes.append(name: entry.key)
-            bytes.append(list: entry.value) {
+        bytes.append(byName: byConsumer) { bytes, messages in
+            bytes.append(list: messages) {
                 $0.append(littleEndian: $1.value)
                 $0.append(littleEndian: $1.key)
             }

@@ -75,10 +75,9 @@ struct ExitTable: Sendable {
     }
 
     func encode(into bytes: inout [UInt8]) {
-        bytes.append(list: lists) { bytes, entry in
-            bytes.append(name: entry.key)
-            bytes.append(littleEndian: entry.value.unknownThrough)
-            bytes.append(list: entry.value.exits) {
+        bytes.append(byName: lists) { bytes, list in
+            bytes.append(littleEndian: list.unknownThrough)
+            bytes.append(list: list.exits) {
                 $0.append(littleEndian: $1.ids.lowerBound)
                 $0.append(littleEndian: $1.ids.upperBound)
                 $0.append($1.outcome.rawValue)

@@ -15,7 +15,7 @@ extension ConsumerAdmin {
             // The removed queue's position includes its hold, which has passed no job. That must not look like work.
             if passed > consumer.after { startCleanup(of: name, after: passed) }
         } else if passed > consumer.start ?? 0 {
-            endFilter(of: consumer, through: passed, cleanup: consumer.cleanup)
+            endFilter(of: consumer, through: passed)
         }
         remove(name, by: .removed(name, ended: context.environment.stamp(), .hide))
     }

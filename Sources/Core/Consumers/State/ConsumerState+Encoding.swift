@@ -32,50 +32,34 @@ extension ConsumerState {
             $0.append(name: $1.key)
             $0.append(littleEndian: keepHolds[$1.key] ?? 0)
         }
-        bytes.append(list: open) {
-            $0.append(name: $1.key)
-            $0.append(list: $1.value.detailed) { $0.append(open: $1.value) }
-        }
+        bytes.append(byName: open) { $0.append(list: $1.detailed) { $0.append(open: $1.value) } }
         bytes.append(list: schedules.inline) {
             $0.append(littleEndian: $1.key)
             $0.append(schedule: $1.value)
         }
         bytes.append(ids: deleted.ids())
         guard version >= 2 else { return }
-        bytes.append(list: moved) {
-            $0.append(name: $1.key)
-            $0.append(ids: $1.value)
-        }
+        bytes.append(byName: moved) { $0.append(ids: $1) }
         bytes.append(list: open.filter { !$0.value.packed.isEmpty }) {
             $0.append(name: $1.key)
             $1.value.packed.encode(into: &$0)
         }
         schedules.logged.encode(into: &bytes)
-        bytes.append(list: lanes) {
-            $0.append(name: $1.key)
-            $0.append(littleEndian: $1.value.frontier)
-            $0.append(cursors: $1.value.byPosition.lazy.map { $0.key })
+        bytes.append(byName: lanes) {
+            $0.append(littleEndian: $1.frontier)
+            $0.append(cursors: $1.byPosition.lazy.map { $0.key })
         }
         bytes.append(list: recurring.all()) { $0.append(recurring: $1) }
         bytes.append(list: hooks.all()) { $0.append(hook: $1) }
         sentKeys.encode(into: &bytes)
         moveTasks.encode(into: &bytes)
         guard version >= 3 else { return }
-        bytes.append(list: departures) {
-            $0.append(name: $1.key)
-            $0.append(departures: $1.value)
-        }
+        bytes.append(byName: departures) { $0.append(departures: $1) }
         bytes.append(list: receivers.formers) { $0.append(former: $1.value) }
         if version >= 4 { history.encode(into: &bytes) }
         guard version >= 5 else { return }
-        bytes.append(list: table.periods) {
-            $0.append(name: $1.key)
-            $0.append(periods: $1.value)
-        }
-        bytes.append(list: history.hidden.byConsumer) {
-            $0.append(name: $1.key)
-            $0.append(ids: $1.value)
-        }
+        bytes.append(byName: table.periods) { $0.append(periods: $1) }
+        bytes.append(byName: history.hidden.byConsumer) { $0.append(ids: $1) }
         if version >= 6 { bytes.append(list: removed.byStamp) { $0.append(removed: $1.value) } }
     }
 }

@@ -1,5 +1,6 @@
 import TandemBroker
 import TandemCoding
+import TandemCollections
 
 // The encodings that records and the state share. Numbers are little-endian. Times and durations are milliseconds in
 // 6 bytes. A text has a length of 2 bytes, and a list has a count of 4 bytes.
@@ -87,6 +88,13 @@ extension [UInt8] {
             items += 1
         }
         Swift.withUnsafeBytes(of: items.littleEndian) { replaceSubrange(start..<start + 4, with: $0) }
+    }
+
+    mutating func append<Value>(byName map: SortedMap<ExactText, Value>, _ appendValue: (inout Self, Value) -> Void) {
+        append(list: map) { bytes, entry in
+            bytes.append(name: entry.key)
+            appendValue(&bytes, entry.value)
+        }
     }
 
     mutating func append(ids: some Sequence<UInt64>) { append(list: ids) { $0.append(littleEndian: $1) } }
@@ -343,9 +351,7 @@ extension ByteReader {
             }
             settings[keyPath: property] = rate
         case .push:
-            var push = ConsumerSettings.Push(url: try name().text, secrets: [])
-            for _ in try items() { push.secrets.append(try name().text) }
-            settings.push = push
+            settings.push = try ConsumerSettings.Push(url: name().text, secrets: names().map(\.text))
         case .labels:
             let key = try name().text
             settings.labels[key] = try name().text

@@ -57,10 +57,7 @@ struct SentKeyTable: Sendable {
     }
 
     func encode(into bytes: inout [UInt8]) {
-        bytes.append(list: byConsumer) {
-            $0.append(name: $1.key)
-            $0.append(sent: $1.value.byID.lazy.map { $0.value })
-        }
+        bytes.append(byName: byConsumer) { $0.append(sent: $1.byID.lazy.map { $0.value }) }
     }
 }
 
