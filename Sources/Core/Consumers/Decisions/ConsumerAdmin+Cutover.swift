@@ -74,9 +74,9 @@ extension ConsumerAdmin {
             $0.consumer.created == consumer.created && context[consumer.name] == nil
         }
         let state = context.state
-        let takeovers =
-            hidden == nil ? state.takeovers(of: lost, from: consumer) : state.takeovers(fromRemoved: consumer)
-        for (draining, route) in takeovers {
+        let returned =
+            hidden == nil ? state.routes(returnedBy: consumer, losing: lost) : state.routes(returnedByRemoved: consumer)
+        for (draining, route) in returned {
             // It gets the unread messages too, unless another consumer may have run some of those.
             let getsUnread = route?.filter.subtracting(draining.route)?.subtracting(lost) == nil
             let keepsItsJobs = draining.route?.subtracting(route?.filter) == nil

@@ -20,6 +20,15 @@ extension Consumer {
         return Periods(changed.ended, then: .draining(route: routed.subtracting(messages.narrowed(to: route))))
     }
 
+    /// The periods of a draining consumer whose route changes after an id. With its whole filter, it stops draining.
+    func periods(changingRouteTo new: MessageSet?, after last: UInt64) -> Periods {
+        assert(isDraining, "the route of an active consumer is its filter")
+        var ended = periods.ended
+        if ended.last?.messages == routed { _ = ended.popLast() }
+        ended.append(.init(messages: routed, through: last))
+        return Periods(ended, then: new == MessageSet(settings.filter) ? .active : .draining(route: new))
+    }
+
     /// See `Periods.focused(on:)`. The result is only for reading.
     func focused(on filter: MessageFilter) -> Consumer {
         var focused = self
