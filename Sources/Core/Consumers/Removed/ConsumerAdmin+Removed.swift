@@ -1,8 +1,20 @@
 import TandemBroker
 import TandemCollections
 
-// Removing a queue with `removeHandled` hides it, and later queues continue it. Those with the same name *restore* it,
-// and any queue that gains its messages *takes over* its jobs. See docs/develop/queues.md.
+// Removing a queue with `removeHandled` hides it, and later queues continue it. See docs/develop/queues.md.
+//
+// - *Rewinding* changes only a removed queue: its position moves back, but the same jobs stay unhandled.
+// - *Restoring* makes a removed queue a consumer again, under its own name. It gains no message by that.
+// - *Taking over* changes both sides: a consumer gains the jobs of removed queues, and they lose them.
+//
+// For example, `b` has handled id 5 but not 6, and `a` has handled 7 but not 8. Both are removed. Then `a` is created
+// again for both recipients:
+//
+//                                                                            unread in `a`   in `b`
+//     rewind             `a` moves from 7 to 0, and an exception hides 7     8               6
+//     restore            `a` is a consumer, and no longer a removed queue    8               6
+//     addStoredMessages  its periods gain the recipient `b`                  5, 6, 8         6
+//     takeOver           its periods hide 5, and the removed `b` drains      6, 8            none
 extension ConsumerAdmin {
     /// Removes a consumer at a client's request.
     func removeRemembering(_ consumer: Consumer) {
@@ -51,33 +63,38 @@ extension ConsumerAdmin {
         mayRead: (MessageFilter) -> Bool
     ) -> Consumer {
         let (name, old, filter) = (removed.consumer.name, removed.consumer.settings.filter, settings.filter)
-        let coversOldFilter = old.isWithin(filter)
         let everyFilter = [old] + context.state.formerFilters(of: removed).map(\.recipients)
-        let keepsOpen = coversOldFilter || everyFilter.allSatisfy(mayRead)
-        let queue = rewindIfNeeded(removed, for: settings, after: start, keepsOpen: keepsOpen)
-        var consumer = queue.consumer
-        consumer.periods = Periods()
-        consumer.settings.filter = old.narrowed(to: filter) ?? filter
-        context.write(.define(consumer))
-        context.batch.changesProtection = true
-        let periods = coversOldFilter ? queue.consumer.periods : queue.consumer.periods.narrowed(to: filter)
-        if !periods.isEmpty { setPeriods(periods, of: name) }
-        write(.copyPosition(to: name), to: queue)
-        context.beginHistory(of: name)
+        let keepsOpen = old.isWithin(filter) || everyFilter.allSatisfy(mayRead)
+        let queue = rewindForRestore(removed, for: settings, after: start, keepsOpen: keepsOpen)
+        let consumer = defineCopy(of: queue, narrowedTo: filter)
         // Without a cleanup, only the removed queue shows that this one must be remembered too.
-        if coversOldFilter, settings.removeHandled != nil {
+        if old.isWithin(filter), settings.removeHandled != nil {
             moveOpen(of: queue, to: name)
             write(.forget, to: queue)
         } else {
             if keepsOpen { moveOpenWithCleanup(of: queue, to: name) }
             recordTakeover(of: MessageSet(filter), from: queue, after: queue.consumer.after)
         }
-        consumer.periods = periods
+        return consumer
+    }
+
+    /// Creates a consumer with the name, settings, periods and position of a removed queue, which stays as it is.
+    private func defineCopy(of queue: RemovedQueue, narrowedTo filter: MessageFilter) -> Consumer {
+        let (old, periods) = (queue.consumer.settings.filter, queue.consumer.periods)
+        var consumer = queue.consumer
+        consumer.periods = Periods()
+        consumer.settings.filter = old.narrowed(to: filter) ?? filter
+        context.write(.define(consumer))
+        context.batch.changesProtection = true
+        consumer.periods = old.isWithin(filter) ? periods : periods.narrowed(to: filter)
+        if !consumer.periods.isEmpty { setPeriods(consumer.periods, of: consumer.name) }
+        write(.copyPosition(to: consumer.name), to: queue)
+        context.beginHistory(of: consumer.name)
         return consumer
     }
 
     /// Moves a removed queue back before the stored jobs that it gains when it is restored.
-    private func rewindIfNeeded(
+    private func rewindForRestore(
         _ removed: RemovedQueue,
         for settings: ConsumerSettings,
         after start: UInt64,
@@ -105,16 +122,11 @@ extension ConsumerAdmin {
     /// - Parameter start: where the cleanup of the former filter began; nil for the queue's current start.
     func addStoredMessages(to name: ExactText, except former: MessageFilter, cleanedAfter start: UInt64? = nil) {
         guard let queue = context[name], let added = queue.routed?.subtracting(MessageSet(former)) else { return }
-        // It has already had the messages of its earlier recipients.
-        let earlier = context.state.formerFilters(of: name).filter { $0.ended >= queue.created }.compactMap { other in
-            other.filter.subtracting(former.recipientsOnly).map {
-                (messages: MessageSet($0), through: other.through)
-            }
-        }
+        let earlier = context.state.formerFilters(of: name).filter { $0.ended >= queue.created }
         let periods = queue.periods(through: queue.lastCutover, splitAt: earlier.map(\.through)) { own, end in
-            let new = earlier.filter { end <= $0.through }.reduce(added) { rest, had in rest?.subtracting(had.messages)
-            }
-            return MessageSet.union([own, new], within: queue.settings.filter)
+            // It has already had the messages of its earlier recipients.
+            let had = earlier.filter { end <= $0.through }.map { $0.filter.subtracting(former.recipientsOnly) }
+            return MessageSet.union([own, added.subtracting(filters: had)], within: queue.settings.filter)
         }
         if !queue.periods.isEmpty { setPeriods(periods, of: name) }
         let widensMatch = added.filter.recipientsOnly.overlaps(former.recipientsOnly)
@@ -130,14 +142,10 @@ extension ConsumerAdmin {
     /// - Returns: whether there is any.
     @discardableResult
     func takeOver(by name: ExactText, formerly earlier: Consumer?) -> Bool {
-        guard !context.state.removed.isEmpty, let successor = context[name], successor.settings.keep else {
-            return false
-        }
-        let hasCleanup = successor.settings.removeHandled != nil
-        let wasDraining = earlier?.isDraining == true
-        guard hasCleanup || wasDraining, let takeover = prepareTakeover(by: successor, formerly: earlier) else {
-            return false
-        }
+        guard !context.state.removed.isEmpty, let successor = context[name] else { return false }
+        let mayContinue = successor.settings.removeHandled != nil || earlier?.isDraining == true
+        guard successor.settings.keep, mayContinue else { return false }
+        guard let takeover = rewindForTakeover(by: successor, formerly: earlier) else { return false }
         context.batch.takeoverCost.add(takeover.cost)
         setPeriodsWithinLimit(takeover.periods(now: context.lastIndex), of: name)
         let isNew = earlier == nil
@@ -149,8 +157,9 @@ extension ConsumerAdmin {
         return true
     }
 
-    /// Rewinds each predecessor whose cursors or retries can't move to the successor as they are.
-    private func prepareTakeover(by successor: Consumer, formerly earlier: Consumer?) -> Takeover? {
+    /// Rewinds each predecessor whose cursors or retries can't move to the successor as they are. That changes its
+    /// periods, so the takeover is then computed again.
+    private func rewindForTakeover(by successor: Consumer, formerly earlier: Consumer?) -> Takeover? {
         let now = context.lastIndex
         guard let draft = Takeover(by: successor, formerly: earlier, in: context.state, now: now) else { return nil }
         var hasRewound = false
