@@ -41,6 +41,7 @@ struct EffectJudge {
         var isKept: Bool { terms.category == .unhandled }
         /// Whether it is removed because no queue needs it.
         var isCleaned: Bool { terms.category == .handled && terms.releaseAge != nil }
+        var hasReleasingRule: Bool { terms.rule?.removesHandled == true }
 
         func isStricter(than other: Exposure) -> Bool {
             // However high a shared size limit is, other recipients can use it up.
@@ -196,39 +197,51 @@ struct EffectJudge {
         caller.has(.admin) || caller.mayConsume(MessageFilter(recipient: message.recipient))
     }
 
-    /// If a message loses its queue or its rule, any stricter limit counts. A limit that the caller sets deliberately
-    /// counts only for the messages that already exceed it.
+    /// Compares a message's exposures before and after the changes, `old` and `new`. If it loses its queue or its rule,
+    /// any stricter limit counts. A limit that the caller sets deliberately counts only if the message exceeds it.
+    ///
+    /// For example, the policy's `maxAge` is 7d, a rule's is 30d, and a queue with `keep` has handled id 6 but not 7:
+    ///
+    ///     id  old       new       old, once handled   new, once handled
+    ///     6   30d       7d        30d                 7d
+    ///     7   no limit  no limit  30d                 7d
+    ///
+    /// If the rule is removed, both count. If it is lowered to 7d instead, only 6 can count, and only if it is older.
     private mutating func losesProtection(_ message: Message, _ envelope: Envelope, isAbandoned: Bool) -> Bool {
-        let losesRule = difference.before.rules.rule(for: message.recipient).map(difference.withdraws) ?? false
-        let old = exposure(of: message, envelope, difference.before, before, onceHandled: false)
-        let new = exposure(of: message, envelope, difference.after, after, onceHandled: false)
+        let oldTerms = before.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
+        let newTerms = after.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
+        let old = exposure(of: message, oldTerms, under: difference.before)
+        let new = exposure(of: message, newTerms, under: difference.after)
         defer { addToNewer(message, old, new) }
         let isExcess = subtractFromExcess(message, new)
-        let beginsToRelease = new.terms.rule?.removesHandled == true && old.terms.rule?.removesHandled != true
-        if beginsToRelease, new.isCleaned { return !exceeds(message, old, newer?.before) }
-        guard !old.isCleaned, !exceeds(message, old, newer?.before) else { return false }
-        if isExcess { return true }
-        if losesRule || isAbandoned {
-            let oldLater =
-                isAbandoned ? old : exposure(of: message, envelope, difference.before, before, onceHandled: true)
-            let newLater = exposure(of: message, envelope, difference.after, after, onceHandled: true)
-            let wasRetained = !oldLater.isCleaned && !exceeds(message, oldLater, nil)
-            return new.isStricter(than: old) || (wasRetained && newLater.isStricter(than: oldLater))
+        let isReleasedByNewRule = new.isCleaned && new.hasReleasingRule && !old.hasReleasingRule
+        // `old` removes it anyway. But a new rule with `untilHandled` does so sooner than a cleanup.
+        if (old.isCleaned && !isReleasedByNewRule) || exceeds(message, old, newer?.before) { return false }
+        // `new` removes it at once.
+        if isReleasedByNewRule || isExcess { return true }
+        // It falls under limits that the caller has not chosen for it, so `new` need only be stricter than `old`.
+        if isAbandoned || old.terms.rule.map(difference.withdraws) == true {
+            return new.isStricter(than: old) || isStricterOnceHandled(message, old, new, isAbandoned: isAbandoned)
         }
         if old.isKept, !new.isKept { return new.isStricter(than: old) }
+        // The caller has chosen the limits of `new`.
         let isHandledJob = new.isCleaned && after.claims.keepConsumerReceives(message.id, envelope) && hadQueue(message)
         return !isHandledJob && exceeds(message, new, newer?.after)
     }
 
+    /// Compares the exposures once the message is handled. For a job that loses its queue, `old` itself is the basis.
+    private func isStricterOnceHandled(_ message: Message, _ old: Exposure, _ new: Exposure, isAbandoned: Bool) -> Bool
+    {
+        let oldLater = exposure(of: message, old.terms, under: difference.before, onceHandled: !isAbandoned)
+        let newLater = exposure(of: message, new.terms, under: difference.after, onceHandled: true)
+        return !oldLater.isCleaned && !exceeds(message, oldLater, nil) && newLater.isStricter(than: oldLater)
+    }
+
     /// - Parameter onceHandled: ignores the queues that await the message, because they only postpone its removal.
-    private func exposure(
-        of message: Message,
-        _ envelope: Envelope,
-        _ setup: Setup,
-        _ classifier: MessageClassifier,
-        onceHandled: Bool
-    ) -> Exposure {
-        var terms = classifier.terms(of: message.id, envelope, stamp: message.hlc, expires: message.expires)
+    private func exposure(of message: Message, _ terms: RemovalTerms, under setup: Setup, onceHandled: Bool = false)
+        -> Exposure
+    {
+        var terms = terms
         let scope = terms.scope(for: ExactText(message.recipient))
         let isKept = !onceHandled && terms.category == .unhandled
         let configured = setup.limits(of: terms.rule, isKept: isKept, isExpendable: terms.category.isExpendable)
