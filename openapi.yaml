@@ -1905,7 +1905,7 @@ paths:
       description: |
         The result is linearizable. A wait needs no primary, so it continues through a failover. A job that a
         retention rule hides has no `message`, `reason` or `detail`. The last two need the same scopes as in `/open`.
-        With only a `work` scope, a finished job has no `message`.
+        With only a `work` scope, a finished job has no `message`, and a moved one has no `reason`.
 
         The ID that the sender got also finds a scheduled job, and one that has returned from `deadTo`. The response has
         the ID of the job's current message. The cluster remembers the latest 100,000 such IDs. For an older one, it
