@@ -1,9 +1,12 @@
+import sys
+
 import pytest
 from harness import Sandbox, wait_for_http
 
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "ci: a test that CI runs, in a suite of which it runs only a part")
+    config.addinivalue_line("markers", "slow: a test of load or of a slow tool, which CI leaves to --full")
 
 
 @pytest.fixture
@@ -31,6 +34,7 @@ def report(capfd):
 
     def show(text):
         with capfd.disabled():
-            print(f"\n{text}")
+            # pytest-xdist discards the standard output of its processes.
+            print(f"\n{text}", file=sys.stderr)
 
     return show

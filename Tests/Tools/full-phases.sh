@@ -2,13 +2,9 @@
 # A phase without a function runs the pytest suite of the same name.
 # shellcheck shell=bash disable=SC2154
 
-check_clients() { need_program "$1" && check Tests/Tools/phases/clients "$program" "$2" "${selection[@]}"; }
-
 phase_clients-load() { check_clients release --load; }
 
 phase_runtimes() { check_clients mixed --oldest && check_clients mixed --newest; }
-
-phase_django() { check_clients mixed --django; }
 
 overload_optimized() { need_program release && binary=$program run_suite overload; }
 

@@ -4,43 +4,45 @@ source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 
 # The columns are:
 #   1. The build whose program deploy/test uses, or - if a script in phases/ runs the suite.
-#   2. The packages of requirements.txt, besides pytest and requests. CI has no time to install all of them.
+#   2. Whether its tests run in parallel. Most tests wait more than they compute, but those of load need the machine.
 #   3. Debian packages, besides those of need_test_tools. FILE=PACKAGE also accepts that file from another source.
 # A function prepare_SUITE provides anything else. It can also set `options` for pytest, and a `launcher`.
 declare -A suites=(
-    [archive]='      -        pyjwt'
-    [changes]='      mixed    aiohttp,pyjwt  faketime'
-    [clients]='      mixed    aiohttp,boto3,mypy,nats-py,opentelemetry-sdk,pyjwt,pyyaml  node=nodejs esbuild=esbuild'
-    [compaction]='   release  all   e2fsprogs mount'
-    [console]='      mixed    all   chromium faketime libnss3-tools'
-    [containers]='   -        all   aardvark-dns chromium iptables netavark podman runc'
-    [disks]='        mixed    pyjwt mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
-    [drill]='        mixed    pyjwt'
-    [gateway]='      mixed    aiohttp,boto3,cryptography,nats-py,pyjwt  node=nodejs'
-    [hummingbird]='  -        none'
-    [integrations]=' mixed    all   chromium default-jdk-headless esbuild libnss3-tools node-react node-react-dom
-                                    node-typescript php-cli php-curl php-guzzlehttp-guzzle php-mbstring ruby-typhoeus
-                                    node-compression node-express jq wget'
-    [kubernetes]='   mixed    all   bubblewrap'
-    [languages]='    mixed    openapi-generator-cli,pyjwt,pyyaml  go=golang-go javac=default-jdk-headless
+    [archive]='      -        serial'
+    [changes]='      mixed    parallel  faketime'
+    [clients]='      mixed    parallel  node=nodejs esbuild=esbuild'
+    [compaction]='   release  serial    e2fsprogs mount'
+    [console]='      mixed    parallel  chromium faketime libnss3-tools'
+    [containers]='   -        serial    aardvark-dns chromium iptables netavark podman runc'
+    [disks]='        mixed    parallel  mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
+    [drill]='        mixed    parallel'
+    [gateway]='      mixed    parallel  node=nodejs'
+    [hummingbird]='  -        serial'
+    [integrations]=' mixed    parallel  chromium esbuild libnss3-tools node-compression node-express node-react
+                                        node-react-dom node-typescript jq wget'
+    [kubernetes]='   mixed    serial    bubblewrap'
+    [languages]='    mixed    parallel  go=golang-go javac=default-jdk-headless
                               /usr/share/java/geronimo-annotation-1.3-spec.jar=libgeronimo-annotation-1.3-spec-java'
-    [leaks]='        mixed    pyjwt,pyyaml'
-    [links]='        mixed    pyjwt'
-    [manual]='       mixed    pyjwt'
-    [monitoring]='   mixed    all'
-    [overload]='     mixed    pyjwt'
-    [scale]='        release  all   wrk'
-    [security]='     release  all   chromium libnss3-tools'
-    [site]='         mixed    all   chromium'
-    [sqs]='          release  all   faketime'
-    [swift-chat]='   -        all   chromium libnss3-tools'
+    [leaks]='        mixed    parallel'
+    [links]='        mixed    parallel'
+    [manual]='       mixed    parallel'
+    [monitoring]='   mixed    serial'
+    [overload]='     mixed    serial'
+    [scale]='        release  serial    wrk'
+    [security]='     mixed    parallel  chromium libnss3-tools'
+    [site]='         mixed    serial    chromium'
+    [sqs]='          mixed    parallel  faketime'
+    [swift-chat]='   -        serial    chromium libnss3-tools'
 )
 
-# Sets suite_build, suite_python and suite_debian to the columns of the suite $1.
+# Sets suite_build, suite_order and suite_debian to the columns of the suite $1.
 read_suite() {
     [[ -n $1 && -n ${suites[$1]:-} ]] || fail "unknown suite '$1'. Tests/Tools/suites.sh lists the suites."
-    read -r suite_build suite_python suite_debian <<<"${suites[$1]//$'\n'/ }"
+    read -r suite_build suite_order suite_debian <<<"${suites[$1]//$'\n'/ }"
 }
+
+# Whether the tests with the marker `slow` run. deploy/test --ci leaves them to --full.
+has_slow_tests() { [[ -z ${WITHOUT_SLOW_TESTS:-} ]]; }
 
 need_suite_packages() {
     local requirement files=() packages=()
@@ -49,7 +51,6 @@ need_suite_packages() {
         if [[ $requirement == *=* ]]; then files+=("$requirement"); else packages+=("$requirement"); fi
     done
     need_test_tools
-    need_python
     need_files "${files[@]}"
     ((${#packages[@]} == 0)) || need_packages "${packages[@]}"
 }
@@ -88,6 +89,8 @@ prepare_integrations() {
     # Caddy retries after a 503 since 2.11.3.
     need_debian_program forky caddy
     need_conda_tools traefik traefik=3
+    has_slow_tests || return 0
+    need_packages default-jdk-headless php-cli php-curl php-guzzlehttp-guzzle php-mbstring ruby-typhoeus
     options=("$root/Tests/Pytest/languages/test_interpreted.py")
 }
 
@@ -97,7 +100,7 @@ prepare_kubernetes() {
     need_conda_tools kubernetes etcd=3.4 kubernetes-{client,server}=1.34 kubernetes-helm=4.2
 }
 
-# The suite integrations runs that file, because CI has no time to install its languages.
+# That file is among the slow tests of the suite integrations, because CI has no time to install its languages.
 prepare_languages() { options=(--ignore-glob '*/test_interpreted.py'); }
 
 # TANDEM_LONG_TESTS adds tests that take about 24 minutes in total.
@@ -110,6 +113,7 @@ prepare_monitoring() {
 }
 
 prepare_sqs() {
+    has_slow_tests || return 0
     need_conda_tools opentofu opentofu=1.11 terraform-provider-aws=6.46
     export TERRAFORM_PLUGINS=$tools/opentofu/plugins
 }
