@@ -108,7 +108,7 @@ class AsyncJobHandle:
 
     def _check(self, state: JSON) -> None:
         if state.get("state") in ("dead", "moved"):
-            reason = state.get("reason") or "the reason is no longer kept"
+            reason = state.get("reason") or "the reason is no longer kept, or the token may not read it"
         elif state.get("outcome") == "acked":
             reason = "no result: the job succeeded, but its result was not asked for or has expired"
         elif state.get("state") == "done":

@@ -152,7 +152,8 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
     private func hasSucceeded(_ job: TandemConsumer.Job) throws(TandemError) -> Bool {
         guard job.state.isFinal else { return false }
         guard job.state == .done else {
-            throw TandemError(.jobFailed, "\(self) is a dead letter: \(job.reason ?? "the reason is no longer kept")")
+            let reason = job.reason ?? "the reason is no longer kept, or the token may not read it"
+            throw TandemError(.jobFailed, "\(self) is a dead letter: \(reason)")
         }
         switch job.outcome {
         case "acked": return true
