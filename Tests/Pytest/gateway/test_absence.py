@@ -24,11 +24,19 @@ def delete(servers, message):
     servers.request(f"$JS.API.STREAM.MSG.DELETE.{STREAM}", {"seq": message // 256})
 
 
-def assert_refused_until_readable(servers, gateway, path, loaded, contents):
-    """The leader can read only its last file, and the one with the message `loaded`."""
+def restart_all(servers, gateway):
+    """Drops the loaded files, and waits until the servers need no new connection or election to serve a read."""
     for name in servers.addresses:
         servers.restart(name)
     wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
+    # A send needs only the stream's leader, but a read needs the cluster's too. An ascending one would load a file.
+    wait_until("a read", lambda: status(gateway, "/messages?recipient=none&order=desc") == 200)
+    gateway.wait_for_leaders()
+
+
+def assert_refused_until_readable(servers, gateway, path, loaded, contents):
+    """The leader can read only its last file, and the one with the message `loaded`."""
+    restart_all(servers, gateway)
     wait_until("a read", lambda: status(gateway, f"/messages/{loaded}") == 200)
     with out_of_files(servers, leader_of(gateway)):
         response = gateway.request("GET", path)
@@ -44,9 +52,7 @@ def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
     first, second = send(gateway, "bob", "first"), send(gateway, "bob", "second")
     begin_next_file(gateway)
     if is_restarted:
-        for name in servers.addresses:
-            servers.restart(name)
-        wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
+        restart_all(servers, gateway)
     paths = [
         f"/messages/{second}",
         f"/messages?recipient=bob&after={first}",
@@ -56,7 +62,7 @@ def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
     with out_of_files(servers, leader_of(gateway)):
         responses = [gateway.request("GET", path) for path in paths]
     assert [each.status_code for each in responses] == [503] * len(paths)
-    assert all("limit of open files" in each.text for each in responses)
+    assert [each.text for each in responses if "limit of open files" not in each.text] == []
     assert gateway.contents("bob") == ["first", "second"]
 
 
