@@ -32,11 +32,6 @@ extension NamedResource {
     static func requireRemoval(of stored: Self?, by caller: Caller) throws(Problem) {
         guard stored?.isRemovable(by: caller) == true else { throw missing }
     }
-
-    /// Evaluates `If-Match: *` and `If-None-Match: *`. Call it atomically with the change.
-    static func checkPreconditions(of call: RoutedRequest, on stored: Self?) throws(Problem) {
-        try call.checkPreconditions(of: kind, exists: stored != nil)
-    }
 }
 
 /// A request for one page of named resources.

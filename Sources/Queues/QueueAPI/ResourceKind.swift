@@ -12,9 +12,33 @@ package enum ResourceKind: CaseIterable, Sendable {
         switch self {
         case .consumer: SettingsPatch.fieldNames
         case .policy: RetentionPolicy.fieldNames + RetentionOptions.fieldNames
-        case .rule: RulePatch.fieldNames
+        case .rule:
+            ["recipient", "recipientPrefix", "untilHandled"] + RetentionPolicy.fieldNames + ["whenFull", "paused"]
         case .hook: HookBody.names
-        case .recurring: RecurringBody.names
+        case .recurring: ["cron", "timeZone", "every", "paused", "message"]
+        }
+    }
+
+    /// The other fields of a `GET`. They are ignored, so that its response is a valid body.
+    var readOnlyNames: [String] {
+        switch self {
+        case .consumer: SettingsPatch.readOnlyNames
+        case .policy: []
+        case .rule: ["name", "state"]
+        case .hook:
+            ["name", "accepted", "duplicates", "rejected", "lastAccepted", "lastRejection", "creator", "revoked"]
+        case .recurring: ["name", "state", "next", "last", "creator"]
+        }
+    }
+
+    /// A valid body of a `PUT`.
+    var example: String {
+        switch self {
+        case .consumer: SettingsPatch.example
+        case .policy: #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
+        case .rule: #"{"recipientPrefix":"jobs.","untilHandled":true}"#
+        case .hook: #"{"recipient":"deploys","provider":"github","secrets":["…"]}"#
+        case .recurring: #"{"cron":"30 2 * * *","message":\#(MessageFields.example)}"#
         }
     }
 
@@ -47,22 +71,23 @@ package enum ResourceKind: CaseIterable, Sendable {
         if self != .policy, let rule = Draft.partyViolation(name) {
             throw Problem(.invalidParameter, "The name \(rule).")
         }
-        let name = ExactText(name)
+        let request = SetRequest(name: ExactText(name), isPatch: false, caller: .unrestricted)
         let fields = try JSONFields(body: body, names: fieldNames, example: "{}")
         switch self {
-        case .consumer: return try Self.consumerSettings(name, fields, keepsSecrets: keepsSecrets)
+        case .consumer: return try Self.consumerSettings(request.name, fields, keepsSecrets: keepsSecrets)
         case .policy:
             var options = RetentionOptions()
             options.apply(try RetentionOptions(fields))
             let policy = try RetentionPolicy(fields, bytesMin: RetentionPolicy.bytesMin)
             return JSONText.bytes(of: MessageRetention(policy, options, keepHoldsLog: false))
-        case .rule: return JSONText.bytes(of: MessageRetention.Rule(try RulePatch(name: name, fields).applied(to: nil)))
+        case .rule:
+            return JSONText.bytes(of: MessageRetention.Rule(try RulePatch(fields, of: request).applied(to: nil)))
         case .hook:
-            let body = try HookBody(fields, name: name)
+            let body = try HookBody(fields, of: request)
             let omitsSecrets = keepsSecrets && body.requested.secrets.isEmpty
             let hook = omitsSecrets ? body.requested : try body.hook(replacing: nil, owner: nil)
             return .object { $0.add(hook) }
-        case .recurring: return try Self.recurringSettings(name, fields)
+        case .recurring: return try Self.recurringSettings(request, fields)
         }
     }
 
@@ -90,13 +115,13 @@ package enum ResourceKind: CaseIterable, Sendable {
         }
     }
 
-    private static func recurringSettings(_ name: ExactText, _ fields: JSONFields) throws(Problem) -> [UInt8] {
+    private static func recurringSettings(_ request: SetRequest, _ fields: JSONFields) throws(Problem) -> [UInt8] {
         // A file is checked without a node, whose own limits apply later.
         let limits = MessageLimits(batchMax: .max, contentBytesMax: .max)
-        let body = try RecurringBody(fields, isPatch: false, limits: limits)
+        let body = try RecurringBody(fields, of: request, limits: limits)
         var definition = try body.definition(changing: nil)
         _ = try RecurringUpdate.loadZone(of: &definition.timetable)
-        do { try RecurringRequest(name, .set(definition)).validate() } catch { throw Problem(error) }
+        do { try RecurringRequest(request.name, .set(definition)).validate() } catch { throw Problem(error) }
         return definition.json
     }
 }

@@ -23,17 +23,6 @@ extension Caller {
         return owner
     }
 
-    func request(setting body: HookBody, in snapshot: ConsumerSnapshot, preconditionsOf call: RoutedRequest? = nil)
-        throws(Problem) -> TypedRequest<Defined<Hook>>
-    {
-        try requireDefinition(of: body.requested, in: snapshot)
-        return .setHook(body.requested.name, provider: body.requested.provider) { current in
-            if current != nil { try Hook.requireRemoval(of: current, by: self) }
-            if let call { try Hook.checkPreconditions(of: call, on: current) }
-            return try body.hook(replacing: current, owner: hookOwner)
-        }
-    }
-
     func request(removingHook name: ExactText) -> ConsumerRequest {
         .hook(name) { current in
             try Hook.requireRemoval(of: current, by: self)

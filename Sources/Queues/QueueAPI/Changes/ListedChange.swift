@@ -1,10 +1,11 @@
+import HTTPTypes
 import TandemBroker
 import TandemHTTPServer
 import TandemSharedAPI
 
 /// One request in the body of `POST /preview` or `POST /changes`.
 struct ListedChange {
-    let method: String
+    let method: HTTPRequest.Method
     let route: String
     let name: ExactText
     let fields: JSONFields
@@ -17,19 +18,19 @@ struct ListedChange {
         guard let list = try body.objects("changes", names: names, limit: limit + 1), list.count <= limit else {
             throw Problem.invalidField("changes", "must list up to \(limit) requests, as in \(ChangeList.example)")
         }
-        let last = isAtomic ? "GET" : "POST"
+        let methods: [HTTPRequest.Method] = [.put, .patch, .delete, isAtomic ? .get : .post]
         return try zip(1..., list).map { position, fields in
             try reporting(position) {
                 guard isAtomic || fields["expected"] == nil else {
                     throw Problem.invalidField("expected", #"is only for an atomic list; add "atomic":true"#)
                 }
-                let method = try fields.requiredString("method")
-                guard ["PUT", "PATCH", "DELETE", last].contains(method) else {
-                    throw Problem.invalidField("method", "must be PUT, PATCH, DELETE or \(last)")
+                let word = try fields.requiredString("method")
+                guard let method = methods.first(where: { $0.rawValue == word }) else {
+                    throw Problem.invalidField("method", "must be PUT, PATCH, DELETE or \(methods[3])")
                 }
                 var path = try fields.requiredString("path")
                 // A preview counts the skipped jobs whether or not the request allows them.
-                if !isAtomic, method == "PATCH", path.hasPrefix("/consumers/"), path.hasSuffix(skipping) {
+                if !isAtomic, method == .patch, path.hasPrefix("/consumers/"), path.hasSuffix(skipping) {
                     path.removeLast(skipping.count)
                 }
                 let (route, name) = try Self.route(of: path)
@@ -44,10 +45,14 @@ struct ListedChange {
             + "message, such as PATCH /consumers/jobs"
     )
 
-    var isPatch: Bool { method == "PATCH" }
+    var isPatch: Bool { method == .patch }
 
     /// Nil if the path is not that of a definition.
     var kind: ResourceKind? { ResourceKind.allCases.first { route == $0.path + ($0 == .policy ? "" : "/NAME") } }
+
+    func body(for kind: ResourceKind, omitting omitted: String? = nil) throws -> JSONFields {
+        try body(kind.fieldNames.filter { $0 != omitted }, ignoring: kind.readOnlyNames)
+    }
 
     func body(_ names: [String], ignoring ignored: [String] = []) throws -> JSONFields {
         guard let body = try fields.object("body", names: names, ignoring: ignored) else {

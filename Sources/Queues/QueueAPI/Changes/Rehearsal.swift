@@ -1,11 +1,12 @@
+import HTTPTypes
 import TandemAPI
 import TandemBroker
-package import TandemConsumers
+import TandemConsumers
 import TandemRetention
 import TandemSecurity
 import TandemSharedAPI
 
-/// Applies requests to a copy of the set-up, with the parsers, scopes and decisions of the real routes.
+/// Applies changes to a copy of the set-up. The types that decide them are those of the real routes: see `SetRequest`.
 final class Rehearsal {
     /// What the requests do besides changing the set-up.
     private(set) var notices: [SetupPreview.Notice] = []
@@ -17,140 +18,136 @@ final class Rehearsal {
     private let step: ConsumerAttempt
     private let isAtomic: Bool
     private let dispatcher: ConsumerDispatcher
-    private var changed: Set<ExactText> = []
-    /// The consumers that were removed or moved to another position.
-    private var reset: Set<ExactText> = []
-    private var withChosenStart: Set<ExactText> = []
+    private var changed: [ExactText: QueueChange] = [:]
 
-    init(from setup: Setup, isAtomic: Bool, _ step: ConsumerAttempt) {
+    /// - Parameter isAtomic: whether the changes are those of `POST /changes`, and not single requests.
+    init(on snapshot: ConsumerSnapshot, isAtomic: Bool, _ step: ConsumerAttempt) {
         self.isAtomic = isAtomic
-        before = setup
-        after = setup
         self.step = step
-        dispatcher = .rehearsing(on: setup.consumers, for: step)
+        before = Setup(snapshot, step.replica.status)
+        after = before
+        var stamp = HybridTimestamp(millisecondsSinceEpoch: step.now.millisecondsSinceEpoch + 1)
+        let environment = ConsumerDispatcher.Environment(
+            stamp: {
+                stamp = HybridTimestamp(rawValue: stamp.rawValue + 1)
+                return stamp
+            },
+            hasSpace: { _, _ in true },
+            lastInheritedStamp: .zero,
+            lastAvailable: step.now,
+            sweepInterval: .seconds(1)
+        )
+        // Its batches are never proposed.
+        dispatcher = ConsumerDispatcher(snapshot.state, environment: environment)
+        dispatcher.begin(log: snapshot.log, lastIndex: snapshot.log.applied)
+    }
+
+    /// The consumers after the steps of one transaction.
+    static func result(of steps: [SetupTransaction.Step], on snapshot: ConsumerSnapshot, _ step: ConsumerAttempt) throws
+        -> ConsumerSnapshot
+    {
+        let rehearsal = Rehearsal(on: snapshot, isAtomic: true, step)
+        try rehearsal.perform(steps)
+        return rehearsal.snapshot
     }
 
     private var caller: Caller { step.caller }
     private var snapshot: ConsumerSnapshot { ConsumerSnapshot(dispatcher.state, log: before.consumers.log) }
 
-    /// - Throws: the problem of the first request that would be refused, with its `position`.
-    func run(_ changes: [ListedChange]) throws -> SetupDifference {
-        for change in changes {
-            do {
-                try apply(change)
-            } catch var problem as Problem {
-                problem.members.position = change.position
-                throw problem
-            }
-        }
-        after.consumers = snapshot
-        let queues = changed.sorted().map {
-            QueueChange(
-                name: $0,
-                old: before.consumers[$0],
-                new: after.consumers[$0],
-                isReset: reset.contains($0),
-                hasChosenStart: withChosenStart.contains($0)
-            )
-        }
-        return SetupDifference(before: before, after: after, queues: queues)
+    var difference: SetupDifference {
+        var result = after
+        result.consumers = snapshot
+        let queues = changed.keys.sorted().compactMap { changed[$0]?.ending(in: result.consumers) }
+        return SetupDifference(before: before, after: result, queues: queues)
     }
 
-    private func apply(_ change: ListedChange) throws {
-        let name = change.name
+    func apply(_ change: ListedChange) throws {
+        if change.method == .post { return try act(change) }
         try caller.requireAccess(to: change)
-        switch "\(change.method) \(change.route)" {
-        case "PUT /consumers/NAME", "PATCH /consumers/NAME": try setConsumer(change)
-        case "DELETE /consumers/NAME": try reset(name, by: .remove)
-        case "POST /consumers/NAME/seek":
-            let (position, skip) = try change.body(JSONFields.seekNames).seek()
-            try reset(name, by: .seek(position, skip: skip))
-        case "POST /consumers/NAME/redrive":
-            let consumer = try caller.consumer(name, in: before.consumers)
-            let redrive = try RedriveRequest(change.body(RedriveRequest.names))
-            notices += redrive.notices(for: consumer, in: before.consumers)
-        case "PUT /retention":
-            let patch = try PolicyPatch(change.body(ResourceKind.policy.fieldNames))
+        // `POST /changes` has its own scope, and reports a recurring message that the caller can't change as missing.
+        if change.kind == .recurring, !isAtomic { _ = try caller.asSender(least: "send:SENDER") }
+        let (name, request) = (change.name, SetRequest(name: change.name, isPatch: change.isPatch, caller: caller))
+        switch (change.kind, change.method) {
+        case (.consumer, .put), (.consumer, .patch):
+            let body = try change.body(for: .consumer, omitting: isAtomic && change.isPatch ? "after" : nil)
+            let origins = step.node.configuration.pushOrigins
+            try set(SettingsChange(body, of: request, mayCutOver: isAtomic, pushOrigins: origins))
+        case (.consumer, .delete): try reset(name, by: .remove)
+        case (.policy, .put):
+            let patch = try PolicyPatch(change.body(for: .policy))
             after.policy = patch.applied(to: after.policy)
             after.options.apply(patch.options)
             directives.append(.configure(after.policy, patch.options))
-        case "PUT /retention/rules/NAME", "PATCH /retention/rules/NAME": try setRule(change)
-        case "DELETE /retention/rules/NAME":
-            after.rules.remove(try existingRule(name).name)
+        case (.rule, .put), (.rule, .patch):
+            let rule = try RulePatch(change.body(for: .rule), of: request).applied(to: after.rules[name])
+            if let refusal = after.rules.refusal(of: rule) { throw Problem(refusal, of: rule) }
+            after.rules.set(rule)
+            directives.append(.setRule(rule))
+        case (.rule, .delete):
+            try RetentionRule.requireRemoval(of: after.rules[name], by: caller)
+            after.rules.remove(name)
             directives.append(.removeRule(name))
-        case "PUT /hooks/NAME":
-            let body = try HookBody(change.body(HookBody.names, ignoring: HookBody.readOnlyNames), name: name)
-            try decide(caller.request(setting: body, in: snapshot).untyped)
-        case "DELETE /hooks/NAME": try decide(caller.request(removingHook: name))
-        case "PUT /recurring/NAME", "PATCH /recurring/NAME": try setRecurring(change)
-        case "DELETE /recurring/NAME": try decide(caller.request(removingRecurring: name))
+        case (.hook, .put): try perform(HookBody(change.body(for: .hook), of: request).update(in: snapshot).untyped)
+        case (.hook, .delete): try perform(caller.request(removingHook: name))
+        case (.recurring, .put), (.recurring, .patch):
+            let body = try RecurringBody(change.body(for: .recurring), of: request, limits: step.messageLimits)
+            let update = try RecurringUpdate(body, in: snapshot, node: step.node)
+            if case .request(let typed) = update.effect { try perform(typed.untyped) }
+        case (.recurring, .delete): try perform(caller.request(removingRecurring: name))
         default: throw ListedChange.unknownPath
         }
     }
 
-    private func existingRule(_ name: ExactText) throws(Problem) -> RetentionRule {
-        guard let rule = after.rules[name] else { throw RetentionRule.missing }
-        return rule
-    }
-
-    private func setRule(_ change: ListedChange) throws {
-        let fields = try change.body(RulePatch.fieldNames, ignoring: RulePatch.readOnlyNames)
-        let patch = try RulePatch(name: change.name, fields)
-        let rule =
-            try change.isPatch
-            ? patch.applied(to: existingRule(change.name)) : patch.replacing(after.rules[change.name])
-        if let refusal = after.rules.refusal(of: rule) { throw Problem(refusal, of: rule) }
-        after.rules.set(rule)
-        directives.append(.setRule(rule))
-    }
-
-    private func setRecurring(_ change: ListedChange) throws {
-        let fields = try change.body(RecurringBody.names, ignoring: RecurringBody.readOnlyNames)
-        let body = try RecurringBody(fields, isPatch: change.isPatch, limits: step.messageLimits)
-        if let draft = body.draft, let denial = caller.denial(of: draft, to: .recur) { throw denial }
-        let update = try RecurringUpdate(change.name, body, by: caller, in: snapshot, node: step.node)
-        if case .request(let request) = update.effect { try decide(request.untyped) }
-    }
-
-    private func setConsumer(_ listed: ListedChange) throws {
-        let names = SettingsPatch.fieldNames.filter { !listed.isPatch || $0 != "after" }
-        let body = try listed.body(names, ignoring: SettingsPatch.readOnlyNames)
-        let origins = step.node.configuration.pushOrigins
-        let change = try SettingsChange(
-            body,
-            of: listed.name,
-            isPatch: listed.isPatch,
-            by: caller,
-            pushOrigins: origins
-        )
-        let skipped = change.mayChangeFilter ? Departures() : nil
-        // An atomic list states the whole change, so a queue that it creates always gets jobs.
-        let isSingleCreation = !isAtomic && snapshot[listed.name] == nil
-        let retired = isSingleCreation ? RetiredQueue(listed.name, createdBy: change, in: snapshot) : nil
-        if snapshot[listed.name] == nil, change.start != .after(0) { withChosenStart.insert(listed.name) }
-        let start = retired?.start ?? change.start
-        let request = step.access.updateRequest(for: listed.name, start: start, skipping: skipped) {
-            try change.applied(to: $0)
-        }
-        let earlier = caller.isTenant ? snapshot : nil
-        try decide(request.untyped)
-        if let retired { try dispatcher.rehearse([retired.drain]) }
-        changed.insert(listed.name)
+    /// It applies no `FilterGuard`: a preview counts the skipped jobs, and `apply --force` sends `POST /changes`.
+    func set(_ change: SettingsChange) throws {
+        let (name, earlier) = (change.name, snapshot)
+        try perform(change.steps(in: earlier, skipping: change.mayChangeFilter ? (Departures(), nil) : nil, step).all)
+        record(name) { if earlier[name] == nil, change.start != .after(0) { $0.hasChosenStart = true } }
         // The request's own check does not see the earlier requests of the list.
-        guard let earlier, let new = snapshot[listed.name]?.settings else { return }
-        try caller.requireShare(for: listed.name, from: earlier[listed.name]?.settings, to: new, in: earlier)
+        guard caller.isTenant, let new = snapshot[name]?.settings else { return }
+        try caller.requireShare(for: name, from: earlier[name]?.settings, to: new, in: earlier)
+    }
+
+    /// The routes of actions read the body before they check the name.
+    private func act(_ change: ListedChange) throws {
+        switch change.route {
+        case "/consumers/NAME/seek":
+            let (position, skip) = try change.body(JSONFields.seekNames).seek()
+            try caller.requireAccess(to: change)
+            try caller.requireSeek(of: change.name, to: position, in: snapshot)
+            try reset(change.name, by: .seek(position, skip: skip))
+        case "/consumers/NAME/redrive":
+            let redrive = try RedriveRequest(change.body(RedriveRequest.names))
+            try caller.requireAccess(to: change)
+            let consumer = try caller.consumer(change.name, in: before.consumers)
+            if redrive.isMoved, redrive.ids == nil { _ = try before.consumers.deadLetterRecipients(of: consumer) }
+            try caller.require(.redrive(ids: nil), on: consumer.settings)
+            notices += redrive.notices(for: consumer, in: before.consumers)
+        default: throw ListedChange.unknownPath
+        }
     }
 
     private func reset(_ name: ExactText, by operation: ConsumerOperation) throws {
         try caller.require(operation, on: caller.consumer(name, in: snapshot).settings)
-        try decide(.consumer(name, operation))
-        changed.insert(name)
-        reset.insert(name)
+        try perform(.consumer(name, operation))
+        record(name) { $0.isReset = true }
     }
 
-    private func decide(_ request: ConsumerRequest) throws {
-        try dispatcher.rehearse([.request(request)])
-        requests.append(request)
+    private func record(_ name: ExactText, _ update: (inout QueueChange) -> Void) {
+        update(&changed[name, default: QueueChange(name: name, old: before.consumers[name])])
+    }
+
+    private func perform(_ request: ConsumerRequest) throws { try perform([.request(request)]) }
+
+    private func perform(_ steps: [SetupTransaction.Step]) throws {
+        do throws(ConsumerError) {
+            try ConsumerRequest.setup(SetupTransaction(steps)).validate()
+            try dispatcher.performWithinLimit(steps)
+        } catch {
+            if case .updateRejected(let rejection) = error { throw rejection.error }
+            throw Problem(error)
+        }
+        for case .request(let request) in steps { requests.append(request) }
     }
 }
 
@@ -160,37 +157,5 @@ extension Caller {
         if change.route.hasPrefix("/retention") { return try require(.admin) }
         if change.kind == .hook { try requireHookAccess() }
         if change.name != "" { try requireInsidePrefix(change.name) }
-    }
-}
-
-extension ConsumerDispatcher {
-    /// A dispatcher whose batches are never proposed.
-    package static func rehearsing(on snapshot: ConsumerSnapshot, for step: ConsumerAttempt) -> ConsumerDispatcher {
-        let now = step.now
-        var stamp = HybridTimestamp(millisecondsSinceEpoch: now.millisecondsSinceEpoch + 1)
-        let environment = Environment(
-            stamp: {
-                stamp = HybridTimestamp(rawValue: stamp.rawValue + 1)
-                return stamp
-            },
-            hasSpace: { _, _ in true },
-            lastInheritedStamp: .zero,
-            lastAvailable: now,
-            sweepInterval: .seconds(1)
-        )
-        let dispatcher = ConsumerDispatcher(snapshot.state, environment: environment)
-        dispatcher.begin(log: snapshot.log, lastIndex: snapshot.log.applied)
-        return dispatcher
-    }
-
-    /// Decides the steps of one transaction, or a single request.
-    package func rehearse(_ steps: [SetupTransaction.Step]) throws {
-        do throws(ConsumerError) {
-            try ConsumerRequest.setup(SetupTransaction(steps)).validate()
-            try performWithinLimit(steps)
-        } catch {
-            if case .updateRejected(let rejection) = error { throw rejection.error }
-            throw Problem(error)
-        }
     }
 }

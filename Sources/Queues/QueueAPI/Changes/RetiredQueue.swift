@@ -15,7 +15,8 @@ struct RetiredQueue: Equatable {
 
     /// Only a queue that is named after its recipient differs from a further reader.
     /// This does not check whether the queue exists.
-    init?(_ name: ExactText, createdBy change: SettingsChange, in snapshot: ConsumerSnapshot) {
+    init?(createdBy change: SettingsChange, in snapshot: ConsumerSnapshot) {
+        let name = change.name
         guard change.start == .after(0), let settings = try? change.applied(to: nil) else { return nil }
         guard settings.keep, settings.filter.recipientNames.contains(name) else { return nil }
         guard snapshot.state.removedQueue(named: name, for: settings) == nil else { return nil }

@@ -1,16 +1,16 @@
-package import TandemBroker
-package import TandemConsumers
+import TandemBroker
+import TandemConsumers
 import TandemNodeRuntime
 import TandemRetention
 
 /// Everything that decides who gets a message, and how long it stays.
-package struct Setup: Sendable {
-    package var consumers: ConsumerSnapshot
-    package var rules: RetentionRules
-    package var policy: RetentionPolicy
-    package var options: RetentionOptions
-    package let logBytes: UInt64
-    package let unhandledBytes: UInt64
+struct Setup: Sendable {
+    var consumers: ConsumerSnapshot
+    var rules: RetentionRules
+    var policy: RetentionPolicy
+    var options: RetentionOptions
+    let logBytes: UInt64
+    let unhandledBytes: UInt64
 
     init(_ consumers: ConsumerSnapshot, _ status: ReplicaStatus) {
         self.consumers = consumers
@@ -22,49 +22,33 @@ package struct Setup: Sendable {
     }
 
     /// Whether the cluster may forget a removed consumer while it still stores the consumer's handled jobs.
-    package func mayForget(_ consumer: Consumer) -> Bool {
+    func mayForget(_ consumer: Consumer) -> Bool {
         consumer.settings.removeHandled == nil || options.eraseWithin != nil
     }
 }
 
 /// A set-up before and after some changes.
-package struct SetupDifference: Sendable {
-    package let before: Setup
-    package let after: Setup
+struct SetupDifference: Sendable {
+    let before: Setup
+    let after: Setup
     /// In the order of their names.
-    package let queues: [QueueChange]
-
-    package init(before: Setup, after: Setup, queues: [QueueChange]) {
-        self.before = before
-        self.after = after
-        self.queues = queues
-    }
+    let queues: [QueueChange]
 }
 
-package struct QueueChange: Sendable {
-    package let name: ExactText
-    package let old: Consumer?
-    package let new: Consumer?
+struct QueueChange: Sendable {
+    let name: ExactText
+    var old: Consumer?
+    var new: Consumer?
     /// Whether it loses its position and its open messages.
-    package let isReset: Bool
+    var isReset: Bool = false
     /// Whether its new filter applies only to later messages.
-    package let isCutover: Bool
+    var isCutover: Bool = false
     /// Whether the request that creates it has an `after`, which overrides the position of a removed queue.
-    package let hasChosenStart: Bool
+    var hasChosenStart: Bool = false
 
-    package init(
-        name: ExactText,
-        old: Consumer?,
-        new: Consumer?,
-        isReset: Bool,
-        isCutover: Bool = false,
-        hasChosenStart: Bool = false
-    ) {
-        self.name = name
-        self.old = old
-        self.new = new
-        self.isReset = isReset
-        self.isCutover = isCutover
-        self.hasChosenStart = hasChosenStart
+    func ending(in snapshot: ConsumerSnapshot) -> QueueChange {
+        var change = self
+        change.new = snapshot[name]
+        return change
     }
 }

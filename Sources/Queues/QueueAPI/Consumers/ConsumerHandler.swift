@@ -1,4 +1,3 @@
-import HTTPTypes
 import TandemBroker
 import TandemCoding
 import TandemConsumers
@@ -9,133 +8,70 @@ import TandemSharedAPI
 
 /// Creates, inspects and removes consumers.
 struct ConsumerHandler: QueueRouteHandler {
-    /// The unread messages that a new filter skips, and the state in which they were counted.
-    private typealias Skipped = (unread: Departures, basis: ConsumerSnapshot)
-
     let queues: QueueContext
 
     /// `PUT` creates the consumer or replaces its settings, and `PATCH` changes the given settings of an existing one.
     func set(_ call: RoutedRequest) throws(Problem) {
-        let name = try call.consumerName()
-        let isPatch = call.exchange.request.method == .patch
+        let request = call.setting(try call.consumerName())
         let maySkip = try call.query.allowsSkipping
-        let fields = try messages.settingsFields(of: call)
-        if fields["draining"] == .boolean(false) {
-            throw .invalidField("draining", "needs POST /changes; or remove the queue that replaced this one")
-        }
-        let origins = configuration.pushOrigins
-        let body = try SettingsChange(fields, of: name, isPatch: isPatch, by: call.caller, pushOrigins: origins)
-        let change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
-            let settings = try body.applied(to: current)
-            if !isPatch { try call.checkPreconditions(of: name, from: current, to: settings) }
-            return settings
-        }
-        let update: @Sendable (ConsumerAttempt, Skipped?) -> Void = { step, skipped in
-            let request = step.access.updateRequest(
-                for: name,
-                start: body.start,
-                skipping: skipped?.unread,
-                countedIn: skipped?.basis,
-                change
-            )
-            let applied = replica.status.appliedIndex
-            step.perform(request) { defined, copies in
-                let mayHaveTakenOver = defined.isNew && !defined.resource.periods.isEmpty
-                if mayHaveTakenOver { queues.logSkippedJobs(of: [name], createdAfter: applied) }
-                step.respond {
-                    .resource(isNew: defined.isNew) { $0.add(defined.resource, for: call.caller) }
-                        .stored(copies: copies)
-                }
-            } otherwise: {
-                try step.retry(ifOutdated: $0)
-            }
-        }
+        let fields = try body(of: call, for: .consumer)
+        let change = try SettingsChange(fields, of: request, mayCutOver: false, pushOrigins: configuration.pushOrigins)
         try queues.begin(call, isRepeatable: true) { step in
-            if !isPatch, replica.recentConsumers.state.drainsWithoutSuccessor(name) {
-                return step.runAsync {
-                    try await resume(name, for: body, step)
-                    update(step, nil)
-                }
-            }
-            if !isPatch, RetiredQueue(name, createdBy: body, in: replica.recentConsumers) != nil {
-                return step.runAsync {
-                    try await createDraining(name, body, change, step) { update(step, nil) }
-                }
-            }
-            if body.mayContinueRemovedQueue {
-                return step.runAsync {
-                    try await requireNoSkippedJobs(name, body, change, step)
-                    update(step, nil)
-                }
-            }
-            guard body.mayChangeFilter else { return update(step, nil) }
-            step.runAsync { update(step, try await countSkipped(by: change, of: name, maySkip: maySkip, step)) }
+            if let update = change.singleStep(step) { return perform(update, step) }
+            step.runAsync { try await perform(change, maySkip: maySkip, step) }
         }
     }
 
-    /// A client that creates a pruned queue again expects jobs, even if the queue has yet to drain.
-    private func resume(_ name: ExactText, for body: SettingsChange, _ step: ConsumerAttempt) async throws {
-        guard let current = try await step.snapshotOnPrimary()[name]?.settings else { return }
-        let wanted = try body.applied(to: current)
-        try step.caller.requireChange(of: name, from: current, to: wanted)
-        if wanted.filter == current.filter { try await step.commit(.setup(SetupTransaction([.resume(name)]))) }
+    private func perform(_ change: SettingsChange, maySkip: Bool, _ step: ConsumerAttempt) async throws {
+        let (name, snapshot) = (change.name, try await step.snapshotOnPrimary())
+        let skipped = try await countSkipped(by: change, in: snapshot, maySkip: maySkip, step)
+        let steps = try change.steps(in: snapshot, skipping: skipped, step)
+        if let retired = steps.retired {
+            var transaction = SetupTransaction(steps.all)
+            transaction.isCurrent = { $0[name] == nil && RetiredQueue(createdBy: change, in: $0) == retired }
+            let copies = try await step.commit(.setup(transaction)) { try step.retry(ifOutdated: $0) }.copies
+            let created = try await step.caller.consumer(name, in: step.snapshot())
+            return step.respond { .resource(isNew: true) { $0.add(created, for: step.caller) }.stored(copies: copies) }
+        }
+        if let resumption = steps.resumption { try await step.commit(.setup(SetupTransaction([resumption]))) }
+        if change.mayContinueRemovedQueue {
+            try await SkippedJobs.refuse(forNew: name, with: change.applied(to: nil), in: snapshot, step) {
+                // The rehearsal checks the caller's scopes, before the error can depend on stored messages.
+                try Rehearsal.result(of: steps.all, on: snapshot, step)
+            }
+        }
+        perform(steps.update, step)
     }
 
-    /// Creates a `RetiredQueue`. Calls `update` instead if the queue exists, or no longer has a replacement.
-    private func createDraining(
-        _ name: ExactText,
-        _ body: SettingsChange,
-        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
-        _ step: ConsumerAttempt,
-        otherwise update: @escaping @Sendable () -> Void
-    ) async throws {
-        let snapshot = try await step.snapshotOnPrimary()
-        guard snapshot[name] == nil, let retired = RetiredQueue(name, createdBy: body, in: snapshot) else {
-            return update()
-        }
-        let creation = step.access.updateRequest(for: name, start: retired.start, change)
-        var transaction = SetupTransaction([.request(creation.untyped), retired.drain])
-        transaction.isCurrent = { $0[name] == nil && RetiredQueue(name, createdBy: body, in: $0) == retired }
-        let done = try await step.commit(.setup(transaction)) { error in
-            guard error == .outdatedRead else { throw Problem(error) }
-            step.runAsync { try await createDraining(name, body, change, step, otherwise: update) }
-        }
-        let created = try await step.caller.consumer(name, in: step.snapshot())
-        step.respond { .resource(isNew: true) { $0.add(created, for: step.caller) }.stored(copies: done.copies) }
-    }
-
-    private func requireNoSkippedJobs(
-        _ name: ExactText,
-        _ body: SettingsChange,
-        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
-        _ step: ConsumerAttempt
-    ) async throws {
-        let before = try await step.snapshotOnPrimary()
-        try await SkippedJobs.refuse(forNew: name, with: body.applied(to: nil), in: before, step) {
-            // The rehearsal checks the caller's scopes, before the error can depend on stored messages.
-            let dispatcher = ConsumerDispatcher.rehearsing(on: before, for: step)
-            try dispatcher.rehearse([.request(step.access.updateRequest(for: name, start: body.start, change).untyped)])
-            return ConsumerSnapshot(dispatcher.state, log: before.log)
+    private func perform(_ update: TypedRequest<Defined<Consumer>>, _ step: ConsumerAttempt) {
+        let applied = replica.status.appliedIndex
+        step.perform(update) { defined, copies in
+            let mayHaveTakenOver = defined.isNew && !defined.resource.periods.isEmpty
+            if mayHaveTakenOver { queues.logSkippedJobs(of: [defined.resource.name], createdAfter: applied) }
+            step.respond {
+                .resource(isNew: defined.isNew) { $0.add(defined.resource, for: step.caller) }.stored(copies: copies)
+            }
+        } otherwise: {
+            try step.retry(ifOutdated: $0)
         }
     }
 
     /// Returns nil if the change leaves the filter as it is.
     private func countSkipped(
-        by change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
-        of name: ExactText,
+        by change: SettingsChange,
+        in snapshot: ConsumerSnapshot,
         maySkip: Bool,
         _ step: ConsumerAttempt
-    ) async throws -> Skipped? {
-        let snapshot = try await step.snapshotOnPrimary()
-        let consumer = try step.caller.consumer(name, in: snapshot)
-        let settings = try change(consumer.settings)
+    ) async throws -> SettingsChange.Skipped? {
+        guard change.mayChangeFilter else { return nil }
+        let consumer = try step.caller.consumer(change.name, in: snapshot)
+        let settings = try change.applied(to: consumer.settings)
         guard settings.filter != consumer.settings.filter else { return nil }
         if !maySkip {
-            try await FilterGuard(queue: consumer, snapshot: snapshot, step: step).requireNoSkippedJobs(
-                changingTo: settings
-            )
+            let filterGuard = FilterGuard(queue: consumer, snapshot: snapshot, step: step)
+            try await filterGuard.requireNoSkippedJobs(by: change, to: settings.filter)
         }
-        return (await step.skipped.countSkipped(of: name, in: snapshot, changingTo: settings), snapshot)
+        return (await step.skipped.countSkipped(of: change.name, in: snapshot, changingTo: settings), snapshot)
     }
 
     /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.

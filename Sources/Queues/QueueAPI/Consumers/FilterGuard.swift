@@ -11,31 +11,20 @@ struct FilterGuard {
     let snapshot: ConsumerSnapshot
     let step: ConsumerAttempt
 
-    func requireNoSkippedJobs(changingTo settings: ConsumerSettings) async throws {
+    func requireNoSkippedJobs(by change: SettingsChange, to filter: MessageFilter) async throws {
         guard queue.settings.removeHandled != nil else { return }
-        var count = EffectCount(try difference(changingTo: settings), step, began: .now)
+        // The rehearsal checks the caller's scopes, before an error can depend on stored messages.
+        let rehearsal = Rehearsal(on: snapshot, isAtomic: false, step)
+        try rehearsal.set(change)
+        var count = EffectCount(rehearsal.difference.withTakeovers, step, began: .now)
         let preview = try await count.run()
         if preview.undelivered > 0 {
             let jobs = "\(preview.undelivered) unhandled job\(preview.undelivered == 1 ? "" : "s")"
-            throw refusal(of: settings.filter, "would skip \(preview.isLowerBound ? "at least " : "")\(jobs)")
+            throw refusal(of: filter, "would skip \(preview.isLowerBound ? "at least " : "")\(jobs)")
         }
-        if preview.isLowerBound, queue.settings.filter.subtracting(settings.filter) != nil {
-            throw refusal(of: settings.filter, "may skip unhandled jobs, because the node could not check all of them")
+        if preview.isLowerBound, queue.settings.filter.subtracting(filter) != nil {
+            throw refusal(of: filter, "may skip unhandled jobs, because the node could not check all of them")
         }
-    }
-
-    /// The rehearsal checks the caller's scopes, before an error can depend on stored messages.
-    private func difference(changingTo settings: ConsumerSettings) throws -> SetupDifference {
-        let request = step.access.updateRequest(for: queue.name, start: .after(0), skipping: Departures()) { _ in
-            settings
-        }
-        let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, for: step)
-        try dispatcher.rehearse([.request(request.untyped)])
-        let before = Setup(snapshot, step.replica.status)
-        var after = before
-        after.consumers = ConsumerSnapshot(dispatcher.state, log: snapshot.log)
-        let change = QueueChange(name: queue.name, old: queue, new: after.consumers[queue.name], isReset: false)
-        return SetupDifference(before: before, after: after, queues: [change]).withTakeovers
     }
 
     private func refusal(of filter: MessageFilter, _ cause: String) -> Problem {

@@ -110,15 +110,9 @@ private struct MovedRedrive: Sendable {
         }
     }
 
-    /// Without ids, it also searches the recipients that were the consumer's `deadTo` earlier.
     private func forEachPage(ids: [UInt64]?, _ visit: Visitor) async throws {
         if let ids { return try await forEachPage(of: ids, visit) }
-        var recipients = Set(snapshot.movedCounts[consumer.name, default: [:]].keys)
-        if let current = consumer.settings.deadTo { recipients.insert(current) }
-        guard !recipients.isEmpty else {
-            throw Problem.invalidField("moved", "requires ids, because the consumer has no deadTo")
-        }
-        for recipient in recipients.sorted() { try await forEachPage(in: recipient, visit) }
+        for recipient in try snapshot.deadLetterRecipients(of: consumer) { try await forEachPage(in: recipient, visit) }
     }
 
     private func forEachPage(of ids: [UInt64], _ visit: Visitor) async throws {

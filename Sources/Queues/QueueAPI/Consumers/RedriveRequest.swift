@@ -1,4 +1,5 @@
 import TandemAPI
+import TandemBroker
 import TandemConsumers
 import TandemSharedAPI
 
@@ -53,5 +54,15 @@ struct RedriveRequest: Sendable {
             notices.append(SetupPreview.Notice("outdated-content", detail))
         }
         return notices
+    }
+}
+
+extension ConsumerSnapshot {
+    /// What a redrive of all moved dead letters searches: the consumer's `deadTo`, and those that it had earlier.
+    func deadLetterRecipients(of consumer: Consumer) throws(Problem) -> [ExactText] {
+        var recipients = Set(movedCounts[consumer.name, default: [:]].keys)
+        if let current = consumer.settings.deadTo { recipients.insert(current) }
+        if recipients.isEmpty { throw .invalidField("moved", "requires ids, because the consumer has no deadTo") }
+        return recipients.sorted()
     }
 }

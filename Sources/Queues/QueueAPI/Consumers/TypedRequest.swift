@@ -1,6 +1,5 @@
 package import TandemBroker
 package import TandemConsumers
-import TandemCron
 import TandemSharedAPI
 
 /// A `ConsumerRequest` together with the type of its result, so that a handler can't read another kind of result.
@@ -42,17 +41,9 @@ package struct TypedRequest<Value: Sendable>: Sendable {
         }
     }
 
-    static func setRecurring(
-        _ name: ExactText,
-        to definition: Recurring.Definition,
-        isPaused: Bool,
-        zone: ZoneRules,
-        isConfined: Bool,
-        authorize: @escaping @Sendable (Recurring?) throws -> Void
-    ) -> Self where Value == Defined<Recurring> {
-        var request = RecurringRequest(name, .set(definition, isPaused: isPaused, zone: zone), authorize: authorize)
-        request.isConfined = isConfined
-        return Self(untyped: .recurring(request)) { result in
+    /// - Parameter request: its action is `set`.
+    static func setRecurring(_ request: RecurringRequest) -> Self where Value == Defined<Recurring> {
+        Self(untyped: .recurring(request)) { result in
             guard case .recurring(let recurring, let isNew) = result else { return nil }
             return Defined(resource: recurring, isNew: isNew)
         }

@@ -121,14 +121,10 @@ struct WorkHandler: QueueRouteHandler {
         let fields = try messages.fields(of: call, JSONFields.seekNames, example: #"{"after":0}"#)
         let (position, skip) = try fields.seek()
         let name = try call.consumerName()
-        let last: UInt64 = if case .after(let id) = position { id } else { .max }
+        let last = position.lastID
         try queues.serve(call) { step in
             let snapshot = try await step.snapshotOnPrimary()
-            // The consumer replays its unfinished periods with their own filters.
-            if let consumer = try? call.caller.viewedConsumer(name, in: snapshot) {
-                let handled = snapshot.state.retentionHold(of: name)
-                try call.caller.requireEarlierFilters(of: consumer, after: max(last, handled))
-            }
+            try call.caller.requireSeek(of: name, to: position, in: snapshot)
             let unread =
                 skip == false ? Departures() : await step.skipped.countSkipped(of: name, in: snapshot, through: last)
             var listed = UnreadJobs()
@@ -154,6 +150,19 @@ struct WorkHandler: QueueRouteHandler {
             let copies = try await step.commit(request) { try step.retry(ifOutdated: $0) }.copies
             return .noContent.stored(copies: copies)
         }
+    }
+}
+
+extension ConsumerOperation.Position {
+    fileprivate var lastID: UInt64 { if case .after(let id) = self { id } else { .max } }
+}
+
+extension Caller {
+    /// A consumer replays its unfinished periods with their own filters, so a seek needs the scopes for those too.
+    func requireSeek(of name: ExactText, to position: ConsumerOperation.Position, in snapshot: ConsumerSnapshot) throws
+    {
+        guard let consumer = try? viewedConsumer(name, in: snapshot) else { return }
+        try requireEarlierFilters(of: consumer, after: max(position.lastID, snapshot.state.retentionHold(of: name)))
     }
 }
 

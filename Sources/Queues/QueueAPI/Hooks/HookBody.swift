@@ -3,22 +3,17 @@ import TandemCoding
 import TandemConsumers
 import TandemSharedAPI
 
-/// The body of `PUT /hooks/NAME`.
+/// Decides `PUT /hooks/NAME`.
 struct HookBody: Sendable {
+    private let request: SetRequest
     /// Its secrets are empty if the body has none.
     let requested: Hook
 
     private static let hmacNames: [String] = ["signatureHeader", "encoding", "prefix", "idHeader"]
     static let names: [String] = ["recipient", "provider", "secrets", "sender", "headers"] + hmacNames
-    /// These are ignored, so that the response of `GET` is a valid body.
-    static let readOnlyNames: [String] = [
-        "name", "accepted", "duplicates", "rejected", "lastAccepted", "lastRejection", "creator", "revoked",
-    ]
-    static let example: String = #"{"recipient":"deploys","provider":"github","secrets":["…"]}"#
-
     private static let nameBytesMax: Int = 64
 
-    init(_ fields: JSONFields, name: ExactText) throws(Problem) {
+    init(_ fields: JSONFields, of request: SetRequest) throws(Problem) {
         guard let recipient = try fields.party("recipient") else {
             throw .invalidField("recipient", "is missing; it names the queue that gets the webhooks")
         }
@@ -26,12 +21,12 @@ struct HookBody: Sendable {
             $0.text.flatMap { (1...255).contains($0.utf8.count) ? $0 : nil }
         }
         var hook = Hook(
-            name: name,
+            name: request.name,
             recipient: recipient,
             provider: try Self.provider(in: fields),
             secrets: secrets ?? []
         )
-        hook.sender = try fields.party("sender") ?? name
+        hook.sender = try fields.party("sender") ?? request.name
         hook.headers =
             try fields.list("headers", count: 0...16, of: "strings, each \(KeptHeaders.rule)", Self.header) ?? []
         let tokenHeader = HookSignature.gitLabTokenHeader
@@ -39,6 +34,16 @@ struct HookBody: Sendable {
             throw .invalidField("headers", "must not have \(tokenHeader), which would store the secret in messages")
         }
         requested = hook
+        self.request = request
+    }
+
+    func update(in snapshot: ConsumerSnapshot) throws(Problem) -> TypedRequest<Defined<Hook>> {
+        try request.caller.requireDefinition(of: requested, in: snapshot)
+        return .setHook(requested.name, provider: requested.provider) { current in
+            if current != nil { try Hook.requireRemoval(of: current, by: request.caller) }
+            try request.checkPreconditions(on: current)
+            return try hook(replacing: current, owner: request.caller.hookOwner)
+        }
     }
 
     /// The new hook. It has the current secrets unless the body has some.

@@ -10,14 +10,9 @@ struct HookHandler: QueueRouteHandler {
     func set(_ call: RoutedRequest) throws(Problem) {
         try call.caller.requireHookAccess()
         let name = try call.name(of: Hook.kind)
-        let fields = try messages.fields(
-            of: call,
-            HookBody.names,
-            ignoring: HookBody.readOnlyNames,
-            example: HookBody.example
+        let change = try HookBody(body(of: call, for: .hook), of: call.setting(name)).update(
+            in: replica.recentConsumers
         )
-        let body = try HookBody(fields, name: name)
-        let change = try call.caller.request(setting: body, in: replica.recentConsumers, preconditionsOf: call)
         try queues.begin(call, isRepeatable: true) { step in
             step.perform(change) { hook, copies in
                 if hook.isNew { queues.activity.hooks.forget(name) }

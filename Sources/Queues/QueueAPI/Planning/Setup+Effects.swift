@@ -35,9 +35,8 @@ extension SetupDifference {
     /// Adds the draining queues that take messages back, although no request names them.
     var withTakeovers: SetupDifference {
         let others = Set(before.consumers.state.drainingNames).subtracting(queues.map(\.name))
-        let taking = others.map {
-            QueueChange(name: $0, old: before.consumers[$0], new: after.consumers[$0], isReset: false)
-        }.filter(\.changesJobs)
+        let taking = others.map { QueueChange(name: $0, old: before.consumers[$0], new: after.consumers[$0]) }
+            .filter(\.changesJobs)
         return SetupDifference(before: before, after: after, queues: (queues + taking).sorted { $0.name < $1.name })
     }
 

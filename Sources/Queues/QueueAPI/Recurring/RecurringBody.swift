@@ -14,17 +14,12 @@ struct RecurringBody: Sendable {
         var onlyPauses = false
     }
 
-    let isPatch: Bool
-    let draft: Draft?
+    let request: SetRequest
+    private let draft: Draft?
     private let cron: CronExpression?
     private let zone: String?
     private let interval: Duration?
     private let isPaused: Bool?
-
-    static let names: [String] = ["cron", "timeZone", "every", "paused", "message"]
-    /// These are ignored, so that the response of `GET` is a valid body.
-    static let readOnlyNames: [String] = ["name", "state", "next", "last", "creator"]
-    static let example: String = #"{"cron":"30 2 * * *","message":\#(MessageFields.example)}"#
 
     private static let missingTimetable = Problem.invalidField(
         "cron",
@@ -35,15 +30,15 @@ struct RecurringBody: Sendable {
         "requires cron; an interval has no local time"
     )
 
-    init(_ fields: JSONFields, isPatch: Bool, limits: MessageLimits) throws(Problem) {
-        func isSet(_ name: String) -> Bool { !isPatch || fields.mentions(name) }
+    init(_ fields: JSONFields, of request: SetRequest, limits: MessageLimits) throws(Problem) {
+        func isSet(_ name: String) -> Bool { !request.isPatch || fields.mentions(name) }
         let text = try fields.string("cron")
         let givenZone = try fields.string("timeZone")
         let every = try fields.duration("every", in: Timetable.intervals)
         if text != nil, every != nil { throw .invalidField("every", "can't be combined with cron; give one of them") }
         if text == nil, every == nil, isSet("cron") || isSet("every") { throw Self.missingTimetable }
         if every != nil, givenZone != nil { throw Self.zoneWithoutCron }
-        self.isPatch = isPatch
+        self.request = request
         interval = every
         cron = try text.map { text throws(Problem) in try Self.expression(text) }
         // UTC needs no zone data, in any spelling.
@@ -51,14 +46,20 @@ struct RecurringBody: Sendable {
         zone = isUTC ? ZoneRules.utcName : givenZone
         draft = isSet("message") ? try Self.draft(in: fields, limits: limits) : nil
         // A `PUT` ends a pause only if it says so.
-        let setsPause = isPatch ? fields.mentions("paused") : fields["paused"] != nil
+        let setsPause = request.isPatch ? fields.mentions("paused") : fields["paused"] != nil
         isPaused = setsPause ? try fields.flag("paused") : nil
+        if let draft, let denial = request.caller.denial(of: draft, to: .recur) { throw denial }
     }
 
-    /// Decides the request, if the caller may make it. The result depends only on the arguments.
+    /// Decides the request. The result depends only on the arguments.
     ///
     /// - Parameter isRevoked: whether the creator of `current` is revoked.
-    func plan(for current: Recurring?, isRevoked: Bool, caller: Caller) throws(Problem) -> Plan {
+    func plan(for current: Recurring?, isRevoked: Bool) throws(Problem) -> Plan {
+        let caller = request.caller
+        // The response has the message, so one that the caller may not see is reported like a missing one.
+        if request.isPatch, current?.isControlled(by: caller) != true { throw Recurring.missing }
+        try caller.requireChange(of: request.name, from: current)
+        try request.checkPreconditions(on: current)
         // A revocation replaces a pause, whether or not the primary has recorded it yet.
         let wasPaused = !isRevoked && current?.progress.state == .paused
         let isPaused = self.isPaused ?? wasPaused

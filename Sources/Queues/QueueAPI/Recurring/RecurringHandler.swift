@@ -16,23 +16,18 @@ struct RecurringHandler: QueueRouteHandler {
 
     /// `PUT` replaces the recurring message, and `PATCH` changes the given fields of an existing one.
     func set(_ call: RoutedRequest) throws(Problem) {
-        let name = try call.name(of: Recurring.kind)
-        let isPatch = call.exchange.request.method == .patch
-        let example = isPatch ? #"{"paused":true}"# : RecurringBody.example
-        let body = try RecurringBody(
-            messages.fields(of: call, RecurringBody.names, ignoring: RecurringBody.readOnlyNames, example: example),
-            isPatch: isPatch,
+        let request = call.setting(try call.name(of: Recurring.kind))
+        let change = try RecurringBody(
+            body(of: call, for: .recurring),
+            of: request,
             limits: configuration.messageLimits
         )
-        if let draft = body.draft, let denial = call.caller.denial(of: draft, to: .recur) { throw denial }
         try queues.serve(call, isRepeatable: true) { step in
             // The primary's zone data counts, because it computes the times.
             let snapshot = try await step.snapshotOnPrimary()
             // A `Result` keeps a rejection from being reported as a failed read.
             let update = try await step.reader.readSchedules { _ in
-                Result {
-                    try RecurringUpdate(name, body, by: call.caller, preconditionsOf: call, in: snapshot, node: node)
-                }
+                Result { try RecurringUpdate(change, in: snapshot, node: node) }
             }.get()
             switch update.effect {
             case .unchanged(let recurring): return .object { describe(recurring, in: update.zone, to: &$0) }

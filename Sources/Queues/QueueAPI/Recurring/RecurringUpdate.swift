@@ -18,21 +18,11 @@ struct RecurringUpdate: Sendable {
     let effect: Effect
 
     /// It may block.
-    init(
-        _ name: ExactText,
-        _ body: RecurringBody,
-        by caller: Caller,
-        preconditionsOf call: RoutedRequest? = nil,
-        in snapshot: ConsumerSnapshot,
-        node: NodeContext
-    ) throws {
+    init(_ body: RecurringBody, in snapshot: ConsumerSnapshot, node: NodeContext) throws {
+        let (name, caller) = (body.request.name, body.request.caller)
         let revocations = node.replica.revocations.list
         let decide: @Sendable (Recurring?) throws -> RecurringBody.Plan = { current in
-            // The response has the message, so one that the caller may not see is reported like a missing one.
-            if body.isPatch, current?.isControlled(by: caller) != true { throw Recurring.missing }
-            try caller.requireChange(of: name, from: current)
-            if let call { try Recurring.checkPreconditions(of: call, on: current) }
-            return try body.plan(for: current, isRevoked: current?.isRevoked(by: revocations) == true, caller: caller)
+            try body.plan(for: current, isRevoked: current?.isRevoked(by: revocations) == true)
         }
         let current = snapshot.state.recurring[name]
         let plan = try decide(current)
@@ -54,20 +44,15 @@ struct RecurringUpdate: Sendable {
         // A pause must work even if the zone is missing.
         let rules: ZoneRules = onlyStops ? .utc : try Self.loadZone(of: &definition.timetable)
         let wasRevoked = current?.progress.state == .revoked
-        let request = TypedRequest.setRecurring(
-            name,
-            to: definition,
-            isPaused: plan.isPaused,
-            zone: rules,
-            isConfined: caller.prefix != nil
-        ) { latest in
+        var request = RecurringRequest(name, .set(definition, isPaused: plan.isPaused, zone: rules)) { latest in
             let isNewlyRevoked = latest?.progress.state == .revoked && !wasRevoked
             guard try decide(latest) == plan, !isNewlyRevoked else {
                 throw Problem(.overloaded, "Another request has just changed the recurring message. Retry.")
             }
         }
+        request.isConfined = caller.prefix != nil
         zone = rules
-        effect = .request(request)
+        effect = .request(.setRecurring(request))
     }
 
     /// Also corrects the case of the zone's name, because replicas look it up exactly as it is stored.

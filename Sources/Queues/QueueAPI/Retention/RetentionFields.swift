@@ -60,26 +60,24 @@ extension RetentionOptions {
     }
 }
 
-/// The settings of a rule that a request gives. Null restores a default.
+/// Decides `PUT` and `PATCH /retention/rules/{name}`. Null restores a default.
 struct RulePatch: Sendable {
-    static let fieldNames: [String] =
-        ["recipient", "recipientPrefix", "untilHandled"] + RetentionPolicy.fieldNames + ["whenFull", "paused"]
-    /// They are ignored, so that a client can send the response of `GET` back.
-    static let readOnlyNames: [String] = ["name", "state"]
-
+    private let request: SetRequest
     /// Has the default of each setting that is omitted or null.
     private var values: RetentionRule
     private let given: [String]
     private let hasScope: Bool
     private let setsPause: Bool
 
-    init(name: ExactText, _ fields: JSONFields) throws(Problem) {
+    init(_ fields: JSONFields, of request: SetRequest) throws(Problem) {
+        let name = request.name
         if let rule = Draft.partyViolation(name.text) { throw .invalidField("name", "in the path \(rule)") }
         let prefix = try fields.string("recipientPrefix") == "" ? "" : fields.party("recipientPrefix")
         let recipient = try fields.party("recipient")
         guard recipient == nil || prefix == nil else {
             throw .invalidField("recipientPrefix", "can't be combined with recipient; give only one of them")
         }
+        self.request = request
         given = fields.names
         setsPause = fields["paused"] != nil
         hasScope = recipient != nil || prefix != nil
@@ -89,17 +87,21 @@ struct RulePatch: Sendable {
         values.limits = try RetentionPolicy(fields, bytesMin: MessageRetention.Rule.bytesMin)
         let action: MessageRetention.WhenFull? = try fields.choice("whenFull")
         values.whenFull = action.map { $0 == .refuse ? .refuse : .drop }
+        // Report an invalid body without asking the primary.
+        if !request.isPatch { _ = try merged(into: nil) }
     }
 
-    /// The result of a `PUT`, which ends a pause only if it says so.
-    func replacing(_ current: RetentionRule?) throws(Problem) -> RetentionRule {
-        var rule = try applied(to: nil)
-        if !setsPause, let current { rule.isPaused = current.isPaused }
+    func applied(to current: RetentionRule?) throws(Problem) -> RetentionRule {
+        if request.isPatch, current == nil { throw RetentionRule.missing }
+        try request.checkPreconditions(on: current)
+        var rule = try merged(into: request.isPatch ? current : nil)
+        // A `PUT` ends a pause only if it says so.
+        if !request.isPatch, !setsPause, let current { rule.isPaused = current.isPaused }
         return rule
     }
 
     /// - Parameter base: has the omitted settings. With nil, they get their defaults.
-    func applied(to base: RetentionRule?) throws(Problem) -> RetentionRule {
+    private func merged(into base: RetentionRule?) throws(Problem) -> RetentionRule {
         var rule = values
         if let base {
             if !given.contains("untilHandled") { rule.untilHandled = base.untilHandled }

@@ -1,4 +1,3 @@
-import HTTPTypes
 import Synchronization
 import TandemAPI
 import TandemBroker
@@ -24,12 +23,7 @@ struct RetentionHandler: QueueRouteHandler {
     }
 
     func setPolicy(_ call: RoutedRequest) throws(Problem) {
-        let fields = try messages.fields(
-            of: call,
-            RetentionPolicy.fieldNames + RetentionOptions.fieldNames,
-            example: #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
-        )
-        let patch = try PolicyPatch(fields)
+        let patch = try PolicyPatch(body(of: call, for: .policy))
         let decided = Mutex(RetentionPolicy())
         let change = RetentionChange.updatePolicy(patch.options) { current in
             let policy = patch.applied(to: current)
@@ -70,25 +64,15 @@ struct RetentionHandler: QueueRouteHandler {
 
     /// `PUT` replaces the rule, and `PATCH` changes the given settings of an existing one.
     func setRule(_ call: RoutedRequest) throws(Problem) {
-        let isPatch = call.exchange.request.method == .patch
-        let fields = try messages.fields(
-            of: call,
-            RulePatch.fieldNames,
-            ignoring: RulePatch.readOnlyNames,
-            example: isPatch ? #"{"paused":true}"# : #"{"recipientPrefix":"jobs.","untilHandled":true}"#
-        )
-        let patch = try RulePatch(name: call.ruleName, fields)
-        // Report an invalid body without asking the primary.
-        let decided = DecidedRule(isPatch ? nil : try patch.applied(to: nil))
+        let patch = try RulePatch(body(of: call, for: .rule), of: call.setting(call.ruleName))
+        let decided = Mutex<RetentionRule?>(nil)
         let change = RetentionChange.updateRule(call.ruleName) { current in
-            if isPatch, current == nil { throw RetentionRule.missing }
-            try RetentionRule.checkPreconditions(of: call, on: current)
-            let rule = try isPatch ? patch.applied(to: current) : patch.replacing(current)
-            decided.rule.withLock { $0 = rule }
+            let rule = try patch.applied(to: current)
+            decided.withLock { $0 = rule }
             return rule
         }
-        perform(change, for: call, deciding: decided) {
-            guard let rule = decided.rule.withLock({ $0 }) else { preconditionFailure("a stored rule was decided") }
+        perform(change, for: call, decidedRule: { decided.withLock { $0 } }) {
+            guard let rule = decided.withLock({ $0 }) else { preconditionFailure("a stored rule was decided") }
             // The published status may lack the rule yet.
             var rules = replica.status.compaction.rules
             rules.set(rule)
@@ -137,26 +121,19 @@ struct RetentionHandler: QueueRouteHandler {
     private func perform(
         _ change: RetentionChange,
         for call: RoutedRequest,
-        deciding decided: DecidedRule? = nil,
-        _ render: @escaping @Sendable () async throws -> Response
+        decidedRule: @escaping @Sendable () -> RetentionRule? = { nil },
+        render: @escaping @Sendable () async throws -> Response
     ) {
         node.administer(call) { step in
             try await step.requirePrimary()
             let outcome = try await awaiting { replica.retain(change, completion: $0) }
             switch outcome {
             case .set: return try await render()
-            case .refused(let refusal): throw Problem(refusal, of: decided?.rule.withLock { $0 })
+            case .refused(let refusal): throw Problem(refusal, of: decidedRule())
             case .notAccepted(let reason): throw reason
             }
         }
     }
-}
-
-/// Passes the rule that the replica has decided on to the response.
-private final class DecidedRule: Sendable {
-    let rule: Mutex<RetentionRule?>
-
-    init(_ rule: RetentionRule?) { self.rule = Mutex(rule) }
 }
 
 extension RetentionRule: NamedResource {

@@ -110,22 +110,9 @@ package final class Authorizer: Sendable {
             try caller.require(scope)
             return caller
         case .receive: return try authenticate(request)
-        case .append: return try authenticateSender(request, onlyAppends: true, least: "append:SENDER")
-        case .send(let least): return try authenticateSender(request, onlyAppends: false, least: least)
+        case .append: return try authenticate(request).asSender(onlyAppends: true, least: "append:SENDER")
+        case .send(let least): return try authenticate(request).asSender(least: least)
         }
-    }
-
-    /// - Parameter least: the scope that an error advises. It has a placeholder, because the sender is not known yet.
-    private func authenticateSender(_ request: Request, onlyAppends: Bool, least: String) throws(Problem) -> Caller {
-        let caller = try authenticate(request)
-        let maySend = caller.token?.claims.scopes.contains { scope in
-            switch scope {
-            case .append, .work: onlyAppends
-            default: scope == .admin || scope.permitsSending
-            }
-        }
-        guard maySend == false else { return caller }
-        throw Problem(.scopeMissing, "The token lacks the scope \(least).", .init(scope: Scope.send(nil).description))
     }
 
     private func requireTLS(_ request: Request) throws(Problem) {

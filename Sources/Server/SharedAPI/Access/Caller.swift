@@ -71,6 +71,20 @@ package enum Caller: Sendable {
         guard has(scope) else { throw lack(of: scope) }
     }
 
+    /// Refuses a token that can't send as any sender.
+    ///
+    /// - Parameter least: the scope that an error advises. It has a placeholder, because the sender is not known yet.
+    package func asSender(onlyAppends: Bool = false, least: String) throws(Problem) -> Caller {
+        let maySend = token?.claims.scopes.contains { scope in
+            switch scope {
+            case .append, .work: onlyAppends
+            default: scope == .admin || scope.permitsSending
+            }
+        }
+        guard maySend == false else { return self }
+        throw Problem(.scopeMissing, "The token lacks the scope \(least).", .init(scope: Scope.send(nil).description))
+    }
+
     /// The start of every name that a confined caller can use.
     package var prefix: ExactText? { token?.claims.prefix }
 

@@ -30,16 +30,14 @@ extension MessageHandler {
     /// The body of `PUT` or `PATCH /consumers/{name}`.
     package func settingsFields(of call: RoutedRequest) throws(Problem) -> JSONFields {
         let isPatch = call.exchange.request.method == .patch
-        let example = isPatch ? #"{"paused":true}"# : #"{"recipient":"jobs"}"#
+        let example = isPatch ? SettingsPatch.patchExample : SettingsPatch.example
         let body = try fields(
             of: call,
             SettingsPatch.fieldNames,
             ignoring: SettingsPatch.readOnlyNames,
             example: example
         )
-        guard !isPatch || body["after"] == nil else {
-            throw .invalidField("after", "is not a setting; move the position with POST /consumers/NAME/seek")
-        }
+        if isPatch { try body.refusePosition() }
         return body
     }
 

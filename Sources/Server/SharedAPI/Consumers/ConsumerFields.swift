@@ -16,6 +16,9 @@ package struct SettingsPatch: Sendable {
         "totals", "attention",
     ]
 
+    package static let example = #"{"recipient":"jobs"}"#
+    package static let patchExample = #"{"paused":true}"#
+
     package static let recipientNames = ["recipient", "recipients", "recipientPrefix"]
     package static let filterNames = recipientNames + ["sender", "match"]
 
@@ -129,6 +132,12 @@ extension JSONFields {
             $0.text.map { ExactText($0) }
         }
         return names.map { Set($0).sorted() }
+    }
+
+    /// Only the `PUT` that creates a consumer can choose its position.
+    package func refusePosition() throws(Problem) {
+        guard self["after"] != nil else { return }
+        throw .invalidField("after", "is not a setting; move the position with POST /consumers/NAME/seek")
     }
 
     /// Generated clients send null for each field that their caller has not set, which a `PATCH` would reset. A

@@ -33,7 +33,7 @@ struct CutoverPlan {
         let exempt = list.positioned.union(list.stillDraining)
         let queues = list.difference.queues.filter { !exempt.contains($0.name) && !$0.removesObserver }
         moves = Moves(queues.map { ($0.name, $0.old?.route, $0.new?.settings.filter) })
-        for request in list.requests {
+        for request in list.rehearsal.requests {
             guard case .consumer(let name, _, _) = request, !list.stillDraining.contains(name) else {
                 others.append(.request(request))
                 continue
@@ -92,11 +92,7 @@ struct CutoverPlan {
     }
 
     /// The consumers after the transaction.
-    private func rehearse() throws -> ConsumerSnapshot {
-        let dispatcher = ConsumerDispatcher.rehearsing(on: snapshot, for: step)
-        try dispatcher.rehearse(steps)
-        return ConsumerSnapshot(dispatcher.state, log: snapshot.log)
-    }
+    private func rehearse() throws -> ConsumerSnapshot { try Rehearsal.result(of: steps, on: snapshot, step) }
 
     // MARK: The preview
 
@@ -110,15 +106,11 @@ struct CutoverPlan {
         var after = list.difference.after
         after.consumers = try rehearse()
         let queues = list.difference.queues.map { queue in
-            let new = after.consumers[queue.name]
-            return QueueChange(
-                name: queue.name,
-                old: queue.old ?? restored[queue.name],
-                new: new,
-                isReset: new == nil,
-                isCutover: cutOver.contains(queue.name),
-                hasChosenStart: queue.hasChosenStart
-            )
+            var change = queue.ending(in: after.consumers)
+            change.old = queue.old ?? restored[queue.name]
+            change.isReset = change.new == nil
+            change.isCutover = cutOver.contains(queue.name)
+            return change
         }
         return SetupDifference(before: list.difference.before, after: after, queues: queues)
     }

@@ -20,7 +20,7 @@ struct PreviewHandler: QueueRouteHandler {
             var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()
             let routes = try await RouteNotices(difference: difference, step: step).all()
-            let listed = try await plan?.notices() ?? list.notices
+            let listed = try await plan?.notices() ?? list.rehearsal.notices
             preview.notices = listed + risks + preview.notices + routes + watch.notices
             preview.lastMessage = difference.before.consumers.log.lastMessage
             return .json(preview)
