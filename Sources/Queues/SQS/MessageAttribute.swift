@@ -72,8 +72,7 @@ struct MessageAttribute: Sendable {
     }
 
     func write(to json: inout [UInt8]) {
-        json.append(jsonKey: name)
-        json.appendObject { json in
+        json.addObject(name) { json in
             json.add("DataType", type)
             json.add(valueField, value)
         }

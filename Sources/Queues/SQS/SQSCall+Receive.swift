@@ -90,8 +90,7 @@ private struct AttributeSelection: Sendable {
         let attributes = parts.attributes.compactMap { includes($0) ? MessageAttribute.restore($0, from: $1) : nil }
         guard !attributes.isEmpty else { return }
         json.add("MD5OfMessageAttributes", MessageAttribute.md5(of: attributes))
-        json.append(jsonKey: "MessageAttributes")
-        json.appendObject { json in for attribute in attributes { attribute.write(to: &json) } }
+        json.addObject("MessageAttributes") { json in for attribute in attributes { attribute.write(to: &json) } }
     }
 
     private func includes(_ name: String) -> Bool {

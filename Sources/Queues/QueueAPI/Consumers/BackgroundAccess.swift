@@ -26,9 +26,7 @@ package struct BackgroundAccess: Sendable {
     package func page(of filter: MessageFilter, after: UInt64, through: UInt64) async throws
         -> (messages: [Message], scannedThrough: UInt64, more: Bool)
     {
-        var query = MessageQuery(filter, after: after, through: through, limit: ConsumerLimits.batchMax)
-        query.bytesMax = CandidateRead.bytesMax
-        let page = try await replica.page(query)
+        let page = try await replica.page(.batch(filter, after: after, through: through))
         return (page.messages, page.scannedThrough, page.more)
     }
 

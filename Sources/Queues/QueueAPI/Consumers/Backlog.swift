@@ -1,17 +1,17 @@
 import TandemBroker
-package import TandemConsumers
-package import TandemMessageQueries
-package import TandemThreads
+import TandemConsumers
+import TandemMessageQueries
+import TandemThreads
 
 /// The messages of a consumer that wait for a worker.
-package struct Backlog: Sendable {
-    package static let unreadMax = 100_000
+struct Backlog: Sendable {
+    static let unreadMax = 100_000
 
     var consumer: Consumer
     /// The messages that were never leased, counted up to `unreadMax`.
-    package var unread = 0
+    var unread = 0
     /// Whether the count of unread messages ran out of time, or reached `unreadMax`.
-    package var isLowerBound = false
+    var isLowerBound = false
     /// How long the oldest message has been available: since it was stored, or since its retry became due. If the
     /// search for it ran out of time, the first message that was not checked stands in for it.
     var ageSeconds: UInt64 = 0
@@ -21,34 +21,22 @@ package struct Backlog: Sendable {
 
     var count: Int { unread + consumer.counts.waiting }
     /// Whether the consumer certainly has no backlog.
-    package var isEmpty: Bool { count == 0 && !isLowerBound }
+    var isEmpty: Bool { count == 0 && !isLowerBound }
 }
 
 /// Measures backlogs with the message index, so that the result does not depend on any worker or primary.
-package struct BacklogReader: Sendable {
+struct BacklogReader: Sendable {
     let replica: any QueueReplica
     let snapshot: ConsumerSnapshot
     /// Until then, a count that stops early is continued. All consumers of a request share this time.
-    var patienceEnd: MonotonicInstant
+    var patienceEnd: MonotonicInstant = .now + .seconds(1)
     /// Whether to omit the messages beyond a limit even for a queue.
-    var hidesExcess: Bool
+    var hidesExcess: Bool = false
 
     /// The maximum number of empty pages to read. A page can be empty if many messages have expired.
     private static let emptyPagesMax = 4
     /// Each lane takes one search of the index.
     static let lanesCountedMax: Int = 200
-
-    package init(
-        replica: any QueueReplica,
-        snapshot: ConsumerSnapshot,
-        patienceEnd: MonotonicInstant = .now + .seconds(1),
-        hidesExcess: Bool = false
-    ) {
-        self.replica = replica
-        self.snapshot = snapshot
-        self.patienceEnd = patienceEnd
-        self.hidesExcess = hidesExcess
-    }
 
     /// Measures one consumer at a time, so that clients' reads never queue behind many of them.
     ///
@@ -95,7 +83,7 @@ package struct BacklogReader: Sendable {
     /// Exact for up to `lanesCountedMax` lanes. Beyond that, it extrapolates from a sample of the younger lanes.
     ///
     /// - Returns: also the query for the oldest message, unless there certainly is none.
-    package func countUnread(of consumer: Consumer, adjusting adjust: (MessageQuery) -> MessageQuery = { $0 })
+    func countUnread(of consumer: Consumer, adjusting adjust: (MessageQuery) -> MessageQuery = { $0 })
         async throws
         -> (backlog: Backlog, oldest: MessageQuery?)
     {

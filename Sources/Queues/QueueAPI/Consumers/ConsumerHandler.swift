@@ -77,8 +77,7 @@ struct ConsumerHandler: QueueRouteHandler {
     /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.
     private func addPushCredentials(of consumer: Consumer, for caller: Caller, to json: inout [UInt8]) {
         guard let push = consumer.settings.push, caller.has(.admin) else { return }
-        json.append(jsonKey: "pushCredentials")
-        json.appendObject {
+        json.addObject("pushCredentials") {
             $0.add("headers", push.headers.keys.sorted())
             $0.add("secrets", push.secrets.count)
         }

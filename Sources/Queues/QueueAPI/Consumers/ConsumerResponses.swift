@@ -32,15 +32,13 @@ extension [UInt8] {
     }
 
     mutating func add(_ push: ConsumerSettings.Push, _ latest: PushHistory.Latest?, isAdmin: Bool) {
-        append(jsonKey: "push")
-        appendObject { json in
+        addObject("push") { json in
             // Show only the origin to non-admins, because the path of a webhook URL often contains a credential.
             json.add("url", isAdmin ? push.url : PushOrigin(ofURL: push.url)?.description ?? "")
             if push.sendsContent { json.add("body", "content") }
             if let rate = push.rate { json.add("rate", rate) }
             for case (let name, let attempt?) in [("lastSuccess", latest?.success), ("lastFailure", latest?.failure)] {
-                json.append(jsonKey: name)
-                json.appendObject { attempt.describe(to: &$0, withResponse: isAdmin) }
+                json.addObject(name) { attempt.describe(to: &$0, withResponse: isAdmin) }
             }
         }
     }
@@ -65,8 +63,7 @@ extension [UInt8] {
             "collapsed": totals.collapsed,
         ]
         guard evenIfZero || !totals.isEmpty else { return }
-        append(jsonKey: "totals")
-        appendObject { json in
+        addObject("totals") { json in
             for (name, count) in counts { json.add(name, count) }
             guard totals.moved > 0 || totals.movedLost > 0 else { return }
             json.add("moved", totals.moved)

@@ -136,18 +136,13 @@ struct JobFinder: Sendable {
     /// Searches `deadTo` for the copy of a message, which has a greater id.
     private func findOrigin(_ id: UInt64) async throws -> DeadLetter? {
         guard let recipient = consumer.settings.deadTo else { return nil }
-        var after = id
-        for _ in 0..<Self.searchedPagesMax {
-            let page = try await step.reader.page(
-                of: MessageFilter(recipient: recipient.text),
-                after: after,
-                in: snapshot
-            )
-            if let copy = page.messages.first(where: { $0.dead?.id == id && consumer.hasMoved($0) }) {
+        let filter = MessageFilter(recipient: recipient.text)
+        var query = MessageQuery.batch(filter, after: id, through: snapshot.log.applied)
+        for _ in 0..<Self.searchedPagesMax where query.after < query.through {
+            let page = try await step.replica.nextPage(of: &query)
+            if let copy = page.first(where: { $0.dead?.id == id && consumer.hasMoved($0) }) {
                 return step.caller.view(of: copy).dead
             }
-            guard page.more else { break }
-            after = page.scannedThrough
         }
         return nil
     }
@@ -169,7 +164,7 @@ struct JobFinder: Sendable {
                 if snapshot.linksIncompleteThrough == .max { return nil }
                 throw Problem(.overloaded, "The queue is too long to find this old job. Retry once it is shorter.")
             }
-            let page = try await step.reader.page(of: consumer.filter, after: after, in: snapshot)
+            let page = try await step.replica.page(.batch(consumer.filter, after: after, through: snapshot.log.applied))
             let found = page.messages.first { $0.scheduled == senderID && !snapshot.isHandled($0, by: consumer) }
             guard found == nil, page.more else { return found?.id }
             after = page.scannedThrough

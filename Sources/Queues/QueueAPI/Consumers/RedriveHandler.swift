@@ -130,18 +130,16 @@ private struct MovedRedrive: Sendable {
         var queues = snapshot.consumers(receiving: recipient, limit: 100).filter { !$0.periods.isEmpty }
         if let own = snapshot[recipient] { queues.append(own) }
         queues.removeAll { $0.settings.recipient != recipient }
-        var after: UInt64 = 0
-        while true {
+        var query = MessageQuery.batch(
+            MessageFilter(recipient: recipient.text),
+            after: 0,
+            through: snapshot.log.applied
+        )
+        repeat {
             let readAt = step.replica.status.appliedIndex
-            let page = try await step.reader.page(
-                of: MessageFilter(recipient: recipient.text),
-                after: after,
-                in: snapshot
-            )
-            try await visit(page.messages.filter { !isResolved($0, by: queues) && isSelected($0) }, readAt)
-            guard page.more else { return }
-            after = page.scannedThrough
-        }
+            let page = try await step.replica.nextPage(of: &query)
+            try await visit(page.filter { !isResolved($0, by: queues) && isSelected($0) }, readAt)
+        } while query.after < query.through
     }
 
     private func isResolved(_ copy: Message, by queues: [Consumer]) -> Bool {

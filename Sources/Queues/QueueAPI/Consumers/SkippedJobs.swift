@@ -1,13 +1,13 @@
 import Logging
-package import TandemBroker
-package import TandemConsumers
+import TandemBroker
+import TandemConsumers
 import TandemMessageQueries
 import TandemSharedAPI
 
 /// The stored jobs that a new queue does not get, because it continues removed queues with other names. That is right
 /// after a rename or a split, but not after an audit queue, and only the operator can tell those apart.
-package struct SkippedJobs {
-    package let predecessors: [ExactText]
+struct SkippedJobs {
+    let predecessors: [ExactText]
     private let name: ExactText
     /// Nil if the node could not count them.
     private let count: Int?
@@ -16,7 +16,7 @@ package struct SkippedJobs {
     /// Nil if the queue skips none.
     ///
     /// - Parameter index: an index of the log from shortly before the queue's creation.
-    package init?(of queue: Consumer, createdAfter index: UInt64, _ reader: BacklogReader) async throws {
+    init?(of queue: Consumer, createdAfter index: UInt64, _ reader: BacklogReader) async throws {
         let state = reader.snapshot.state
         let names = state.predecessors(of: queue, since: index)
         guard !names.isEmpty else { return nil }
@@ -35,11 +35,11 @@ package struct SkippedJobs {
     }
 
     /// Completes a sentence that begins with the queue.
-    package var summary: String {
+    var summary: String {
         count.map { "skips \($0) stored job\($0 == 1 ? "" : "s")" } ?? "may skip stored jobs"
     }
 
-    package var remedy: String {
+    var remedy: String {
         let seek = "tandem queue seek \(name.text.shellWord)"
         return needsTwoSeeks ? "\(seek) latest, and then \(seek) 0" : "\(seek) 0"
     }

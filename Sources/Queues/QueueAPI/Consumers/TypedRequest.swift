@@ -76,18 +76,9 @@ package struct TypedOperation<Value: Sendable>: Sendable {
         Self(untyped: operation) { _ in () }
     }
 
-    /// - Parameter skipped: the unread messages that a new filter leaves out. With nil, the filter must not change.
-    static func set(
-        start: ConsumerOperation.Position,
-        skipping skipped: Departures?,
-        countedIn basis: ConsumerSnapshot? = nil,
-        _ update: @escaping @Sendable (ConsumerSettings?) -> Result<ConsumerSettings, ConsumerError>,
-        readable: (@Sendable (MessageFilter) -> Bool)? = nil
-    ) -> Self where Value == Defined<Consumer> {
-        let operation: ConsumerOperation =
-            skipped.map { .change(unread: $0, countedIn: basis, update) }
-            ?? .set(start: start, update, readable: readable)
-        return Self(untyped: operation) { result in
+    /// - Parameter operation: a `set` or a `change`.
+    static func defining(_ operation: ConsumerOperation) -> Self where Value == Defined<Consumer> {
+        Self(untyped: operation) { result in
             guard case .consumer(let consumer, let isNew) = result else { return nil }
             return Defined(resource: consumer, isNew: isNew)
         }

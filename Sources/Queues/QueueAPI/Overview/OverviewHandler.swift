@@ -81,8 +81,7 @@ extension [UInt8] {
         for caller: Caller
     ) {
         let totals = ranking.totals
-        append(jsonKey: "totals")
-        appendObject { json in
+        addObject("totals") { json in
             json.add("consumers", totals.consumers)
             json.add("attention", ranking.needingAttention)
             json.add("backlog", totals.backlog)
@@ -108,8 +107,7 @@ extension [UInt8] {
     ) {
         let history = check.histories[consumer.name] ?? ConsumerHistory()
         let lastSeen = waitingLeases > 0 ? check.now : history.lastSeen(of: consumer)
-        append(jsonKey: "workers")
-        appendObject { json in
+        addObject("workers") { json in
             json.add("waiting", waitingLeases)
             json.add("lastSeen", orNull: lastSeen?.description)
         }
@@ -129,8 +127,7 @@ extension [UInt8] {
         check: AttentionCheck,
         for caller: Caller
     ) {
-        append(jsonKey: "consumer")
-        appendObject { $0.add(backlog, check: check, for: caller) }
+        addObject("consumer") { $0.add(backlog, check: check, for: caller) }
         add("attention", attention.map(\.rawValue))
         add("reason", reason)
     }

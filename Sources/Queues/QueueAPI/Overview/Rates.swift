@@ -64,8 +64,7 @@ struct Rates: Sendable {
             json.append(jsonKey: name)
             json.appendArray(series.map(count)) { $0.append(decimal: UInt64($1)) }
         }
-        json.append(jsonKey: "rates")
-        json.appendObject { json in
+        json.addObject("rates") { json in
             json.add("end", Timestamp(millisecondsSinceEpoch: current * Self.stepSeconds * 1000).description)
             json.add("stepSeconds", Self.stepSeconds)
             add("leased", \.leased, to: &json)

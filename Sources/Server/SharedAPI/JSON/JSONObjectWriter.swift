@@ -14,6 +14,11 @@ extension [UInt8] {
         append(UInt8(ascii: "}"))
     }
 
+    package mutating func addObject(_ name: String, _ members: (inout [UInt8]) -> Void) {
+        append(jsonKey: name)
+        appendObject(members)
+    }
+
     /// Omits the member if `text` is nil.
     package mutating func add(_ name: String, _ text: String?) {
         guard let text else { return }
@@ -39,8 +44,7 @@ extension [UInt8] {
     /// Omits the member if `strings` is empty.
     package mutating func add(_ name: String, _ strings: [String: String]) {
         guard !strings.isEmpty else { return }
-        append(jsonKey: name)
-        appendObject { json in
+        addObject(name) { json in
             for (key, value) in strings.sorted(by: { $0.key < $1.key }) { json.add(key, value) }
         }
     }

@@ -106,9 +106,10 @@ package struct AccessCheck: AttemptPart {
                 return .failure(.updateRejected(UpdateRejection(error)))
             }
         }
-        let readable = caller.visibleFilters
-        return TypedOperation.set(start: start, skipping: skipped, countedIn: basis, update, readable: readable)
-            .on(name)
+        let operation: ConsumerOperation =
+            skipped.map { .change(unread: $0, countedIn: basis, update) }
+            ?? .set(start: start, update, readable: caller.visibleFilters)
+        return TypedOperation.defining(operation).on(name)
     }
 
     /// Continues unless the caller's application has used its share of the space for schedules.

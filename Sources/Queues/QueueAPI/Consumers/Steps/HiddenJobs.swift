@@ -9,8 +9,6 @@ import TandemThreads
 ///
 /// A search never prevents its request. It ends early if a read fails, or after half of the request's time.
 struct HiddenJobs {
-    private struct OutOfTime: Error {}
-
     private let step: ConsumerAttempt
     private let snapshot: ConsumerSnapshot
     private let consumer: Consumer
@@ -73,17 +71,14 @@ struct HiddenJobs {
     private func forEach(matching filter: MessageFilter, after: UInt64, through: UInt64, _ body: (Message) -> Void)
         async throws
     {
-        var query = MessageQuery(filter, after: after, through: min(through, snapshot.log.applied), limit: 1000)
-        query.bytesMax = CandidateRead.bytesMax
+        var query = MessageQuery.batch(filter, after: after, through: min(through, snapshot.log.applied))
         query.excess = .only
         while query.after < query.through { try await nextPage(of: &query).forEach(body) }
     }
 
     private func nextPage(of query: inout MessageQuery) async throws -> [Message] {
         guard .now < deadline else { throw OutOfTime() }
-        let page = try await step.replica.page(query)
-        query.after = page.more ? page.scannedThrough : query.through
-        return page.messages
+        return try await step.replica.nextPage(of: &query)
     }
 
     private func loggingFailure(_ search: () async throws -> Void) async {

@@ -23,9 +23,8 @@ struct MessageDeleter: AttemptPart {
     func scan(for name: ExactText, after: UInt64, through: UInt64, where isWanted: (Message) -> Bool) async throws
         -> QueryResult
     {
-        var query = MessageQuery(after: after, through: through, limit: ConsumerLimits.batchMax).includingExpired
+        var query = MessageQuery.batch(after: after, through: through).includingExpired
         query.relatedTo = name
-        query.bytesMax = CandidateRead.bytesMax
         let deadline = MonotonicInstant.now + (pending.answerBy - .now) / 4
         var found = QueryResult(messages: [], more: true, scannedThrough: after)
         var bytes = 0
@@ -103,10 +102,9 @@ struct MessageDeleter: AttemptPart {
         visit: ([Message], _ readAt: UInt64) async throws -> Void
     ) async throws {
         guard let first = ids.min() else { return }
-        var query = MessageQuery(after: max(after, first), through: 0, limit: ConsumerLimits.batchMax)
+        var query = MessageQuery.batch(after: max(after, first), through: 0)
         query.predecessors = Set(ids)
         query.withExpired = true
-        query.bytesMax = CandidateRead.bytesMax
         while true {
             query.through = try await step.staleSnapshot().log.applied
             let page = try await replica.page(query)

@@ -114,16 +114,14 @@ package struct MessageWriter: AttemptPart {
     /// a whole queue for free, again and again.
     private func chargeCopies(of consumer: Consumer, in snapshot: ConsumerSnapshot) async throws {
         let firstOpen = snapshot.open(consumer.name, after: 0, limit: 1).first?.id ?? .max
-        var after = min(consumer.after, firstOpen - 1)
-        while true {
+        let after = min(consumer.after, firstOpen - 1)
+        var query = MessageQuery.batch(consumer.filter, after: after, through: snapshot.log.applied)
+        repeat {
             try step.requireTimeLeft()
-            let page = try await step.reader.page(of: consumer.filter, after: after, in: snapshot)
-            let unhandled = page.messages.filter { !snapshot.isHandled($0, by: consumer) }
+            let unhandled = try await replica.nextPage(of: &query).filter { !snapshot.isHandled($0, by: consumer) }
             let bytes = unhandled.reduce(0) { $0 + $1.contentBytes + Authorizer.messageOverheadBytes }
             try node.authorizer?.take(bytes, of: .stored, from: caller)
-            guard page.more else { return }
-            after = page.scannedThrough
-        }
+        } while query.after < query.through
     }
 }
 

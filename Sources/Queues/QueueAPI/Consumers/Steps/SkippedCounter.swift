@@ -38,11 +38,10 @@ package struct SkippedCounter: AttemptPart {
         var list = UnreadJobs()
         list.through = snapshot.position(of: consumer)
         while list.through < end, list.jobs.count < UnreadJobs.countMax, .now < deadline {
-            var query = MessageQuery(consumer.filter, after: list.through, through: end, limit: ConsumerLimits.batchMax)
-            query.bytesMax = CandidateRead.bytesMax
-            guard let page = try? await replica.page(query) else { break }
-            list.jobs += page.messages.filter { snapshot.isUnread($0, by: consumer) }.map { ($0.id, $0.lane) }
-            list.through = page.more ? page.scannedThrough : end
+            var query = MessageQuery.batch(consumer.filter, after: list.through, through: end)
+            guard let page = try? await replica.nextPage(of: &query) else { break }
+            list.jobs += page.filter { snapshot.isUnread($0, by: consumer) }.map { ($0.id, $0.lane) }
+            list.through = query.after
         }
         return list
     }
@@ -109,8 +108,6 @@ package struct SkippedCounter: AttemptPart {
 
 /// One count of skipped messages. After an error, `departures` is a lower bound.
 private struct SkippedCount {
-    private struct OutOfTime: Error {}
-
     /// With more lanes, one scan of the messages is faster than a search of the index for each lane.
     private static let searchedLanesMax: Int = 5000
     /// One search of the index returns at most this many ids.
@@ -151,12 +148,10 @@ private struct SkippedCount {
         query.bytesMax = CandidateRead.bytesMax
         while query.after < query.through {
             try requireTimeLeft()
-            let page = try await reader.replica.page(query)
-            for message in page.messages where newFilter?.matches(message) != true {
+            for message in try await reader.replica.nextPage(of: &query) where newFilter?.matches(message) != true {
                 guard reader.snapshot.isUnread(message, by: consumer) else { continue }
                 if message.hasExpired(at: now) { departures.expired += 1 } else { departures.skipped += 1 }
             }
-            query.after = page.more ? page.scannedThrough : query.through
         }
     }
 

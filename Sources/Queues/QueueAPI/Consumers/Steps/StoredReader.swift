@@ -56,11 +56,11 @@ package struct StoredReader: AttemptPart {
         return try await replica.page(query).messages.first.map { ($0, false) }
     }
 
-    /// Reads one page of the messages that the snapshot knows.
-    func page(of filter: MessageFilter, after: UInt64, in snapshot: ConsumerSnapshot) async throws -> QueryResult {
-        var query = MessageQuery(filter, after: after, through: snapshot.log.applied, limit: ConsumerLimits.batchMax)
-        query.bytesMax = CandidateRead.bytesMax
-        return try await replica.page(query)
+    /// The last id before the messages that are at most this old.
+    func lastID(olderThan age: Duration, in snapshot: ConsumerSnapshot) async throws -> UInt64 {
+        let time = now.millisecondsSinceEpoch
+        let moment = Timestamp(millisecondsSinceEpoch: time - min(UInt64(clamping: Int(age / .milliseconds(1))), time))
+        return try await awaiting { replica.place(before: moment, through: snapshot.log.applied, completion: $0) }.get()
     }
 
     /// Measures the first consumer, and as many others as the request has time for.
@@ -76,9 +76,8 @@ package struct StoredReader: AttemptPart {
         let reader = BacklogReader(replica: replica, snapshot: snapshot)
         let total = try await reader.countUnread(of: consumer).backlog.unread
         guard let delay = consumer.settings.delay else { return (total, 0) }
-        let start = Timestamp(millisecondsSinceEpoch: now.millisecondsSinceEpoch - UInt64(delay / .milliseconds(1)))
-        let place = try await awaiting { replica.place(before: start, through: snapshot.log.applied, completion: $0) }
-        let recent = try await reader.count(reader.query(for: consumer, after: max(place.get(), consumer.after)))
+        let due = try await lastID(olderThan: delay, in: snapshot)
+        let recent = try await reader.count(reader.query(for: consumer, after: max(due, consumer.after)))
         return (total, min(recent.count, total))
     }
 }

@@ -9,8 +9,6 @@ import TandemThreads
 
 /// Reads the messages of a `ScanPlan` within a time limit, and adds up their effects.
 struct EffectCount {
-    private struct OutOfTime: Error {}
-
     private static let timeLimit: Duration = .seconds(1)
     /// These reads ignore `timeLimit`, so that small counts are exact on a busy node too.
     private static let readsMin: Int = 16
@@ -84,12 +82,9 @@ struct EffectCount {
         case .excess: try await read(MessageFilter())
         case .older(let filter, let age):
             try beginRead()
-            let now = step.now.millisecondsSinceEpoch + 1
-            let moment = Timestamp(millisecondsSinceEpoch: now - min(age, now))
-            let last = try await awaiting { [step, snapshot] in
-                step.replica.place(before: moment, through: snapshot.log.applied, completion: $0)
-            }
-            try await read(filter, through: last.get())
+            // A message that has exactly this age is affected too.
+            let last = try await step.reader.lastID(olderThan: .milliseconds(age) - .milliseconds(1), in: snapshot)
+            try await read(filter, through: last)
         }
     }
 
@@ -99,16 +94,14 @@ struct EffectCount {
         through: UInt64 = .max,
         order: MessageQuery.Order = .ascending
     ) async throws {
-        let last = min(through, snapshot.log.applied)
-        var query = MessageQuery(filter, after: after, through: last, order: order, limit: ConsumerLimits.batchMax)
-        query.bytesMax = CandidateRead.bytesMax
+        var query = MessageQuery.batch(filter, after: after, through: min(through, snapshot.log.applied))
+        query.order = order
         while query.after < query.through {
             try beginRead()
-            let page = try await step.replica.page(query)
-            for message in page.messages { add(judge.effects(on: message), of: message.id) }
-            guard page.more, !judge.isScanComplete else { return }
-            if order == .ascending { query.after = page.scannedThrough }
-            if order == .descending { query.through = max(page.scannedThrough, 1) - 1 }
+            for message in try await step.replica.nextPage(of: &query) {
+                add(judge.effects(on: message), of: message.id)
+            }
+            if judge.isScanComplete { return }
         }
     }
 

@@ -144,7 +144,7 @@ struct RouteNotices {
         var verb = "may have"
         do {
             var query = reader.query(for: queue, after: start)
-            query.through = try await lastID(olderThan: DefaultCleanup.age)
+            query.through = try await step.reader.lastID(olderThan: DefaultCleanup.age, in: difference.before.consumers)
             query.limit = 1
             guard query.after < query.through else { return nil }
             let found = try await reader.count(query)
@@ -159,26 +159,13 @@ struct RouteNotices {
         return SetupPreview.Notice(SetupPreview.Notice.oldMessages, detail, consumer: name)
     }
 
-    private func lastID(olderThan age: Duration) async throws -> UInt64 {
-        let now = step.now.millisecondsSinceEpoch
-        let moment = Timestamp(millisecondsSinceEpoch: now - min(UInt64(age / .milliseconds(1)), now))
-        let applied = difference.before.consumers.log.applied
-        return try await awaiting { [step] in step.replica.place(before: moment, through: applied, completion: $0) }
-            .get()
-    }
-
     // MARK: Senders
 
     /// Empty if the node can't read now. That must not keep an operator from a change.
     private func recentMessages(matching filter: MessageFilter) async throws -> [Envelope] {
-        var query = MessageQuery(
-            filter,
-            after: 0,
-            through: after.log.applied,
-            order: .descending,
-            limit: Self.sampleSize
-        )
-        query.bytesMax = CandidateRead.bytesMax
+        var query = MessageQuery.batch(filter, after: 0, through: after.log.applied)
+        query.order = .descending
+        query.limit = Self.sampleSize
         do {
             let memory = try await step.reserve(responseBytes: CandidateRead.bytesMax)
             defer { memory.correct(to: 0) }
