@@ -8,6 +8,16 @@
  * - Some voter can always be elected, and the witness is never ahead of all voters.
  * - A backup that counts as in sync can be elected without its primary.
  * - A promoted node gives no new entry the ID of an entry that was acknowledged in the epoch that it left.
+ *
+ * The model does not cover the following. The simulator samples the first three on the real code.
+ * - Time and progress. It shows that an election is possible, not that it happens. It has no reads and no transfers.
+ * - Plain Raft's details. An election is one step, so votes are never split or late. There are at most three voters,
+ *   which is too few to need the rule that a leader commits an entry of its term before it changes the membership.
+ * - Storage. It has no compaction, full disks, corruption, restored directories or reused names. A promotion with loss
+ *   always skips IDs.
+ * - Operators who both remove and promote a node, which can lose messages.
+ * - All uses of an ID. Two promoted nodes can assign the same IDs. A promoted node can also keep an unacknowledged
+ *   message whose ID the lost nodes gave to another one.
  */
 
 #include "settings.pml"

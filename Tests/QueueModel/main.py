@@ -1,6 +1,11 @@
 #!/usr/bin/env python3
 """Runs seeded workloads against real nodes, and compares everything they do with a model of delivery."""
 
+# Full disks, byte limits, `maxBatchPerGroup` and SQS are not modelled. Two steps are omitted, because the API does not
+# show their result:
+# - A change of the filter after a backward seek or next to a takeover.
+# - A draining queue takes back jobs while a quota refuses the messages that reveal its route. The test removes it.
+
 import argparse
 import collections
 import os

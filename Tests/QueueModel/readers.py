@@ -1,4 +1,8 @@
-"""The steps that open and drain readers. The other steps run in between, so a read spans what they change."""
+"""The steps that open and drain readers. The other steps run in between, so a read spans what they change.
+
+Readers don't use tokens, `participant`, `before`, `order=desc` or stale reads. The logs are short, so races within one
+page need tests of their own.
+"""
 
 import math
 from datetime import UTC, datetime

@@ -26,7 +26,6 @@ groups:
             The nodes reject the scrape's token, Prometheus rejects their certificates, or all of them are down. See the
             error under Status > Targets, and run `tandem status`.
           runbook_url: docs/operate/alerts.md#tandemscrapefailing
-        #| Meanwhile, the alerts that need the nodes' metrics can't fire.
         #| For 401 or 403, give Prometheus a new token with the scope `status`.
         #| For a certificate error, give it the current CA file.
 
@@ -58,7 +57,7 @@ groups:
           description: >-
             See the problem in `tandem status`, and its remedy at http://{{ $labels.instance }}/problems/{{ $labels.name }}.
           runbook_url: docs/operate/alerts.md#tandemcriticalproblem
-        #| Messages are rejected or at risk. [Monitoring](monitoring.md#problems) lists the action for each problem.
+        #| Messages are rejected or at risk.
 
       - alert: TandemProblem
         expr: |
@@ -133,7 +132,7 @@ groups:
           description: Check the volume and the kernel log. If the disk is lost, replace the node.
           runbook_url: docs/operate/alerts.md#tandemdiskstalled
         #|
-        #| The node has waited for at least three seconds. When the disk responds again, it catches up without a restart.
+        #| When the disk responds again, the node catches up without a restart.
         #|
         #| - If `tandem status` shows another primary and `COMMITTED` grows, clients are being served, but the cluster
         #|   may not survive another failure. A single node, or a pair without a witness, accepts no writes.
@@ -147,9 +146,8 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow"
           description: Move other workloads off the disk, or use a faster one.
           runbook_url: docs/operate/alerts.md#tandemslowdisk
-        #| The alert means that the disk's writes take 100 ms or more on average. To find rare pauses, which an
-        #| average hides, look at `tandem_sync_duration_seconds`. A primary with a slow disk
-        #| [transfers leadership](../reference/failures.md#disk-failures) if a majority of the voters is much faster.
+        #| To find rare pauses, look at `tandem_sync_duration_seconds`.
+        #| See [Disk failures](../reference/failures.md#disk-failures).
 
       - alert: TandemDiskWillFill
         expr: predict_linear(tandem_storage_free_bytes[6h], 24 * 3600) < 0
@@ -198,8 +196,7 @@ groups:
           summary: "The log of {{ $labels.job }} is more than three times as large as its live data"
           description: Look for cleaning-paused in `tandem status`. Otherwise use faster disks, or write less.
           runbook_url: docs/operate/alerts.md#tandemcompactionbehind
-        #| The rule fires when the log exceeds three times the live data by 1 GiB. If you have raised `--segment-size`
-        #| above 256 MiB, replace that 1 GiB with the size of four segments.
+        #| If you have raised `--segment-size` above 256 MiB, replace the rule's 1 GiB with the size of four segments.
 
       - alert: TandemQuotaRefusing
         expr: sum by (job) (rate(tandem_quota_refusals_total[5m])) > 0
@@ -219,7 +216,7 @@ groups:
           summary: "A limit of {{ $labels.job }} refuses a subject"
           description: Find the subject in `tandem status`. Raise its limit, or slow it down or revoke it.
           runbook_url: docs/operate/alerts.md#tandemsubjectrefused
-        #| A *subject* is the user or service that a token names. See [Rates](../reference/limits.md#rates).
+        #| See [Rates](../reference/limits.md#rates).
 
       - alert: TandemErasureOverdue
         expr: tandem_problem{name="erasure-overdue"} == 1
@@ -324,7 +321,6 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.consumer }} fail"
           description: Open the queue in the console to see why. Pause it until you have fixed the cause.
           runbook_url: docs/operate/alerts.md#tandemqueuefailing
-        #| The jobs of a paused queue don't use up their attempts.
 
       - alert: TandemUnhandledMessagesRemoved
         expr: sum by (job) (increase(tandem_unhandled_messages_removed_total[1h])) > 0
@@ -346,7 +342,7 @@ groups:
           summary: "Queue {{ $labels.consumer }} has lost {{ $value }} unhandled messages"
           description: Add workers or disk space, set keep, or raise the limit. Send the lost messages again.
           runbook_url: docs/operate/alerts.md#tandemqueuedropping
-        #| Unlike the previous alert, this one names the queue, so that you can route it to the queue's owner.
+        #| You can route this alert to the queue's owner.
 
       - alert: TandemDeadLettersExpired
         expr: |
@@ -429,7 +425,7 @@ groups:
           summary: "The partition {{ $labels.stream }} removes handled jobs early"
           description: Add space to NATS, or shorten removeHandled.
           runbook_url: docs/operate/alerts.md#tandempartitionfilling
-        #| The partition is 85% full, or a gateway has removed its handled jobs early in the last hour.
+        #| See [Space](../reference/gateway-behavior.md#space).
 
       - alert: TandemPartitionDeletesJobs
         expr: max by (job, stream) (tandem_partition_deletes_jobs) == 1
@@ -439,5 +435,4 @@ groups:
           summary: "The partition {{ $labels.stream }} has limits that delete unhandled jobs"
           description: Remove max_age, max_bytes and max_msgs from the stream.
           runbook_url: docs/operate/alerts.md#tandempartitiondeletesjobs
-        #| NATS applies these [limits](../reference/gateway-behavior.md#limit-the-streams) itself, so they delete jobs
-        #| even if their queue has `keep`.
+        #| See [Limit the streams](../reference/gateway-behavior.md#limit-the-streams).

@@ -1,4 +1,7 @@
-"""One seeded disaster after another. A seed fixes the choices, but not their timing."""
+"""One seeded disaster after another. A seed fixes the choices, but not their timing.
+
+The drill has no partitions, and its kills lose no unsynced writes.
+"""
 
 import collections
 import concurrent.futures

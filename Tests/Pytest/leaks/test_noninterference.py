@@ -1,4 +1,8 @@
-"""A token learns only what it may read: two nodes that differ only in the rest give it the same responses."""
+"""A token learns only what it may read: two nodes that differ only in the rest give it the same responses.
+
+Both are single nodes. A comment that begins with `Metadata:` marks what a token may learn. No step brings hidden
+messages back with `keep`, `deadTo` or a deletion.
+"""
 
 import os
 import random
