@@ -3661,6 +3661,9 @@ components:
         no patterns. JSON content is searched as its compact text, with its escapes decoded. The scanned bytes count
         toward the token's rate. It can't be combined with `wait`, a stream, `consumer` or `via`, and a gateway refuses
         it. A search reports no gaps: it responds with 410 only if `after` is beyond the end of the log.
+
+        Texts are compared by Unicode's case folding and NFKC, so `Straße` finds `STRASSE`. `ı` counts as `i`, and curly
+        quotes as straight ones. Text content that begins with `{` or `[` is searched both as JSON and as it is.
       schema: { type: string, minLength: 1, maxLength: 256, pattern: '^[^\x00]*$' }
     textDeliver:
       name: deliver
