@@ -62,6 +62,8 @@ extension RetentionOptions {
 
 /// Decides `PUT` and `PATCH /retention/rules/{name}`. Null restores a default.
 struct RulePatch: Sendable {
+    /// The rule that a `PUT` asks for. Nil for a `PATCH`.
+    private(set) var requested: RetentionRule?
     private let request: SetRequest
     /// Has the default of each setting that is omitted or null.
     private var values: RetentionRule
@@ -88,7 +90,7 @@ struct RulePatch: Sendable {
         let action: MessageRetention.WhenFull? = try fields.choice("whenFull")
         values.whenFull = action.map { $0 == .refuse ? .refuse : .drop }
         // Report an invalid body without asking the primary.
-        if !request.isPatch { _ = try merged(into: nil) }
+        if !request.isPatch { requested = try merged(into: nil) }
     }
 
     func applied(to current: RetentionRule?) throws(Problem) -> RetentionRule {

@@ -65,7 +65,7 @@ struct RetentionHandler: QueueRouteHandler {
     /// `PUT` replaces the rule, and `PATCH` changes the given settings of an existing one.
     func setRule(_ call: RoutedRequest) throws(Problem) {
         let patch = try RulePatch(body(of: call, for: .rule), of: call.setting(call.ruleName))
-        let decided = Mutex<RetentionRule?>(nil)
+        let decided = Mutex(patch.requested)
         let change = RetentionChange.updateRule(call.ruleName) { current in
             let rule = try patch.applied(to: current)
             decided.withLock { $0 = rule }
