@@ -2722,7 +2722,8 @@ paths:
       summary: Count what changes would do to messages.
       description: |
         Changes nothing. Each change needs the scopes of its own request. If one would be refused, the response is its
-        problem, with its `position` in the list.
+        problem, with its `position` in the list. A filter that skips jobs is counted instead, and a redrive's need for
+        `toAll` is not checked.
 
         ```
         curl -s http://127.0.0.1:12345/preview \
