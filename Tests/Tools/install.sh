@@ -2,6 +2,9 @@
 # shellcheck shell=bash source=deploy/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib.sh"
 
+# Whether the tests with the marker `slow` run. deploy/test --ci leaves them to --full.
+has_slow_tests() { [[ -z ${WITHOUT_SLOW_TESTS:-} ]]; }
+
 # The programs that any test with real processes may call. A minimal system, such as Swift's image, lacks most of them.
 need_test_tools() {
     need_files curl=curl faketime=faketime ip=iproute2 jq=jq openssl=openssl pgrep=procps python3=python3 \

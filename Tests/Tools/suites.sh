@@ -41,9 +41,6 @@ read_suite() {
     read -r suite_build suite_order suite_debian <<<"${suites[$1]//$'\n'/ }"
 }
 
-# Whether the tests with the marker `slow` run. deploy/test --ci leaves them to --full.
-has_slow_tests() { [[ -z ${WITHOUT_SLOW_TESTS:-} ]]; }
-
 need_suite_packages() {
     local requirement files=() packages=()
     read_suite "$1"

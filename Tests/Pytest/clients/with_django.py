@@ -294,6 +294,7 @@ def test_a_worker_starts_in_an_untidy_project_and_says_what_is_wrong(sandbox, pr
     assert "clear_sessions): attempt 1 failed" in output and project.client.queue("default").status()["dead"] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_wagtail_needs_only_settings(sandbox, package, report):
     project = Project(sandbox, package)
@@ -320,6 +321,7 @@ def test_wagtail_needs_only_settings(sandbox, package, report):
     assert preloaded <= 0.35 * separate
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_tasks_finish_through_a_database_restart_a_deploy_and_a_failover(project, report):
     # Persistent connections are the ones that go stale.
@@ -354,6 +356,7 @@ def test_tasks_finish_through_a_database_restart_a_deploy_and_a_failover(project
     report(f"{TASKS} tasks in {elapsed:.0f} s, {signals.read_text().count('finished READY')} retries, none dead")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("server", SERVERS)
 def test_views_enqueue_through_a_proxy_restart_and_a_failover(sandbox, project, server, report):
     proxy = Traefik(sandbox, project.nodes)

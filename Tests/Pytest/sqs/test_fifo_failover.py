@@ -69,6 +69,7 @@ def receive(queue, ledger, stop):
             ledger.deleted.add(messages[int(entry["Id"])]["Body"])
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_every_group_arrives_once_and_in_order_through_three_failovers(sandbox, report):
     # The handled messages must stay, to be counted.

@@ -12,6 +12,7 @@ QUEUES = ("orders.fifo", "orders-dead.fifo")
 
 
 # The provider waits about half a minute for each queue, until its attributes are stable.
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_a_second_plan_shows_no_change(sandbox):
     [node] = sandbox.cluster(1, "--sqs-store-attributes")

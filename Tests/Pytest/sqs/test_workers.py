@@ -72,6 +72,7 @@ def test_a_retry_after_a_failover_stores_no_duplicate(sandbox, delay):
     assert len(nodes[2].contents("jobs") + nodes[2].get("/scheduled").json()["scheduled"]) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("framework", FRAMEWORKS)
 def test_no_task_is_lost_while_the_primary_is_killed_twice(sandbox, report, framework):
     decorator, method, command = FRAMEWORKS[framework]
@@ -95,6 +96,7 @@ def test_no_task_is_lost_while_the_primary_is_killed_twice(sandbox, report, fram
     report(f"{framework}: {COUNT} tasks done, {retried} after a retry, {len(runs) - COUNT} repeated")
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_celery_over_tls_survives_a_restart_of_its_node_and_a_lost_quorum(sandbox, report):
     secret = Secret(sandbox)
