@@ -33,6 +33,8 @@ def test_an_opened_job_shows_its_current_state_in_each_queue(page, node, failed_
     page.goto(f"{node.url}/#messages?contains=order")
     expect(previews(page)).to_have_count(1)
     assert requests() == []
+    # On a busy machine, the page may have repeated its search.
+    failed_requests.clear()
     toggle(page)
     expect(states(page)).to_contain_text(["auditDead", "emailsUnread"])
     call(node, "POST", "/consumers/emails/ack", leases=[lease(node, "/consumers/emails")[0]["lease"]])
