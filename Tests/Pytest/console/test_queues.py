@@ -4,6 +4,7 @@ import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 import requests
 from browsing import LARGE_NUMBER, MARKUP, call, confirm, fail, lease, press, previews, sign_in
 from harness import TIMEOUT, wait_until
@@ -29,6 +30,7 @@ def create_mailboxes(node, count):
         list(pool.map(create, [range(first, count, 16) for first in range(16)]))
 
 
+@pytest.mark.slow
 def test_one_failing_queue_among_10_000_is_found_inspected_paused_and_redriven(page, node, report):
     create_mailboxes(node, 9_999)
     path = "/consumers/thumbnails"

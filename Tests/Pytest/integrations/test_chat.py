@@ -103,6 +103,7 @@ def text(sender, recipient, content):
     return {"sender": sender, "recipient": recipient, "content": content, "attributes": {"kind": "text"}}
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_five_tabs_show_each_message_once_through_failures(chat, report):
     nodes = chat.start()
@@ -141,6 +142,7 @@ def test_five_tabs_show_each_message_once_through_failures(chat, report):
         tabs[0].locator("main").evaluate("main => main.scrollTop = -main.scrollHeight")
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_eight_tabs_with_30_rooms_behind_nginx(chat, sandbox):
     nodes = chat.secret.cluster("--proxy", "127.0.0.1", "--host", HOST, *chat.flags)

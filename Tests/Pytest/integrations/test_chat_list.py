@@ -3,6 +3,7 @@
 import time
 from urllib.parse import urlsplit
 
+import pytest
 from harness import TIMEOUT, find_primary, kill
 from playwright.sync_api import expect
 from tandem_client import Tandem
@@ -43,6 +44,7 @@ class Inbox:
             assert tab.locator("nav a").evaluate_all(ROWS) == rows[:count]
 
 
+@pytest.mark.slow
 def test_200_conversations_load_with_two_requests_and_stay_correct_on_two_devices(chat, sandbox):
     nodes = chat.secret.cluster(*chat.flags)
     urls = [node.url for node in nodes]

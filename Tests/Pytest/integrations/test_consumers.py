@@ -76,6 +76,7 @@ def test_four_commands_create_and_use_a_queue(sandbox, node):
     assert is_idle(node, "jobs")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGKILL])
 def test_300_workers_wait_on_a_backup_through_a_failover(sandbox, stop):
     """That is more than a backup has connections for ordinary requests."""

@@ -113,6 +113,7 @@ def expect_clients_to_continue(faults, report, urls, **options):
     assert max(clients.longest_pause.values()) < PAUSE_SECONDS_MAX
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["nginx", "HAProxy"])
 def test_clients_continue_while_each_disk_hangs(sandbox, report, name):
     nodes = sandbox.cluster(3, "--host", HOST, node_type=SlowDiskNode)
@@ -130,6 +131,7 @@ def test_clients_continue_while_each_disk_hangs(sandbox, report, name):
     expect_clients_to_continue(faults, lambda text: report(f"{name}: {text}"), url)
 
 
+@pytest.mark.slow
 def test_a_pair_with_a_witness_and_tls_survives_hung_disks_with_default_timeouts(sandbox, report):
     network = Network(sandbox, "abw")
     nodes = network.start()

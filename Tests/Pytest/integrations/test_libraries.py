@@ -9,6 +9,7 @@ from harness import TIMEOUT
 from httpx_sse import connect_sse
 
 
+@pytest.mark.slow
 def test_generated_client_sends_and_lists(sandbox, node):
     assert sandbox.start("sh", "-ec", node.recipe("Generated Python client")).wait() == 0
     program = sandbox.start("python", "-c", node.recipe("Generated Python client", 1), stdout=PIPE)

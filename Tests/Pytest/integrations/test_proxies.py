@@ -104,6 +104,7 @@ def test_proxies_keep_serving_after_a_failover(sandbox, nodes, name):
 
 
 # With more clients and rounds, nginx's retries also meet a node at the moment when it stops.
+@pytest.mark.slow
 @pytest.mark.parametrize(("names", "clients", "rounds"), [(PROXIES, 2, 1), (["nginx"], 16, 3)], ids=["all", "nginx"])
 def test_proxies_hide_a_rolling_restart(sandbox, nodes, report, names, clients, rounds):
     proxies = {name: start_proxy(name, sandbox, nodes, tls=name == "nginx") for name in names}
@@ -170,6 +171,7 @@ def test_a_token_with_100_rooms_works_through_proxies(sandbox):
             assert any(name in line for line in stream.raise_for_status().iter_lines())
 
 
+@pytest.mark.slow
 def test_long_polls_end_before_the_proxies_time_out(sandbox, nodes):
     # One test for all proxies, because the wait takes 45 s.
     proxies = [start_proxy(name, sandbox, nodes) for name in PROXIES]

@@ -122,6 +122,7 @@ def tandem_times(
     return [datetime.datetime.fromisoformat(time) for time in times]
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(("draw", "total"), [(draw_case, 10_000), (draw_relative_case, 2_000)])
 def test_next_times_agree_with_cronsim(

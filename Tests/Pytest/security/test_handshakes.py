@@ -26,6 +26,7 @@ def read_until_closed(connection):
     return received
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "length"), [("localhost", 20), ("localhost", None), ("peer.tandem.invalid", None)])
 def test_1000_unfinished_handshakes_per_node_cause_no_election(sandbox, report, name, length):
     secret = Secret(sandbox)

@@ -40,6 +40,7 @@ def install(secret, node):
     wait_until("the new secret", lambda: node.status()["security"]["generations"] != before)
 
 
+@pytest.mark.slow
 def test_nothing_is_lost_or_duplicated(sandbox, report):
     nodes = sandbox.cluster(3, tuning=())
     secret = Secret(sandbox)
