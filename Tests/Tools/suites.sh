@@ -5,17 +5,18 @@ source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 # The columns are:
 #   1. The build whose program deploy/test uses, or - if a script in phases/ runs the suite.
 #   2. Whether its tests run in parallel. Most tests wait more than they compute, but those of load need the machine.
+#      With by-file, one process runs all tests of a file, so that its fixtures with the scope module run only once.
 #   3. Debian packages, besides those of need_test_tools. FILE=PACKAGE also accepts that file from another source.
 # A function prepare_SUITE provides anything else. It can also set `options` for pytest, and a `launcher`.
 declare -A suites=(
     [archive]='      -        serial'
     [changes]='      mixed    parallel  faketime'
-    [clients]='      mixed    parallel  node=nodejs esbuild=esbuild'
+    [clients]='      mixed    by-file   node=nodejs esbuild=esbuild'
     [compaction]='   release  serial    e2fsprogs mount'
     [console]='      mixed    parallel  chromium faketime libnss3-tools'
     [containers]='   -        serial    aardvark-dns chromium iptables netavark podman runc'
     [disks]='        mixed    parallel  mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
-    [drill]='        mixed    parallel'
+    [drill]='        mixed    serial'
     [gateway]='      mixed    parallel  node=nodejs'
     [hummingbird]='  -        serial'
     [integrations]=' mixed    parallel  chromium esbuild libnss3-tools node-compression node-express node-react
