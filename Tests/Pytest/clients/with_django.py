@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import os
 import re
 import shutil
 import subprocess
@@ -13,7 +14,7 @@ import pytest
 import requests
 import yaml
 from django_project import Project
-from harness import ROOT, TIMEOUT, find_primary, kill, recipe, wait_for_http, wait_until
+from harness import TIMEOUT, find_primary, kill, recipe, wait_for_http, wait_until
 from tandem_client import JobFailed
 from workers import HERE, PYTHON, processes_in
 
@@ -56,8 +57,7 @@ class Traefik:
 @pytest.fixture(scope="session")
 def package(tmp_path_factory):
     directory = tmp_path_factory.mktemp("package")
-    subprocess.check_call([ROOT / "deploy/package", "--only", "clients", "--output", directory])
-    [wheel] = directory.glob("*.whl")
+    [wheel] = Path(os.environ["TESTED_PACKAGES"]).glob("*.whl")
     subprocess.check_call([PYTHON, "-m", "pip", "install", "--no-deps", "--no-index", "--target", directory, wheel])
     return directory
 
