@@ -101,6 +101,9 @@ prepare_kubernetes() {
 # That file is among the slow tests of the suite integrations, because CI has no time to install its languages.
 prepare_languages() { options=(--ignore-glob '*/test_interpreted.py'); }
 
+# The seeds are in the names of the tests, which must be the same in all processes of pytest.
+prepare_leaks() { [[ ${TANDEM_LONG_TESTS:-} != 1 ]] || export LEAKS_SEED=${LEAKS_SEED:-$(date +%s)}; }
+
 # TANDEM_LONG_TESTS adds tests that take about 24 minutes in total.
 prepare_links() { options=(--timeout 900); }
 

@@ -18,7 +18,7 @@ from twins import Request, Streams, Twins
 from world import OBSERVERS, SUPPORT, World, secret_words
 
 IS_LONG = os.environ.get("TANDEM_LONG_TESTS") == "1"
-FIRST_SEED = int(os.environ.get("LEAKS_SEED", time.time() if IS_LONG else 1))
+FIRST_SEED = int(os.environ.get("LEAKS_SEED", 1))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("LEAKS_SEEDS", 20 if IS_LONG else 1)))
 # These report what each node measures at times of its own, such as the speed of its disk or the age of a backlog.
 MEASURING_ROUTES = {"/", "/health", "/readyz", "/backlogs"}
