@@ -126,11 +126,8 @@ struct SetupNotices {
             guard let new = queue.new, new != queue.old, isVisible(new) else { return nil }
             let name = queue.name.text
             guard new.route == nil else {
-                let remedy = "Keep its workers running, or remove it too."
-                return .init(
-                    "resumed",
-                    "The queue \(name) takes back the jobs that its replacement gives up. \(remedy)"
-                )
+                let remedy = "Keep its workers running, or remove it."
+                return .init("resumed", "The queue \(name) takes back the jobs that no replacement gets. \(remedy)")
             }
             let remedy = "To change that, apply a file that lists it instead of its replacement."
             return .init("draining", "The queue \(name) is draining, and gets no new jobs. \(remedy)")
