@@ -36,6 +36,7 @@ def test_queries_return_data_and_an_outage_raises_alerts(sandbox, report):
     wait_until("the first scrapes", lambda: len(prometheus.series("up == 1")) == len(nodes))
     create_dead_letter(nodes[0])
     nodes[0].call("PUT", "/consumers/moving", {"recipient": "moving", "keep": True, "deadTo": "failed"})
+    nodes[0].call("POST", "/messages", {"sender": "alice", "recipient": "moving", "content": "job"})
     nodes[0].call("PUT", "/hooks/github", {"recipient": "deploys", "provider": "github", "secrets": ["s" * 32]})
     assert nodes[0].request("POST", "/hooks/github", data="unsigned").status_code == 401
     wait_until("the alert for the dead letter", lambda: "TandemDeadLetters" in prometheus.alerts())
