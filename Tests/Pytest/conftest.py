@@ -9,6 +9,14 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "slow: a test of load or of a slow tool, which CI leaves to --full")
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """pytest-xdist crashes if a test's captured log has a lone surrogate, as it does after tests of invalid text."""
+    result = yield
+    result.sections = [(title, text.encode(errors="backslashreplace").decode()) for title, text in result.sections]
+    return result
+
+
 @pytest.fixture
 def sandbox(tmp_path):
     with Sandbox(tmp_path) as sandbox:
