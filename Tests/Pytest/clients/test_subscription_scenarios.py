@@ -50,7 +50,6 @@ class Scenario:
         self.errors = sandbox.write("errors", "")
         self.ids = {}
         self.expected = []
-        self.revoked_at = 0
 
     # The subscriber
 
@@ -172,14 +171,11 @@ class Scenario:
             self.ids[content] = self.client.send("test", self.recipient, content)["id"]
 
     def token(self, kind):
-        # A revocation covers the tokens of its whole second.
-        wait_until("the next second", lambda: int(time.time()) > self.revoked_at)
         text = "fail" if kind == "fail" else self.secret.user_token(self.recipient)
         self.sandbox.write("token.new", text).rename(self.sandbox.directory / "token")
 
     def revoke(self):
         self.client.request("POST", "/revocations", {"issuer": "shop", "subject": self.recipient})
-        self.revoked_at = int(time.time())
 
     def keep_only(self, content):
         self.client.request("PUT", "/retention/rules/gap", {"recipient": self.recipient, "maxMessages": 1})
