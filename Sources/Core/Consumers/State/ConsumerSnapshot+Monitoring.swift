@@ -38,7 +38,7 @@ extension ConsumerSnapshot {
     package var withFormerFilters: Set<ExactText> { Set(state.receivers.formers.map { $0.value.consumer }) }
 
     /// The consumers whose filters include a recipient, starting with those that have `keep`.
-    package func consumers(receiving recipient: ExactText, limit: Int) -> [Consumer] {
+    package func consumers(receiving recipient: ExactText, limit: Int = 1000) -> [Consumer] {
         let mailbox = state.table[recipient]?.isMailbox == true ? [recipient] : []
         let withKeep = state.receivers.withKeep.values(including: recipient).sorted()
         let others = state.receivers.others.values(including: recipient).sorted()

@@ -7,8 +7,6 @@ import TandemConsumers
 /// Workers and senders create their queue when they start, also after a rename has removed it. An ordinary queue would
 /// run every job a second time, and a refusal would stop the senders. So the queue returns as it was removed: draining.
 struct RetiredQueue: Equatable {
-    private static let receiversMax: Int = 1000
-
     private let name: ExactText
     /// The last id before the replacement took over. Nil if another draining queue could take the same jobs back.
     private let cutover: UInt64?
@@ -20,7 +18,7 @@ struct RetiredQueue: Equatable {
         guard change.start == .after(0), let settings = try? change.applied(to: nil) else { return nil }
         guard settings.keep, settings.filter.recipientNames.contains(name) else { return nil }
         guard snapshot.state.removedQueue(named: name, for: settings) == nil else { return nil }
-        let others = snapshot.consumers(receiving: name, limit: Self.receiversMax).filter { $0.name != name }
+        let others = snapshot.consumers(receiving: name).filter { $0.name != name }
         for other in others {
             guard let cutover = other.cutover(thatGaveIt: settings.filter) else { continue }
             self.name = name

@@ -14,15 +14,13 @@ extension ConsumerHandler {
 }
 
 extension ConsumerSnapshot {
-    private static let receiversMax: Int = 1000
-
     /// The filter of a removed queue that another one has replaced. Nil if the name is in use again.
     fileprivate func formerFilter(ofReplaced name: ExactText) -> MessageFilter? {
         guard self[name] == nil, let removed = state.latestRemovedQueue(named: name)?.consumer else { return nil }
         guard state.isReplaced(removed) else { return nil }
         let former = removed.settings.filter
         // A sender may also mean the recipient with this name, whose queue must not lose the job.
-        let isOtherRecipient = consumers(receiving: name, limit: Self.receiversMax).contains {
+        let isOtherRecipient = consumers(receiving: name).contains {
             former.recipientsOnly.subtracting($0.settings.filter.recipientsOnly) != nil
         }
         return isOtherRecipient ? nil : former

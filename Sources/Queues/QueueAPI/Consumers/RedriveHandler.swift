@@ -67,8 +67,6 @@ private struct MovedRedrive: Sendable {
     /// Gets the selected copies of a page, and the applied index before they were read.
     private typealias Visitor = (_ copies: [Message], _ readAt: UInt64) async throws -> Void
 
-    private static let receiversMax: Int = 1000
-
     /// - Parameter ids: nil for all.
     func run(ids: [UInt64]?) async throws -> Int {
         var count = 0
@@ -99,7 +97,7 @@ private struct MovedRedrive: Sendable {
         var job = copy.envelope
         job.recipient = origin.recipient
         let isReplaced = !consumer.filter.matches(job, id: .max)
-        return snapshot.consumers(receiving: ExactText(origin.recipient), limit: Self.receiversMax).first { other in
+        return snapshot.consumers(receiving: ExactText(origin.recipient)).first { other in
             // A confined token must not learn of the queues outside its prefix.
             guard other.name != consumer.name, other.isWatched, step.caller.mayUse(name: other.name) else {
                 return false

@@ -50,7 +50,6 @@ struct EffectJudge {
         }
     }
 
-    private static let receiversMax: Int = 1000
     /// The average size of a log record's header and padding.
     private static let recordOverhead: Int = 36
 
@@ -123,7 +122,7 @@ struct EffectJudge {
         guard receivers.recipient != recipient else { return }
         let caller = self.caller
         let lists: [[Consumer]] = [difference.before, difference.after].map { setup in
-            let all = setup.consumers.consumers(receiving: recipient, limit: Self.receiversMax)
+            let all = setup.consumers.consumers(receiving: recipient)
             return all.filter { caller.mayUse(name: $0.name) }
         }
         receivers = (recipient, lists[0], lists[1])

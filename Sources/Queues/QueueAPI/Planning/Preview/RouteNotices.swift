@@ -18,7 +18,6 @@ struct RouteNotices {
 
     private static let queuesMax: Int = 20
     private static let recipientsMax: Int = 10
-    private static let receiversMax: Int = 1000
     private static let sampleSize: Int = 100
     private static let recentTime: Duration = .seconds(7 * 24 * 3600)
 
@@ -209,7 +208,7 @@ struct RouteNotices {
 
     /// The filters of the queues that get this recipient's new messages. A mere observer of all messages is no queue.
     private func routes(to recipient: ExactText) -> [MessageFilter] {
-        let queues = after.consumers(receiving: recipient, limit: Self.receiversMax).filter {
+        let queues = after.consumers(receiving: recipient).filter {
             step.caller.mayUse(name: $0.name) && ($0.isWatched || $0.settings.filter.restrictsRecipients)
         }
         return queues.compactMap(\.route).filter { $0.includes(recipient: recipient.text) }
