@@ -46,11 +46,7 @@ struct Doctor: AsyncParsableCommand {
         // A data directory stores its members' URLs without the scheme that the cluster uses.
         let isSecure = given.contains { $0.hasPrefix("https://") }
         let found = stopped.flatMap(\.urls).map { isSecure ? $0.replacing("http://", with: "https://") : $0 }
-        let survey = ClusterSurvey(
-            urls: given + found,
-            areGuesses: cluster.url.isEmpty,
-            configuration: try cluster.credentials.configuration(timeout: cluster.timeout)
-        )
+        let survey = try cluster.survey(of: given + found)
         let timeout = cluster.givenTimeout ?? .seconds(2)
         let first = await survey.everyReport(within: timeout)
         let urls = survey.areGuesses ? first.filter { $0.status != nil }.map(\.url).filter(given.contains) : given

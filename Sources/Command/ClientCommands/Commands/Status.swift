@@ -31,12 +31,7 @@ struct Status: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let configuration = try cluster.credentials.configuration(timeout: cluster.timeout)
-        let survey = ClusterSurvey(
-            urls: try cluster.urls(),
-            areGuesses: cluster.url.isEmpty,
-            configuration: configuration
-        )
+        let survey = try cluster.survey()
         guard watch else {
             let reports = await survey.reports(within: min(cluster.timeout, .seconds(2)))
             try StandardOutput.print(try text(of: reports))

@@ -36,11 +36,7 @@ struct UsageCommand: AsyncParsableCommand {
 
     func run() async throws {
         let resource = by ?? .requests
-        let survey = ClusterSurvey(
-            urls: try cluster.urls(),
-            areGuesses: cluster.url.isEmpty,
-            configuration: try cluster.credentials.configuration(timeout: cluster.timeout)
-        )
+        let survey = try cluster.survey(of: cluster.urls())
         let reports = await survey.reports(within: min(cluster.timeout, .seconds(2)))
         guard reports.allSatisfy({ $0.gateway == nil }) else {
             throw CommandFailure(status: .refused, message: "a gateway to NATS JetStream does not count usage")

@@ -20,8 +20,7 @@ struct ErasureWait {
                     + "tandem retention set --erase-within 24h"
             )
         }
-        let configuration = try cluster.credentials.configuration(timeout: cluster.timeout)
-        survey = ClusterSurvey(urls: try cluster.urls(), areGuesses: cluster.url.isEmpty, configuration: configuration)
+        survey = try cluster.survey()
         self.client = client
         self.limit = limit
     }

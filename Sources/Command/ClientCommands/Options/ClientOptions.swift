@@ -27,6 +27,12 @@ package struct ClientOptions: ParsableArguments {
         try (url.isEmpty ? Self.usualAddresses.map(BaseURL.init(parsing:)) : url).map(credentials.url(for:))
     }
 
+    /// - Parameter nodes: the URLs to query; by default those of the options.
+    func survey(of nodes: [String]? = nil) throws -> ClusterSurvey {
+        let configuration = try credentials.configuration(timeout: timeout)
+        return ClusterSurvey(urls: try nodes ?? urls(), areGuesses: url.isEmpty, configuration: configuration)
+    }
+
     package func validate() throws {
         if timeout <= .zero { throw ValidationError("--timeout must be greater than zero.") }
     }
