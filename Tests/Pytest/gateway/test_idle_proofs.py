@@ -113,7 +113,8 @@ def test_no_results_after_the_deletion_of_a_file_is_no_proof(sandbox: Sandbox) -
     send(gateway, "carol", LARGE)
     for message in (*large[9:], newest):
         delete(servers, message)
-    assert direct_headers(servers, {"multi_last": [subject("bob")]})["Status"] == "404"
+    # The replica that answers may not have applied the deletions yet.
+    wait_until("no results", lambda: direct_headers(servers, {"multi_last": [subject("bob")]}).get("Status") == "404")
     assert_not_skipped(servers, gateway, path)
 
 
