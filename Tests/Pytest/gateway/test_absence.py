@@ -38,10 +38,16 @@ def assert_refused_until_readable(servers, gateway, path, loaded, contents):
     """The leader can read only its last file, and the one with the message `loaded`."""
     restart_all(servers, gateway)
     wait_until("a read", lambda: status(gateway, f"/messages/{loaded}") == 200)
-    with out_of_files(servers, leader_of(gateway)):
+
+    def names_the_cause():
         response = gateway.request("GET", path)
-    assert response.status_code == 503 and "limit of open files" in response.text, response.text
-    assert [each["content"] for each in gateway.get(path).json()["messages"]] == contents
+        assert response.status_code == 503, response.text
+        # A leader that replies late causes a 503 with another reason.
+        return "limit of open files" in response.text
+
+    with out_of_files(servers, leader_of(gateway)):
+        wait_until("a refusal that names the limit of open files", names_the_cause)
+    assert [each["content"] for each in gateway.read(path).json()["messages"]] == contents
 
 
 @pytest.mark.parametrize("is_restarted", [False, pytest.param(True, marks=pytest.mark.ci)])
@@ -75,7 +81,7 @@ def test_a_leader_that_cannot_open_a_later_file_gives_503(sandbox, has_polled):
     path = f"/messages?recipient=bob&after={send(gateway, 'bob', 'first')}"
     other = send(gateway, "carol", "other")
     if has_polled:
-        assert gateway.get(path).json()["messages"] == []
+        assert gateway.read(path).json()["messages"] == []
     # The reader's position, Bob's message and the end are in three files.
     for recipient in ["carol"] * 9 + ["bob"] + ["carol"] * 9:
         send(gateway, recipient, "x" * 900_000 if recipient == "carol" else "second")
@@ -107,7 +113,7 @@ def test_an_unreadable_message_that_a_deletion_offsets_gives_503(sandbox):
     path = f"/messages?recipient=bob&after={position}"
     for _ in range(25):
         send(gateway, "carol", "x" * 900_000)
-    assert [gateway.get(path).json()["messages"] for _ in range(2)] == [[], []]
+    assert [gateway.read(path).json()["messages"] for _ in range(2)] == [[], []]
     delete(servers, deleted)
     send(gateway, "bob", "second")
     begin_next_file(gateway)
