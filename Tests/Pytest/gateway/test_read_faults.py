@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import requests
-from harness import CLOSE, TIMEOUT, wait_until
+from harness import CLOSE, TIMEOUT, kill, wait_until
 from jetstream import Queue
 from nats_faults import SplittableNats, begin_next_file, leader_of, out_of_files
 
@@ -187,12 +187,15 @@ def test_each_message_reaches_each_reader_once_and_each_job_ends(sandbox, report
     servers = SplittableNats(sandbox)
     gateways = [servers.gateway_beside(name, "--hold=500ms") for name in servers.addresses]
     load = Workload(sandbox, gateways)
-    old, jobs = create_queue(gateways, "old", "1h"), create_queue(gateways, "jobs", "2s")
+    # The setup repeats no request, so its gateway must outwait the election of a new consumer's leader.
+    patient = servers.gateway_beside("nats-0", "--hold=20s")
+    old, jobs = create_queue([patient], "old", "1h"), create_queue([patient], "jobs", "2s")
     old_jobs = []
     for _ in range(2):
         load.send("old")
         old_jobs += wait_until("a job", lambda: old.lease(wait="1s"))
     begin_next_file(gateways[0])
+    kill(patient.process)
     load.read("chat")
     load.keep_sending("chat")
     load.keep_sending("jobs")
@@ -207,5 +210,5 @@ def test_each_message_reaches_each_reader_once_and_each_job_ends(sandbox, report
             recover(load)
         servers.restart(leader_of(gateways[0]))
         recover(load)
-    load.verify([old, jobs])
+    load.verify([Queue(gateways, queue.name) for queue in (old, jobs)])
     report(f"{sum(map(len, load.sent.values()))} messages; refusals: {dict(load.refusals)}")
