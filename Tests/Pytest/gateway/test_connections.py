@@ -57,7 +57,7 @@ def test_a_gateway_reconnects_with_a_renewed_certificate(sandbox):
         copy(source, target)
     servers = Nats(sandbox, settings=TLS.replace("}", ", ca_file: trusted.pem, verify: true }"))
     files = ["--nats-ca=nats.pem", "--nats-cert=client.pem", "--nats-key=client.key"]
-    gateway = start_gateway(sandbox, *servers.flags("tls://", partitions=1), *files)
+    gateway = start_gateway(sandbox, *servers.flags("tls://", partitions=1), *files, "--hold=20s")
     gateway.wait_for_leaders()
     gateway.send("before")
     # NATS no longer accepts the old certificate, as after its expiry.
