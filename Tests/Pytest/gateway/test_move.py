@@ -136,7 +136,7 @@ def test_what_cannot_move_is_named_before_anything_is_copied(sandbox):
 @pytest.mark.ci
 def test_the_dry_run_names_what_the_settings_do_not_show(sandbox):
     servers = Nats(sandbox)
-    [node], gateway = sandbox.cluster(1), servers.ready_gateway()
+    [node], gateway = sandbox.cluster(1), servers.ready_gateway(*servers.flags(), "--hold=20s")
     Queue([node], "old").create(recipient="renamed")
     node.call("PUT", "/consumers/fast", {"recipients": ["mail", "sms"]})
     for recipient in ("renamed", "mail", "sms"):

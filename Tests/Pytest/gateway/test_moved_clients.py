@@ -198,7 +198,8 @@ def test_the_recipe_loses_no_reordered_unmarked_or_forwarded_message(sandbox):
 
 @pytest.mark.ci
 def test_request_and_reply_works_for_callers_in_any_partition(sandbox):
-    gateway = Nats(sandbox).ready_gateway()
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(), "--hold=20s")
     (sandbox.directory / "tandem").symlink_to(TANDEM)
     environment = {"TANDEM_URL": gateway.url, "PATH": f"{sandbox.directory}:{os.environ['PATH']}"}
     sandbox.start("sh", "-ec", recipe("Request and reply", {}, name="patterns"), env=environment)

@@ -60,7 +60,7 @@ def test_the_tokens_of_a_cluster_work(sandbox):
 @pytest.mark.ci
 def test_the_sender_does_not_learn_why_a_job_failed(sandbox):
     secret, servers = Secret(sandbox), Nats(sandbox)
-    gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}")
+    gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}", "--hold=20s")
     gateway.use_tls(secret.ca, secret.admin)
     gateway.wait_for_leaders()
     check_reasons(secret, gateway, [gateway])

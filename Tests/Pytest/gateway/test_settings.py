@@ -27,7 +27,7 @@ def test_apply_after_a_migration_keeps_the_attempts(sandbox: Sandbox) -> None:
 
 def test_create_needs_the_same_scopes_as_in_a_cluster(sandbox: Sandbox) -> None:
     secret, servers = Secret(sandbox), Nats(sandbox)
-    gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}")
+    gateway = servers.gateway(*servers.flags(), f"--secret={secret.path}", "--hold=20s")
     gateway.use_tls(secret.ca, secret.admin)
     gateway.wait_for_leaders()
     cases: list[tuple[str, list[str], dict[str, Any]]] = [
@@ -68,7 +68,8 @@ def test_limits_that_delete_jobs_are_refused_or_reported(sandbox: Sandbox, caplo
 
 @pytest.mark.parametrize("attempts", [0, 3])
 def test_dead_letters_count_until_they_are_handled(sandbox: Sandbox, attempts: int) -> None:
-    gateway = Nats(sandbox).ready_gateway()
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(), "--hold=20s")
     queue, dead = Queue([gateway], "jobs"), Queue([gateway], "jobs.dead")
     queue.create(attempts=attempts)
     for _ in queue.send("a", "b"):

@@ -9,7 +9,7 @@ from marks import MESSAGE, check_contents_and_errors, check_refusals
 @pytest.mark.ci
 def test_runs_of_accents_and_times_without_a_zone(sandbox: Sandbox) -> None:
     servers = Nats(sandbox)
-    gateway = servers.ready_gateway(*servers.flags(partitions=1))
+    gateway = servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
     check_refusals(gateway)
     check_contents_and_errors(gateway)
     message = MESSAGE | {"recipient": "bob", "expires": "2099-02-04T09:00:00"}
