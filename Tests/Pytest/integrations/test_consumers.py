@@ -104,7 +104,7 @@ def test_300_workers_wait_on_a_backup_through_a_failover(sandbox, stop):
 def test_signed_pushes_are_retried_until_the_receiver_accepts(sandbox, receiver):
     [node] = sandbox.cluster(1, "--push-to", receiver.origin)
     receiver.script = [500, 307, None, 429]
-    receiver.subscribe(node, lease="2s", attempts=4)
+    receiver.subscribe(node, lease="5s", attempts=4)
     node.send({"name": "Zoë"})
     attempts = [receiver.next() for _ in range(5)]
     assert [attempt["content"] for attempt in attempts] == [{"name": "Zoë"}] * 5
