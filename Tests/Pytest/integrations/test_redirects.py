@@ -7,13 +7,15 @@ from pathlib import Path
 
 import pytest
 import requests
-from callers import BRIEF, CLIENTS, INTERCEPTED, OK, REJECTED, UNAVAILABLE, call
+from callers import CLIENTS, INTERCEPTED, OK, REJECTED, UNAVAILABLE, call
 from harness import TIMEOUT, Node, find_primary, launch_chromium, wait_until
 from playwright.sync_api import sync_playwright
 from secured import Secret
 from test_proxies import issue_certificate
 
 TLS = "ssl_certificate fullchain.pem; ssl_certificate_key privkey.pem;"
+# Some clients repeat a refused call until its time is up. The first attempt must end by then, even on a busy machine.
+CALL_SECONDS = 4
 
 
 @dataclass
@@ -112,7 +114,7 @@ def assert_every_client_sends_and_reads(sandbox, site, url):
 
 def assert_every_client_reports_the_login(sandbox, site):
     for operation in ("send", "read"):
-        failures = results(sandbox, site, operation, f"https://{site.secure}", timeout=BRIEF)
+        failures = results(sandbox, site, operation, f"https://{site.secure}", timeout=CALL_SECONDS)
         assert log(sandbox, "login") == ""
         assert kinds(failures) == INTERCEPTED
         for _, text in failures.values():
@@ -137,7 +139,7 @@ def test_login_redirect_of_traefik(sandbox, site):
 def test_location_in_an_error_of_nginx(sandbox, site, status, expected):
     location = f"add_header Location https://{site.login}/?rd=$request_uri always;"
     start_nginx(sandbox, site, secure=f"{location} add_header Retry-After 3600 always; return {status};")
-    failures = results(sandbox, site, "send", f"https://{site.secure}", timeout=BRIEF)
+    failures = results(sandbox, site, "send", f"https://{site.secure}", timeout=CALL_SECONDS)
     assert log(sandbox, "login") == ""
     assert kinds(failures) == expected
 
@@ -162,7 +164,7 @@ def test_move_to_another_host_keeps_the_token(sandbox, site):
 
 def test_token_never_leaves_https(sandbox, site):
     start_nginx(sandbox, site, secure=f"return 307 http://{site.plain}$request_uri;")
-    failures = results(sandbox, site, "read", f"https://{site.secure}", timeout=BRIEF)
+    failures = results(sandbox, site, "read", f"https://{site.secure}", timeout=CALL_SECONDS)
     assert kinds(failures) == UNAVAILABLE | {"python": "Rejected"}
     assert "Bearer" not in log(sandbox, "plain")
 
