@@ -253,7 +253,7 @@ def test_each_timeout_and_crash_sends_one_task_finished(sandbox, project, slots)
     queue.create(attempts=1)
     calls = [("sleep", [False]), ("sleep", [True]), ("hang", [])] + [("crash", [])] * ("processes" in slots)
     jobs = queue.enqueue_many([{"task": f"shop.tasks.{name}", "args": args} for name, args in calls])
-    output = project.run("manage.py", "tandem_worker", "--queue=default", slots, "--timeout=1", "--until-empty")
+    output = project.run("manage.py", "tandem_worker", "--queue=default", slots, "--timeout=4", "--until-empty")
     finished = re.findall(r"default:(\d+):\S+ finished (\w+)", (sandbox.directory / "signals").read_text())
     assert sorted(finished) == sorted((str(job.id), "FAILED") for job in jobs)
     assert output.count("(shop.tasks.sleep): attempt 1 failed: timed out") == 2

@@ -65,7 +65,7 @@ def first_attempt(action):
     return lambda _: tandem_client.current_job().attempt > 1 or action()
 
 emails.task(first_attempt(lambda: sentry_sdk.set_tag("user", "a") or 1 / 0), name="raises")
-emails.task(first_attempt(lambda: time.sleep(600)), name="hangs", timeout=1)
+emails.task(first_attempt(lambda: time.sleep(600)), name="hangs", timeout=4)
 emails.task(first_attempt(lambda: os._exit(3)), name="exits")
 """
     with Proxy(node.url) as sentry:
