@@ -78,9 +78,16 @@ def test_worker_continues_after_it_loses_its_lease(sandbox, node, language):
 
 
 def test_stopping_worker_finishes_its_job_and_takes_no_other(sandbox, node, language):
-    create(node, "2", "0")
+    def end_of_lease():
+        return node.get("/consumers/jobs/open").json()["open"][0]["until"]
+
+    create(node, LONGER_THAN_A_LEASE, "0")
+    node.call("PATCH", "/consumers/jobs", {"lease": "9s"})
     worker = start(sandbox, language, [node], "jobs")
     wait_for(node, leased=1)
+    # A stopping worker releases a job that it has not started yet.
+    first_end = end_of_lease()
+    wait_until("an extension", lambda: end_of_lease() != first_end)
     assert len(stop(worker)[0]) == 1
     wait_for(node, unread=1, leased=0)
 
