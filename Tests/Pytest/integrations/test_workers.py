@@ -7,6 +7,7 @@ import pytest
 from harness import TIMEOUT, find_primary, kill, wait_until
 
 WORKERS = {"python": ["python", "worker.py"], "javascript": ["node", "worker.mjs"]}
+LEASE = "9s"
 LONGER_THAN_A_LEASE = "13"
 
 pytestmark = pytest.mark.parametrize("language", WORKERS)
@@ -19,7 +20,7 @@ def start(sandbox, language, nodes, *arguments):
 
 
 def create(node, *jobs):
-    node.call("PUT", "/consumers/jobs", {"recipient": "bob", "attempts": 1})
+    node.call("PUT", "/consumers/jobs", {"recipient": "bob", "attempts": 1, "lease": LEASE})
     node.send(*jobs)
 
 
@@ -82,7 +83,6 @@ def test_stopping_worker_finishes_its_job_and_takes_no_other(sandbox, node, lang
         return node.get("/consumers/jobs/open").json()["open"][0]["until"]
 
     create(node, LONGER_THAN_A_LEASE, "0")
-    node.call("PATCH", "/consumers/jobs", {"lease": "9s"})
     worker = start(sandbox, language, [node], "jobs")
     wait_for(node, leased=1)
     # A stopping worker releases a job that it has not started yet.
