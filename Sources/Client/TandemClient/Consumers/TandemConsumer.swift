@@ -133,8 +133,10 @@ public struct TandemConsumer: Sendable {
 
     /// Moves the position, to skip or replay jobs.
     ///
-    /// - Parameter skip: true drops the unhandled jobs up to the position, and false replays the jobs after it. If it
-    ///   is nil, a seek forward skips, a seek back replays, and a seek to an unhandled job in between is refused.
+    /// - Parameters:
+    ///   - position: Where the consumer continues.
+    ///   - skip: true drops the unhandled jobs up to the position, and false replays the jobs after it. If it is nil,
+    ///     a seek forward skips, a seek back replays, and a seek to an unhandled job in between is refused.
     public func seek(to position: Position, skip: Bool? = nil) async throws(TandemError) {
         let body = Placement(position: position, skip: skip)
         _ = try await client.perform(write(.post, "/seek", body, isIdempotent: false))
