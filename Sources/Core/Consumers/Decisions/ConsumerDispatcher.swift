@@ -101,7 +101,7 @@ package final class ConsumerDispatcher {
     /// - Parameter isAvailable: whether the cluster can store a worker's ack or extension now.
     package func setTime(_ time: Timestamp, trusted: Timestamp?, latest: Timestamp? = nil, isAvailable: Bool) {
         if time.adding(DispatchContext.clockTolerance) < context.now {
-            timers.restartIndexing()
+            tracker.needsReindexing = true
             attempts.outages.clockWasSetBack()
             groupLimits.fireTimers(through: .latest, limit: .max)
         }

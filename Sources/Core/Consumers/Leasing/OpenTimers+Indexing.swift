@@ -14,10 +14,9 @@ extension OpenTimers {
         var schedule: UInt64?
     }
 
-    mutating func restartIndexing() { indexing = IndexingCursor() }
-
     /// Indexes the next part of the state in each turn, and returns whether all of it is indexed.
     mutating func continueIndexing() -> Bool {
+        if exchange(&tracker.needsReindexing, with: false) { indexing = IndexingCursor() }
         guard var cursor = indexing else { return true }
         var budget = DispatcherPart.stepsPerTurn
         indexOpenMessages(from: &cursor, budget: &budget)
@@ -64,8 +63,7 @@ extension OpenTimers {
                 return attempts.released(message, of: name, reason: nil, delay: nil)
             }
             // Restart timers that began in the future. A clock that was a day ahead would block a message for a day.
-            let beganInFuture = message.since > now.adding(DispatchContext.clockTolerance)
-            guard message.state != .dead, beganInFuture else { return nil }
+            guard tracker.hasTimerFromFuture(message) else { return nil }
             let until = now.adding(message.until.duration(since: message.since))
             // A lease restarts at the end of the outage, so that its timeout does not count as an attempt.
             let start = isLeased ? attempts.outages.end ?? now : now

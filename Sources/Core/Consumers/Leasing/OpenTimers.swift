@@ -24,7 +24,7 @@ struct OpenTimers {
     private static let prolongationMin = Duration.seconds(1)
 
     var now: Timestamp { context.now }
-    var hasWork: Bool { indexing != nil }
+    var hasWork: Bool { indexing != nil || tracker.needsReindexing }
 
     var timeUntilDue: Duration? {
         let untilExpiry = tracker.index.expiries.timeUntilFirst(from: context.trustedNow)

@@ -18,6 +18,8 @@ final class OpenTracker: DispatcherPart {
     var index = OpenIndex()
     /// The leases whose workers are connected to another member.
     var forwarded = ForwardedLeases()
+    /// Makes `OpenTimers` index the whole state again, which restarts the timers that began in the future.
+    var needsReindexing = false
 
     // MARK: Opening and closing
 
@@ -84,6 +86,11 @@ final class OpenTracker: DispatcherPart {
         queues.wake(queues[name])
         let addsDeadLetter = messages.contains { $0.state == .dead }
         if addsDeadLetter, let consumer = context.state[name] { noticeDeadLetters(of: consumer) }
+    }
+
+    /// Whether the clocks were set back after the message's lease or retry delay began.
+    func hasTimerFromFuture(_ message: OpenMessage) -> Bool {
+        message.state != .dead && message.since > now.adding(DispatchContext.clockTolerance)
     }
 
     /// Forgets the current state of open messages, before they change or close. That may unblock their groups.

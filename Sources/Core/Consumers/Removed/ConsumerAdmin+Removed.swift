@@ -279,6 +279,8 @@ extension ConsumerAdmin {
         write(.moveOpen(to: name), to: queue)
         tracker.addToIndex(arriving, of: name)
         tracker.indexPacked(of: name)
+        // The indexing after a change of the clocks skips removed queues.
+        if arriving.contains(where: tracker.hasTimerFromFuture) { tracker.needsReindexing = true }
     }
 
     private func write(_ change: RemovedQueueChange, to queue: RemovedQueue) {
