@@ -190,7 +190,8 @@ find("#earlier").onclick = async () => {
   const conversation = current();
   if (!conversation || conversation.isLoading) return;
   conversation.isLoading = true;
-  await conversation.loadEarlier().then(render, console.warn);
+  // Until the page is drawn, the top is still in view, and would load another.
+  await conversation.loadEarlier().then(draw, console.warn);
   conversation.isLoading = false;
 };
 find("#more").onclick = () => {

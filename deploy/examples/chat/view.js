@@ -135,5 +135,6 @@ export function showConversation(conversation, outbox, online) {
   find("#earlier").hidden = before === 1 || !isOnline();
   // Check again, because the top may still be in view.
   scrolling.disconnect();
+  scrolling.takeRecords();
   scrolling.observe(find("#earlier"));
 }
