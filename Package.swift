@@ -206,15 +206,15 @@ let package = Package(
             ]
         ),
 
-        library("Sources/Simulator/SimulatedDisk", ["TandemRaft", "TandemStorage"]),
+        library("Tests/Simulator/SimulatedDisk", ["TandemRaft", "TandemStorage"]),
         library(
-            "Sources/Simulator/Simulation",
+            "Tests/Simulator/Simulation",
             [
                 "TandemBroker", "TandemConsumers", "TandemCron", "TandemFormat", "TandemRaft", "TandemReplica",
                 "TandemRetention", "TandemSimulatedDisk", "TandemStateMachine", "TandemStorage", deque, heap,
             ]
         ),
-        program("Sources/Simulator/simulate", ["TandemRaft", "TandemSimulation", argumentParser]),
+        program("Tests/Simulator/simulate", ["TandemRaft", "TandemSimulation", argumentParser]),
 
         cTarget("Sources/System/CChecksum", name: "CTandemChecksum"),
         cTarget("Sources/System/CSystem", name: "CTandemSystem"),

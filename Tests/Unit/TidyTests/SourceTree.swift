@@ -73,7 +73,10 @@ struct SourceTree {
         FileManager.default.fileExists(atPath: root.appendingPathComponent(path).path)
     }
 
-    static func swiftSources() throws -> [File] { try files(in: "Sources", "swift") }
+    /// Includes the simulator, which must follow the same rules as the code that it runs.
+    static func swiftSources() throws -> [File] {
+        try files(in: "Sources", "swift") + files(in: "Tests/Simulator", "swift")
+    }
 
     static func allSwift() throws -> [File] {
         try files(in: "Sources", "swift") + files(in: "Tests", "swift") + [file("Package.swift")]
