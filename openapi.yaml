@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Tandem
-  version: 0.18.0
+  version: 0.19.0
   summary: A fault-tolerant messaging service.
   license: { name: Apache License 2.0, identifier: Apache-2.0 }
   description: |
@@ -3064,7 +3064,7 @@ paths:
                   incarnation: 5d0c4b7a1e9f8360
                   url: http://127.0.0.1:12345
                   kind: voter
-                  version: 0.18.0
+                  version: 0.19.0
                   uptimeSeconds: 4711
                 cluster: { id: 3f9a1c0e5b7d42688a0f3e21c4d5b697, epoch: 0, format: 8 }
                 role: primary
@@ -3294,7 +3294,7 @@ paths:
                   value: |
                     # HELP tandem_node_info Node metadata as labels; always 1.
                     # TYPE tandem_node_info gauge
-                    tandem_node_info{node="a",kind="voter",version="0.18.0"} 1
+                    tandem_node_info{node="a",kind="voter",version="0.19.0"} 1
                     # HELP tandem_uptime_seconds Time since the process started.
                     # TYPE tandem_uptime_seconds gauge
                     tandem_uptime_seconds 16.231445455
@@ -3319,7 +3319,7 @@ paths:
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Version' }
-              example: { name: tandem, version: 0.18.0 }
+              example: { name: tandem, version: 0.19.0 }
         '503': { $ref: '#/components/responses/Unavailable' }
         default: { $ref: '#/components/responses/Rejected' }
   /openapi.yaml:
