@@ -5,7 +5,7 @@
 unset CDPATH
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Cached tools: Python environments and released programs.
-tools=$root/.build/tools
+tools=${XDG_CACHE_HOME:-$HOME/.cache}/tandem
 
 # Prints each argument on a line of its own.
 say() { printf '%s\n' "$@"; }

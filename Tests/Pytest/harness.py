@@ -17,7 +17,9 @@ from local_nodes import TIMEOUT, is_ready, kill, member_flags, reserve_port, sta
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "deploy/examples"
-DEBIAN = ROOT / ".build/tools/debian"
+# The `tools` of deploy/lib.sh.
+TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tandem"
+DEBIAN = TOOLS / "debian"
 TANDEM = os.environ["TESTED_TANDEM"]
 # An idle connection would count toward --connections-max.
 CLOSE = {"Connection": "close"}
