@@ -4,8 +4,10 @@ package struct RepeatedMessage: Sendable {
     package enum Verdict: Equatable, Sendable {
         /// All are the same. These are the timestamps of the originals, by position.
         case same([Int: HybridTimestamp])
-        /// - Parameter original: describes what the key was used for.
-        case different(position: Int, original: String)
+        /// - Parameters:
+        ///   - original: describes what the key was used for.
+        ///   - message: the original, if it is a single message that is still stored.
+        case different(position: Int, original: String, message: Message?)
         /// An original was removed after its key was looked up.
         case removed
     }

@@ -6,36 +6,40 @@ extension LogContents {
     package func compare(_ repeats: [RepeatedMessage], in log: SegmentedLog) throws -> RepeatedMessage.Verdict {
         var reader = PayloadReader(self, in: log)
         var stamps: [Int: HybridTimestamp] = [:]
-        var differences: [Int: String] = [:]
+        var differences: [Int: RepeatedMessage.Verdict] = [:]
         for repeated in repeats.sorted(by: { $0.ids.lowerBound < $1.ids.lowerBound }) {
             let id = repeated.ids.lowerBound
             if repeated.ids.count > 1 {
-                differences[repeated.position] = "a whole batch, starting with message \(id)"
+                differences[repeated.position] = repeated.differs(from: "a whole batch, starting with message \(id)")
             } else if let payload = try reader.payload(of: id) {
                 stamps[repeated.position] = Command.stamp(of: payload)
                 differences[repeated.position] = try repeated.difference(from: payload)
             } else if let stub = try reader.stub(at: id) {
                 stamps[repeated.position] = stub.stamp
                 if !stub.matches([repeated.payload]) {
-                    differences[repeated.position] = "another message, with id \(id)"
+                    differences[repeated.position] = repeated.differs(from: "another message, with id \(id)")
                 }
             } else {
                 return .removed
             }
         }
-        guard let first = differences.min(by: { $0.key < $1.key }) else { return .same(stamps) }
-        return .different(position: first.key, original: first.value)
+        return differences.min { $0.key < $1.key }?.value ?? .same(stamps)
     }
 }
 
 extension RepeatedMessage {
-    /// Describes the original; nil if it is the same message.
-    fileprivate func difference(from original: [UInt8]) throws -> String? {
+    fileprivate func differs(from original: String, message: Message? = nil) -> Verdict {
+        .different(position: position, original: original, message: message)
+    }
+
+    /// Nil if the original is the same message.
+    fileprivate func difference(from original: [UInt8]) throws -> Verdict? {
         let id = ids.lowerBound
         guard Carry.Item(id: id, payload: original).isMessage,
             case .message(let draft, let hlc) = try Command(payload: original)
-        else { return "another kind of request, such as one with deliver" }
-        let difference = Message(draft, id: id, hlc: hlc).difference(from: Command.draft(ofOwn: payload))
-        return difference.map { "message \(id), which has \($0)" }
+        else { return differs(from: "another kind of request, such as one with deliver") }
+        let message = Message(draft, id: id, hlc: hlc)
+        let difference = message.difference(from: Command.draft(ofOwn: payload))
+        return difference.map { differs(from: "message \(id), which has \($0)", message: message) }
     }
 }

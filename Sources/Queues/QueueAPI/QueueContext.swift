@@ -47,6 +47,7 @@ final class QueueContext: Sendable {
             step.run { try attempt(step) }
         }
         pending.isIdempotent = isRead || isRepeatable
+        pending.acceptsStale = isRead && call.accepts(parameter: "consistency")
         pending.alwaysForwards = alwaysForwards
         pending.extraHeaders = extraHeaders
         node.start(pending, wait: wait, isRead: isRead)

@@ -84,7 +84,8 @@ extension FakeReplica {
                 return completion(.success(.removed))
             }
             if let difference = original.difference(from: Command.draft(ofOwn: repeated.payload)) {
-                return completion(.success(.different(position: repeated.position, original: difference)))
+                let position = repeated.position
+                return completion(.success(.different(position: position, original: difference, message: original)))
             }
             stamps[repeated.position] = original.hlc
         }

@@ -17,7 +17,13 @@ extension Send {
         signal(SIGPIPE, SIG_IGN)
         var input = StandardInput()
         var batch = LineBatch()
-        var messages = MessageInput(isJSON: json, sender: from, recipient: to, expires: expires)
+        var messages = MessageInput(
+            isJSON: json,
+            sender: from,
+            recipient: to,
+            expires: expires,
+            hasCopies: copies != nil
+        )
         var expired = 0
         var count = 0
         var isAtEnd = false

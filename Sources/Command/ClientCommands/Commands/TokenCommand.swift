@@ -101,11 +101,19 @@ struct TokenCommand: ParsableCommand {
             names += to.map { ($0, "Separate recipients with spaces.", "For the start of names, use --to-prefix.") }
             names += toPrefix.map { ($0, "Separate prefixes with spaces.", noWildcard) }
             if let prefix { names.append((prefix, "--prefix takes one prefix.", noWildcard)) }
-            return names.compactMap { name in
-                let isList = FilterOptions.isList(name.text)
-                guard isList || FilterOptions.isPattern(name.text) else { return nil }
-                return FilterOptions.warning(about: name.text, advice: isList ? name.forList : name.forPattern)
-            }
+            return joinedScopeWarnings
+                + names.compactMap { name in
+                    let isList = FilterOptions.isList(name.text)
+                    guard isList || FilterOptions.isPattern(name.text) else { return nil }
+                    return FilterOptions.warning(about: name.text, advice: isList ? name.forList : name.forPattern)
+                }
+        }
+
+        /// A name can contain spaces, so `'work:a work:b'` is one valid scope.
+        private var joinedScopeWarnings: [String] {
+            scope.compactMap(\.name?.text)
+                .filter { $0.split(separator: " ").dropFirst().contains { Scope(String($0)) != nil } }
+                .map { FilterOptions.warning(about: $0, advice: "Pass each scope as a separate argument.") }
         }
 
         func token(signedWith secret: Secret, now: UInt64) throws -> String {

@@ -27,6 +27,7 @@ struct LineKeys {
     /// Replaces the node's advice about a reused key, which is meant for programs that choose each key themselves.
     func explanation(of error: TandemError, from message: String) -> String {
         guard error.problem?.name == "key-reused" else { return message }
-        return message.replacing(" \(IdempotencyKey.reuseAdvice)", with: "") + "\n\(Self.reuseAdvice)"
+        let cause = KeyReuseAdvice.allCases.reduce(message) { $0.replacing(" \($1.text)", with: "") }
+        return "\(cause)\n\(Self.reuseAdvice)"
     }
 }

@@ -2,6 +2,7 @@ import TandemBroker
 import TandemClient
 import TandemCoding
 import TandemCommandSupport
+import TandemSharedAPI
 
 /// Turns the lines of standard input into messages. Does no I/O.
 struct MessageInput {
@@ -16,6 +17,8 @@ struct MessageInput {
 
     private let isJSON: Bool
     private let defaults: (sender: String?, recipient: String?, expires: Expiry?)
+    /// Whether the command has `--copies`.
+    private let hasCopies: Bool
     private var file = MessageFile(membersMax: .max, elementsMax: 0)
     /// In reverse order.
     private var unread: [Unread] = []
@@ -48,8 +51,9 @@ struct MessageInput {
             + "through jq -c '.attributes.sent = (.timestamp | tostring) | del(.timestamp)'",
     ]
 
-    init(isJSON: Bool, sender: String?, recipient: String?, expires: Expiry?) {
+    init(isJSON: Bool, sender: String?, recipient: String?, expires: Expiry?, hasCopies: Bool = false) {
         self.isJSON = isJSON
+        self.hasCopies = hasCopies
         defaults = (sender, recipient, expires)
     }
 
@@ -122,7 +126,7 @@ struct MessageInput {
     }
 
     /// Warns once about an ignored field. A synonym of a missing field is an error instead, because the message would
-    /// be delivered with that field's default.
+    /// be delivered with that field's default. So is a parameter that the message would lose.
     ///
     /// - Parameter given: the names of the message's fields that are not null.
     private mutating func skip(_ name: String, among given: [String], at line: TextLines.Line)
@@ -137,6 +141,9 @@ struct MessageInput {
             let advice = "to store nothing twice, use --idempotency-key"
             return warnOnce(about: name, "\(line.location): ignoring the field \"key\"; \(advice)")
         }
+        if let parameter = SendParameter(field: name), given.contains(name), let advice = advice(for: parameter) {
+            throw .field(name, rule: "is not a field of a message; \(advice)")
+        }
         let key = name.excerpt.lowercased().filter(\.isLetter)
         if let field = Self.synonyms.first(where: { $0.value.contains(key) })?.key {
             if given.contains(name), !given.contains(field) { throw .field(name, rule: "is unknown: use \"\(field)\"") }
@@ -146,6 +153,14 @@ struct MessageInput {
             "\(line.location): ignoring the unknown field \"\(PlainText.line(name.excerpt))\"; the fields are "
                 + MessageFields.names.filter { $0 != "key" }.joined(separator: ", ")
         )
+    }
+
+    /// How to pass a parameter to the command; nil if it has one already.
+    private func advice(for parameter: SendParameter) -> String? {
+        switch parameter {
+        case .ifLast: "send this message alone: tandem send --from SENDER --to RECIPIENT --if-last ID -- TEXT"
+        case .copies: hasCopies ? nil : "add --copies COUNT, which applies to all messages"
+        }
     }
 
     private mutating func warnOnce(about name: String, _ warning: @autoclosure () -> String) {

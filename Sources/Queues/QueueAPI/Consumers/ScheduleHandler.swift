@@ -26,10 +26,9 @@ struct ScheduleHandler: QueueRouteHandler, MessageScheduler {
         try queues.begin(call, isRepeatable: key != nil, extraHeaders: headers) { step in
             step.writer.schedule(drafts, key: key, with: ack) { step, scheduled, copies, isReplay in
                 guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
-                    throw Problem(
-                        .keyReused,
-                        "This Idempotency-Key was already used for other messages. Use a new key."
-                    )
+                    let originals: [KeyReuseAdvice.Names] = scheduled.map { ($0.draft.sender, $0.draft.recipient) }
+                    let advice = KeyReuseAdvice(originals: originals, drafts: drafts).text
+                    throw Problem(.keyReused, "This Idempotency-Key was already used for other messages. \(advice)")
                 }
                 step.respond { Self.accepted(scheduled, isBatch: isBatch, isReplay: isReplay).stored(copies: copies) }
             }

@@ -73,7 +73,7 @@ struct MailboxReader: QueueRouteHandler {
                 switch outcome {
                 case .readable: step.readStale(start)
                 case .notAccepted(.notPrimary(let primary)): relayStream(read, of: name, as: stream, from: primary)
-                case .notAccepted(let reason): exchange.refuse(stream, because: reason)
+                case .notAccepted(let reason): refuse(stream, of: exchange, because: reason)
                 }
             }
         }.readingMessages()
@@ -130,17 +130,16 @@ struct MailboxReader: QueueRouteHandler {
         let exchange = read.exchange
         relayed.probe("/messages?before=1&consumer=\(name.percentEncoded())", after: read.resumed, on: primary) {
             guard let response = $0, response.status.code <= 404 else {
-                return exchange.refuse(stream, because: .noPrimary)
+                return refuse(stream, of: exchange, because: .noPrimary)
             }
             guard response.status == .ok else { return exchange.respond(response) }
             relayed.forwardChunks(after: read.resumed, to: exchange)
         }
     }
-}
 
-extension Responder {
     /// Refuses by ending the stream, because browsers reconnect after a stream ends but never after a 503.
-    fileprivate func refuse(_ stream: StreamFormat, because reason: NotAccepted) {
-        stream == .events ? respond(StreamFormat.retryLater) : refuse(Problem(reason))
+    private func refuse(_ stream: StreamFormat, of exchange: any Responder, because reason: NotAccepted) {
+        guard stream != .events else { return exchange.respond(StreamFormat.retryLater) }
+        exchange.refuse(Problem(reason).suggestingStaleRead(from: replica.status))
     }
 }

@@ -29,7 +29,9 @@ struct BackupHandler: RouteHandler {
                 let detail = "This node is serving another backup. Retry later, or use another node."
                 exchange.refuse(Problem(.backupInProgress, detail, headers: [.retryAfter: "1"]))
             case .notAccepted(let reason):
-                exchange.refuse(Problem(reason.shown(to: exchange.request), knowing: replica.status))
+                let status = replica.status
+                let problem = Problem(reason.shown(to: exchange.request), knowing: status)
+                exchange.refuse(problem.suggestingStaleRead(from: status))
             case .failed(let failure): node.refuse(exchange, failure)
             }
         }

@@ -150,7 +150,10 @@ extension ReplicaCore {
         let voters = context.node.membership.voters
         let silent = voters.compactMap { voter in whyUnreachable(voter.id).map { "\(voter.id) at \($0)" } }
         let reasons = silent.isEmpty ? "" : " No response from " + silent.joined(separator: "; ") + "."
-        return "No primary is known, so writes wait.\(reasons) \(pairAdvice ?? quorumAdvice)"
+        let isWitness = context.node.membership[context.identity.id]?.kind == .witness
+        let exception = isWitness ? "" : ", except reads of messages with consistency=stale"
+        return "No primary is known. Without one, writes and reads fail with 503\(exception).\(reasons) "
+            + (pairAdvice ?? quorumAdvice)
     }
 
     /// The advice for a voter of a pair without a witness, which has every acknowledged message.

@@ -105,6 +105,12 @@ package struct RoutedRequest: Sendable {
     let siblings: [Route]
     /// Every route.
     package let table: [Route]
+
+    /// Whether the request's route supports a query parameter.
+    package func accepts(parameter: String) -> Bool {
+        let method: HTTPRequest.Method = exchange.request.method == .head ? .get : exchange.request.method
+        return siblings.contains { $0.method == method && $0.parameters.contains(parameter) }
+    }
 }
 
 extension [Route] {

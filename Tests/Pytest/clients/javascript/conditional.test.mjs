@@ -25,6 +25,8 @@ test("a condition is never dropped", bounded, async () => {
     await assert.rejects(tandem.send("ann", recipient, "text", { ifLast }), invalid);
     await assert.rejects(tandem.sendBatch([{ sender: "ann", recipient, content: "text" }], { ifLast }), invalid);
   }
+  // @ts-expect-error
+  await assert.rejects(tandem.send("ann", recipient, "text", { ifLast: "333" }), /must be a number/);
   await assert.rejects(tandem.sendBatch([], { ifLast: 0 }), Rejected);
   await assert.rejects(tandem.send("ann", recipient, "text", { ifLast: 0, delay: "1h" }), Rejected);
   // @ts-expect-error

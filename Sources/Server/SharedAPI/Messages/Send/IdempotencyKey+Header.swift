@@ -3,11 +3,6 @@ package import TandemBroker
 package import TandemHTTPServer
 
 extension IdempotencyKey {
-    /// The end of the detail of `key-reused`.
-    package static let reuseAdvice: String =
-        "All senders share one set of keys, unless their tokens have different subjects: use a UUID, or prefix the key "
-        + "with the sender's name."
-
     /// Parses the `Idempotency-Key` header, either quoted (RFC 8941 §3.3.3) or unquoted.
     ///
     /// - Returns: nil if there is none.

@@ -12,6 +12,8 @@ package struct MessageBody: Sendable {
     package private(set) var keys: [String] = []
     /// Whether the response is an array. True for any batch, even one with a single message.
     package private(set) var isBatch = false
+    /// Whether the messages are a field of another request, to which advice about `POST /messages` does not apply.
+    private var isNested = false
 
     /// Whether the messages have `deliver`. Either all of them do, or none.
     package var isScheduled: Bool { times.first?.deliver != nil }
@@ -45,18 +47,14 @@ package struct MessageBody: Sendable {
                 try add(content: line, in: envelope, limits)
             }
         }
-        guard !payloads.isEmpty else { throw Self.noMessage }
-        if !keys.isEmpty { try requireDifferentKeys() }
+        try finish()
     }
 
     /// Parses the messages in a field of another JSON body.
     package init(nested source: ArraySlice<UInt8>, _ limits: MessageLimits) throws(Problem) {
-        do {
-            try self.init(Array(source), format: .json, limits)
-        } catch {
-            // Remove the advice about raw bodies, which applies only to `POST /messages`.
-            throw Problem(error.type, error.detail.replacing(" \(BodyFormat.advice)", with: ""), error.members)
-        }
+        isNested = true
+        try addJSON(Array(source), limits)
+        try finish()
         guard keys.isEmpty else { throw .invalidField("key", "is allowed only in POST /messages; omit it") }
     }
 
@@ -163,6 +161,11 @@ package struct MessageBody: Sendable {
         keys.append(key)
     }
 
+    private func finish() throws(Problem) {
+        guard !payloads.isEmpty else { throw Self.noMessage }
+        if !keys.isEmpty { try requireDifferentKeys() }
+    }
+
     private func requireDifferentKeys() throws(Problem) {
         var indexes = [String: Int](minimumCapacity: keys.count)
         for (index, key) in keys.enumerated() {
@@ -173,13 +176,19 @@ package struct MessageBody: Sendable {
     }
 
     private func problem(_ invalid: MessageFields.Invalid) -> Problem {
+        locate(isNested ? Problem(invalid) : Self.problemWithAdvice(invalid), at: payloads.count)
+    }
+
+    private static func problemWithAdvice(_ invalid: MessageFields.Invalid) -> Problem {
         var problem = Problem(invalid)
         let field = problem.members.field ?? ""
+        // A raw body would be stored without the parameter, so don't suggest one.
+        if let parameter = SendParameter(field: field) { return .invalidField(field, parameter.rule) }
         let isMeantAsMessage =
             MessageFields.metadataNames.contains(field) || field == "from" || field == "to"
             || invalid == .severalRecipients
         if !isMeantAsMessage { problem.detail += " \(BodyFormat.advice)" }
-        return locate(problem, at: payloads.count)
+        return problem
     }
 
     private mutating func add(

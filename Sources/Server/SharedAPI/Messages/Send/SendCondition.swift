@@ -24,7 +24,7 @@ package final class SendCondition: Sendable {
         }
     }
 
-    static let parameter: String = "ifLast"
+    static let parameter: String = SendParameter.ifLast.rawValue
 
     package let recipient: ExactText
     package let lastID: UInt64

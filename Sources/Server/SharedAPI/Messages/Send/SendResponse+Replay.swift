@@ -38,33 +38,44 @@ extension SendResponse {
 
     /// The original response if the retry has the same messages, and a problem otherwise.
     func replay(of messages: [Message], _ durability: Durability, to request: Request) -> Response {
-        let difference = Self.difference(between: messages, and: body.drafts())
-        return replay(unless: difference, to: request) { response(messages, durability) }
+        let drafts = body.drafts()
+        guard let difference = Self.difference(between: messages, and: drafts) else {
+            return Self.replayed(response(messages, durability))
+        }
+        let advice = KeyReuseAdvice(originals: messages.map { ($0.sender, $0.recipient) }, drafts: drafts)
+        return keyReused(for: difference, advice).response(to: request)
     }
 
     /// Like `replay(of:)`, for a write whose messages were removed. The response takes their content from the retry.
     package func replay(from stub: KeyStub, _ durability: Durability, to request: Request) -> Response {
-        let difference = stub.matches(body.payloads) ? nil : "other messages, from id \(stub.ids.lowerBound)"
-        return replay(unless: difference, to: request) {
-            response(ids: stub.ids, durability) { HybridTimestamp(rawValue: stub.stamp.rawValue + UInt64($0)) }
+        guard stub.matches(body.payloads) else {
+            // A stub has no names.
+            return keyReused(for: "other messages, from id \(stub.ids.lowerBound)", .sharedKeys).response(to: request)
         }
+        return Self.replayed(
+            response(ids: stub.ids, durability) { HybridTimestamp(rawValue: stub.stamp.rawValue + UInt64($0)) }
+        )
     }
 
-    private func replay(unless difference: String?, to request: Request, original: () -> Response) -> Response {
-        if let difference { return keyReused(for: difference).response(to: request) }
-        var response = original()
+    private static func replayed(_ original: Response) -> Response {
+        var response = original
         response.headers[.idempotencyReplayed] = "true"
         return response
     }
 
     /// The problem for the message at an index of the batch, whose own key was used for something else.
-    package func keyReused(for original: String, at index: Int) -> Problem {
-        body.locate(keyReused(for: original), at: index)
+    package func keyReused(for original: String, message: Message?, at index: Int) -> Problem {
+        let advice = KeyReuseAdvice(
+            originals: message.map { [($0.sender, $0.recipient)] } ?? [],
+            drafts: [Command.draft(ofOwn: body.payloads[index])],
+            isPartOfBatch: true
+        )
+        return body.locate(keyReused(for: original, advice), at: index)
     }
 
-    private func keyReused(for original: String) -> Problem {
+    private func keyReused(for original: String, _ advice: KeyReuseAdvice) -> Problem {
         let name = body.keys.isEmpty ? "Idempotency-Key" : "key"
-        return Problem(.keyReused, "This \(name) was already used for \(original). \(IdempotencyKey.reuseAdvice)")
+        return Problem(.keyReused, "This \(name) was already used for \(original). \(advice.text)")
     }
 
     /// Describes how the stored messages differ from those of a retry; nil if they are the same.
