@@ -11,7 +11,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 declare -A suites=(
     [archive]='      -        serial'
     [changes]='      mixed    parallel  faketime'
-    [clients]='      mixed    by-file   node=nodejs esbuild=esbuild'
+    [clients]='      mixed    by-file   node=nodejs esbuild=esbuild jq'
     [compaction]='   release  serial    e2fsprogs mount'
     [console]='      mixed    parallel  chromium faketime libnss3-tools'
     [containers]='   -        serial    aardvark-dns chromium iptables netavark podman runc'

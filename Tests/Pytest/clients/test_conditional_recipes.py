@@ -1,17 +1,14 @@
-"""The recipes of docs/use/patterns.md that use conditional sends, and a counter, through kills of the primary."""
+"""The recipe for one writer of docs/use/patterns.md, and a counter, through kills of the primary."""
 
 import itertools
-import json
 import os
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
-from subprocess import PIPE
 from typing import Any
 
 import pytest
-from harness import TANDEM, TIMEOUT, Node, Sandbox, find_primary, kill, recipe, wait_until
+from harness import TIMEOUT, Node, Sandbox, find_primary, kill, recipe, wait_until
 from tandem_client import Job, LastDiffers, Rejected, Tandem
 
 IS_LONG = os.environ.get("TANDEM_LONG_TESTS") == "1"
@@ -21,29 +18,6 @@ TAKEOVERS = 60 if IS_LONG else 3
 SUCCESSOR_STEPS = 10
 # When the primary is killed, in turn. Without a kill, the marker races with a predecessor that never pauses.
 KILL_POINTS = ["never", "before the marker", "between the steps"]
-
-
-def test_the_first_answer_or_the_deadline_wins(sandbox: Sandbox, plain: Node) -> None:
-    environment = {"TANDEM_URL": plain.url, "PATH": f"{Path(TANDEM).parent}:{os.environ['PATH']}"}
-
-    def run(index: int, replacements: dict[str, str]) -> str:
-        script = recipe("The first answer wins", replacements, index, name="patterns")
-        process = sandbox.start("sh", "-ec", script, env=environment, stdout=PIPE)
-        output: str = process.communicate(timeout=TIMEOUT)[0]
-        assert process.returncode == 0, output
-        return output
-
-    def outcome(recipient: str) -> str:
-        [first] = json.loads(run(1, {"127.0.0.1:12345": plain.address, "approval.7": recipient}))["messages"]
-        return str(first["content"])
-
-    assert run(0, {}).endswith("too late\n")
-    assert (outcome("approval.7"), plain.contents("approval.7")) == ("approved", ["approved"])
-
-    run(0, {"approval.7": "approval.8", "1h 'timed out'": "1ms 'timed out'; exit"})
-    assert outcome("approval.8") == "timed out"
-    with pytest.raises(LastDiffers):
-        Tandem(plain.url).send("ann", "approval.8", "approved", if_last=0)
 
 
 def count(client: Tandem, stop: threading.Event, confirmed: list[int]) -> None:
