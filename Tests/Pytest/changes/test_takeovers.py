@@ -1,4 +1,4 @@
-"""The limits and warnings of takeovers, and the examples of docs/develop/queues.md."""
+"""The limits and warnings of takeovers, the examples of docs/develop/queues.md, a merge and a revert."""
 
 import re
 
