@@ -73,9 +73,11 @@ def write_latencies(node, is_running):
     return times
 
 
-def launch_chromium(playwright, **options):
+def launch_chromium(playwright, name="chromium-headless-shell", **options):
+    """The headless shell needs a quarter of the CPU time of `chromium`, which renders its toolbar for each context."""
     rules = "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
-    program = shutil.which("chromium")
+    program = shutil.which(name)
+    assert program, f"{name} is not installed"
     return playwright.chromium.launch(executable_path=program, args=[rules, "--no-proxy-server"], **options)
 
 

@@ -13,14 +13,14 @@ declare -A suites=(
     [changes]='      mixed    parallel  faketime'
     [clients]='      mixed    by-file   node=nodejs esbuild=esbuild jq'
     [compaction]='   release  serial    e2fsprogs mount'
-    [console]='      mixed    parallel  chromium faketime libnss3-tools'
+    [console]='      mixed    parallel  chromium-headless-shell faketime libnss3-tools'
     [containers]='   -        serial    aardvark-dns chromium iptables netavark podman runc'
     [disks]='        mixed    parallel  mkfs.btrfs=btrfs-progs mkfs.ext4=e2fsprogs mount=mount strace=strace'
     [drill]='        mixed    serial'
     [gateway]='      mixed    parallel  node=nodejs'
     [hummingbird]='  -        serial'
-    [integrations]=' mixed    parallel  chromium esbuild libnss3-tools node-compression node-express node-react
-                                        node-react-dom node-typescript jq wget'
+    [integrations]=' mixed    parallel  chromium chromium-headless-shell esbuild libnss3-tools node-compression
+                                        node-express node-react node-react-dom node-typescript jq wget'
     [kubernetes]='   mixed    serial    bubblewrap'
     [languages]='    mixed    parallel  go=golang-go javac=default-jdk-headless
                               /usr/share/java/geronimo-annotation-1.3-spec.jar=libgeronimo-annotation-1.3-spec-java'
@@ -30,10 +30,10 @@ declare -A suites=(
     [monitoring]='   mixed    serial'
     [overload]='     mixed    serial'
     [scale]='        release  serial    wrk'
-    [security]='     mixed    parallel  chromium libnss3-tools'
+    [security]='     mixed    parallel  chromium-headless-shell libnss3-tools'
     [site]='         mixed    serial    chromium'
     [sqs]='          mixed    parallel  faketime'
-    [swift-chat]='   -        serial    chromium libnss3-tools'
+    [swift-chat]='   -        serial    chromium-headless-shell libnss3-tools'
 )
 
 # Sets suite_build, suite_order and suite_debian to the columns of the suite $1.

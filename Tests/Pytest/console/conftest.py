@@ -21,8 +21,29 @@ def failed_requests():
     return []
 
 
+@pytest.fixture(scope="session")
+def playwright():
+    with sync_playwright() as playwright:
+        yield playwright
+
+
+@pytest.fixture(scope="session")
+def shared_browser(playwright, tmp_path_factory):
+    with launch_chromium(playwright, env={"HOME": str(tmp_path_factory.mktemp("browser"))}) as browser:
+        yield browser
+
+
 @pytest.fixture
-def page(sandbox, secret, failed_requests):
+def browser(request, playwright, sandbox):
+    """A test with a secret gets its own, which trusts that secret's CA."""
+    if "secret" not in request.fixturenames:
+        return request.getfixturevalue("shared_browser")
+    request.getfixturevalue("secret")
+    return sandbox.enter_context(launch_chromium(playwright, env={"HOME": str(sandbox.directory)}))
+
+
+@pytest.fixture
+def page(browser, failed_requests):
     """Fails the test on an exception, a policy violation or any other error in the browser's console."""
     errors = []
 
@@ -32,8 +53,8 @@ def page(sandbox, secret, failed_requests):
         elif message.type in ("error", "warning"):
             errors.append(message.text)
 
-    with sync_playwright() as playwright, launch_chromium(playwright, env={"HOME": str(sandbox.directory)}) as browser:
-        page = browser.new_page(reduced_motion="reduce")
+    with browser.new_context(reduced_motion="reduce") as context:
+        page = context.new_page()
         page.set_default_timeout(TIMEOUT * 1000)
         page.on("console", record)
         page.on("pageerror", lambda error: errors.append(error.stack))

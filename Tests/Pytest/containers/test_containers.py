@@ -118,7 +118,7 @@ def test_the_readme_and_the_console_work_with_the_trial_cluster(compose, up, san
 
     # The README's link has this name, which the tests' browser does not resolve.
     assert 'data-member="localhost:12346"' in shell("curl --fail --location -H 'Accept: text/html' localhost:12346")
-    with sync_playwright() as playwright, launch_chromium(playwright) as browser:
+    with sync_playwright() as playwright, launch_chromium(playwright, "chromium") as browser:
         page = browser.new_page()
         page.goto("http://127.0.0.1:12346")
         expect(page.get_by_text("in sync")).to_have_count(2, timeout=TIMEOUT * 1000)

@@ -32,8 +32,9 @@ for (let path = "/messages?recipient=bob&wait=60s"; ; ) {
 
 @pytest.fixture
 def tab():
+    # The headless shell has no such cache.
     options = {"ignore_default_args": ["--disable-back-forward-cache"]}
-    with sync_playwright() as playwright, launch_chromium(playwright, **options) as browser:
+    with sync_playwright() as playwright, launch_chromium(playwright, "chromium", **options) as browser:
         tab = browser.new_page()
         tab.set_default_timeout(TIMEOUT * 1000)
         yield tab

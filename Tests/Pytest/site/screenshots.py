@@ -194,7 +194,7 @@ def capture_chat(sandbox: Sandbox, browser: Browser) -> None:
 
 def main() -> None:
     expect.set_options(timeout=TIMEOUT * 1000)
-    with sync_playwright() as playwright, launch_chromium(playwright) as browser:
+    with sync_playwright() as playwright, launch_chromium(playwright, "chromium") as browser:
         for capture in [capture_chat, capture_console_and_dashboard]:
             with tempfile.TemporaryDirectory() as directory, Sandbox(Path(directory)) as sandbox:
                 capture(sandbox, browser)

@@ -35,7 +35,7 @@ def page(site):
         if response.status >= 400:
             problems.append(f"{response.status} for {response.url}")
 
-    with sync_playwright() as playwright, launch_chromium(playwright) as browser:
+    with sync_playwright() as playwright, launch_chromium(playwright, "chromium") as browser:
         page = browser.new_page(viewport={"width": 1360, "height": 900})
         page.set_default_timeout(TIMEOUT * 1000)
         requested = []
