@@ -216,12 +216,8 @@ class Peers:
 
     def tandem_queue(self, batch, groups=0, is_random=False):
         with Tandem() as cluster:
-            if subprocess.check_output([Tandem.binary, "--version"], text=True).startswith("0.3."):
-                # 0.3.0 has no `queue create`.
-                data.create_queue(cluster.url, keep=True)
-            else:
-                create = [Tandem.binary, "queue", "create", "jobs", "--max-leased=100000", f"--url={cluster.url}"]
-                subprocess.run(create, check=True, stdout=subprocess.DEVNULL)
+            create = [Tandem.binary, "queue", "create", "jobs", "--max-leased=100000", f"--url={cluster.url}"]
+            subprocess.run(create, check=True, stdout=subprocess.DEVNULL)
             data.store_jobs(cluster.url, self.backlog(batch), groups, is_random=is_random)
             wait_until_idle(cluster)
             return self.programs.drain("tandem", cluster.url, batch, self.backlog(batch))

@@ -162,18 +162,12 @@ class Operator:
         self.cluster.note(f"{machine.name} exited: {output.splitlines()[-3:]}")
         if self.report_stopped(machine, output):
             return
-        # Released versions print no line for the doctor. Nor does a single node, whose own advice is to salvage it.
+        # A single node prints no line for the doctor, because its own advice is to salvage it.
         _, _, errors = self.attempt("salvage", "--data", machine.directory)
         if self.report_stopped(machine, errors):
             return
-        if len(self.cluster.machines) == 1:
-            self.salvage_single_node(machine, errors)
-            return
-        # Without the file identity, only the node itself knows its name.
-        is_unnamed = machine.program != TANDEM and "identity is corrupt" in errors
-        assert is_unnamed, f"neither {machine.name} nor salvage printed --stopped"
-        assert "keep this directory" in errors, errors
-        self.report(machine, "--lost", machine.name)
+        assert len(self.cluster.machines) == 1, f"neither {machine.name} nor salvage printed --stopped"
+        self.salvage_single_node(machine, errors)
 
     def salvage_single_node(self, machine, report):
         end = re.search(r"The end of the log is missing, from id (\d+) on", report)

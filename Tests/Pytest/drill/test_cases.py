@@ -6,7 +6,7 @@ import advice_cases
 import log_files
 import pytest
 from disasters import Disaster
-from harness import TANDEM, TIMEOUT
+from harness import TIMEOUT
 from recovery import Operator
 from rounds import cluster_under_traffic, recover_and_check
 
@@ -54,8 +54,7 @@ def the_only_copy_is_not_replaced_without_a_warning(directory):
         assert len(lost) >= 9
         [warning] = [step for step in operator.steps if step.announced_loss()]
         assert warning.action == "promote"
-        # For a released node, the operator has checked that salvage gives this advice.
-        assert "Keep that directory" in warning.text or primary.program != TANDEM, warning.text
+        assert "Keep that directory" in warning.text, warning.text
         [kept] = primary.disk.glob("data.*/log")
         assert lost.keys() <= log_files.readable_contents(kept.parent)
 
