@@ -435,15 +435,14 @@ for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
 }
 
-// Only `deploy/test` sets this variable, for a build that is otherwise unoptimized. The simulator and the tests spend
-// most of their time in these modules. A frontend flag takes precedence over the -Onone of the command line.
+// Only `deploy/test` sets this variable, for a build that is otherwise unoptimized. In the other modules, the optimizer
+// would take more time than it saves the tests. A frontend flag takes precedence over the -Onone of the command line.
 if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
-    let core = [
-        "Messaging", "TandemBroker", "TandemCoding", "TandemCollections", "TandemConsumers", "TandemCron",
-        "TandemFormat", "TandemRaft", "TandemReplica", "TandemRetention", "TandemSimulatedDisk", "TandemSimulation",
-        "TandemStateMachine", "TandemStorage",
+    let folders = [
+        "Sources/Core/", "Sources/Gateway/", "Sources/Network/", "Sources/Queues/", "Sources/Server/",
+        "Sources/System/", "Tests/Simulator/",
     ]
-    for target in package.targets where core.contains(target.name) {
+    for target in package.targets where folders.contains(where: { target.path?.hasPrefix($0) == true }) {
         target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"]))
     }
 }

@@ -8,7 +8,7 @@ needs_gateway=false test_targets='' test_products=(--build-tests)
 # because any change recompiles everything.
 #
 # "quick" is the build of deploy/run. It tolerates warnings, because a newer compiler can add some.
-# "mixed" has the same run-time checks, but optimizes the deterministic core for the simulator and the exhaustive tests.
+# "mixed" has the same run-time checks, but optimizes the servers and the simulator, where tests spend their time.
 build() {
     [[ -z ${built[$*]:-} ]] || return 0
     local options=("${test_products[@]}") optimize_core=0
