@@ -4,17 +4,22 @@
 archive_glibc=2.34
 # conda-forge builds its libraries for old systems, unlike Debian. It chooses their dependencies' newest versions.
 archive_packages=(gnutls=3.8.13 libcurl=8.23.0 libmicrohttpd=1.0.10 libsqlite=3.54.1 libstdcxx libzlib yaml)
-archive_prefix=$tools/archive
 
-need_archive_libraries() (
-    local platform=64
+# Sets archive_prefix.
+need_archive_libraries() {
+    local platform=64 packages
     [[ $(uname -m) == x86_64 ]] || platform=$(uname -m)
-    # Only this cache has the packages' licenses.
-    export CONDA_PKGS_DIRS=$tools/archive-cache
+    packages=("${archive_packages[@]}" "sysroot_linux-$platform=$archive_glibc")
+    cached archive "${packages[*]}" install_archive_libraries "${packages[@]}"
+    archive_prefix=$installed/prefix
+}
+
+install_archive_libraries() {
+    # Only the downloaded packages have the licenses.
+    export CONDA_PKGS_DIRS=$installed/packages
     # The libraries look for optional settings below their prefix, so only root must be able to create it.
-    need_conda_tools archive --relocate-prefix /usr/lib/tandem "${archive_packages[@]}" \
-        "sysroot_linux-$platform=$archive_glibc"
-)
+    install_conda_packages --relocate-prefix /usr/lib/tandem "$@"
+}
 
 # Builds the program, links it for the archive, and copies it to $1. The Debian package's program has the same objects.
 build_portable_program() {

@@ -4,8 +4,8 @@
 # With CDPATH, cd prints its destination, and can choose another one.
 unset CDPATH
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-# Cached tools: Python environments and released programs.
-tools=${XDG_CACHE_HOME:-$HOME/.cache}/tandem
+# Installed tools and released programs, which all checkouts share. See `cached`.
+tools=${XDG_CACHE_HOME:-~/.cache}/tandem
 
 # Prints each argument on a line of its own.
 say() { printf '%s\n' "$@"; }
@@ -246,27 +246,52 @@ debian_mirror() {
     apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' | sed -n 1p
 }
 
+# Prints a checksum of the names, modes and sizes of the files in the cache entry $1. It omits the files that were
+# written after the installation, so a changed file counts as missing, and an added one does no harm.
+describe_entry() {
+    find "$1" ! -type d ! -newer "$1.complete" -printf '%P %M %s %l\n' | LC_ALL=C sort | sha256sum
+}
+
+# Sets `installed` to the cache's directory for these versions of a tool. If that is missing or damaged, it first runs
+# `INSTALLER [ARGUMENT ...]` to fill it. The lock makes other processes wait for that.
+# Usage: cached NAME VERSIONS INSTALLER [ARGUMENT ...]
+cached() {
+    local key
+    # Most installations contain their own path.
+    key=$(say "$tools $MACHTYPE" "$2" | sha256sum)
+    installed=$tools/$1-${key:0:12}
+    { mkdir -p "$tools" && touch "$installed.lock"; } || fail "cannot write to $tools. Set XDG_CACHE_HOME to move it."
+    (
+        flock 9 || exit
+        if [[ -d $installed && -f $installed.complete ]]; then
+            [[ $(describe_entry "$installed") != "$(<"$installed.complete")" ]] || exit 0
+            say "Replacing $installed, which is damaged" >&2
+        fi
+        rm -rf --one-file-system "$installed.complete" "$installed" && mkdir "$installed" && "${@:3}" 9>&- &&
+            describe_entry "$installed" >"$installed.complete"
+    ) 9>"$installed.lock" || fail "cannot install $1 (see above)"
+}
+
+# Prints what stands for the version of a Debian package that is only known after a download: it is renewed monthly.
+debian_snapshot() { date --utc +%Y-%m; }
+
 # Unpacks a package of another Debian release, without its dependencies, and adds its programs to PATH.
 # Usage: need_debian_program RELEASE PACKAGE
 need_debian_program() {
-    local directory=$tools/$2-$1
-    if [[ ! -e $directory/unpacked ]]; then
-        need_packages debian-archive-keyring
-        say "Unpacking $2 of Debian $1"
-        rm -rf "$directory"
-        mkdir -p "$directory/lists/partial"
-        say "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(debian_mirror) $1 main" \
-            >"$directory/sources.list"
-        # With its own lists, apt leaves the machine's state alone.
-        local apt=(apt-get -qq -o "Dir::Etc::SourceList=$directory/sources.list" -o Dir::Etc::SourceParts=-
-            -o "Dir::State::Lists=$directory/lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
-        (cd "$directory" && "${apt[@]}" update && "${apt[@]}" download "$2/$1") ||
-            fail "apt-get cannot download $2 of Debian $1 (see above)"
-        dpkg-deb --extract "$directory"/*.deb "$directory"
-        rm -r "$directory/lists" "$directory"/*.deb
-        touch "$directory/unpacked"
-    fi
-    PATH=$directory/usr/sbin:$directory/usr/bin:$PATH
+    cached "$2-$1" "$(debian_snapshot)" unpack_debian_program "$1" "$2"
+    PATH=$installed/usr/sbin:$installed/usr/bin:$PATH
+}
+
+unpack_debian_program() {
+    need_packages debian-archive-keyring
+    say "Unpacking $2 of Debian $1"
+    cd "$installed" && mkdir -p lists/partial || return
+    say "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(debian_mirror) $1 main" >sources.list
+    # With its own lists, apt leaves the machine's state alone.
+    local apt=(apt-get -qq -o "Dir::Etc::SourceList=$installed/sources.list" -o Dir::Etc::SourceParts=-
+        -o "Dir::State::Lists=$installed/lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=
+        -o Acquire::Languages=none)
+    "${apt[@]}" update && "${apt[@]}" download "$2/$1" && dpkg-deb --extract ./*.deb . && rm -r lists ./*.deb
 }
 
 # Puts the newest NATS in Debian on the PATH. If that can't be downloaded or run, this system's own has to do.
@@ -284,33 +309,39 @@ need_nats_server() {
 
 need_python() { python3 -c 'import ensurepip' 2>/dev/null || need_packages python3-venv; }
 
-# Installs PyPI packages into the virtual environment $tools/NAME. Usage: need_python_tools NAME REQUIREMENT ...
+# Sets `installed` to a virtual environment with these PyPI packages. Pass --no-compile if they run only a few times.
+# Usage: need_python_tools NAME REQUIREMENT ...
 need_python_tools() {
-    local venv=$tools/$1
-    shift
+    local python
     # An environment from a cache has only a link to Python.
     need_python
-    [[ ! -f $venv/installed || $(<"$venv/installed") != "$venv $*" ]] || return 0
-    say "Installing Python packages: $*"
-    python3 -m venv --clear "$venv" || fail "cannot create the virtual environment $venv"
-    "$venv/bin/pip" install --quiet --disable-pip-version-check "$@" || fail "pip could not install (see above): $*"
-    say "$venv $*" >"$venv/installed"
+    python=$(python3 -c 'import sys; print(sys.base_prefix, sys.version)')
+    cached "$1" "$python ${*:2}" install_python_packages "${@:2}"
+    # Python would otherwise rewrite files of the entry, which counts as damage.
+    export PYTHONDONTWRITEBYTECODE=1
 }
 
-# Installs conda-forge packages into $tools/NAME, and adds them to PATH. Usage: need_conda_tools NAME PACKAGE ...
+install_python_packages() {
+    say "Installing Python packages: $*"
+    python3 -m venv "$installed" && "$installed/bin/pip" install --quiet --disable-pip-version-check "$@"
+}
+
+# Sets `installed` to a prefix with these conda-forge packages, and adds them to PATH.
+# Usage: need_conda_tools NAME PACKAGE ...
 need_conda_tools() {
-    local prefix=$tools/$1
-    shift
-    if [[ ! -f $prefix/installed || $(<"$prefix/installed") != "$prefix $*" ]]; then
-        command -v micromamba >/dev/null ||
-            fail "micromamba is required to install $*. See https://mamba.readthedocs.io to install it."
-        say "Installing conda-forge packages: $*"
-        rm -rf "$prefix"
-        micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" ||
-            fail "micromamba could not install (see above): $*"
-        say "$prefix $*" >"$prefix/installed"
-    fi
-    PATH=$prefix/bin:$PATH
+    cached "$1" "${*:2}" install_conda_packages "${@:2}"
+    installed+=/prefix
+    PATH=$installed/bin:$PATH
+    export PYTHONDONTWRITEBYTECODE=1
+}
+
+install_conda_packages() {
+    command -v micromamba >/dev/null ||
+        fail "micromamba is required to install $*. See https://mamba.readthedocs.io to install it."
+    say "Installing conda-forge packages: $*"
+    # With hard links, damage to a file would also reach micromamba's own copy, and survive the next installation.
+    micromamba create --quiet --yes --always-copy --prefix "$installed/prefix" --override-channels \
+        --channel conda-forge "$@"
 }
 
 # Whether something listens on port $1 of this machine's loopback.

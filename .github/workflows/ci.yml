@@ -38,7 +38,7 @@ jobs:
         with:
           # Linters, Python environments and the programs of released versions.
           path: ~/.cache/tandem
-          key: tools-${{ inputs.full-phases }}-${{ hashFiles('Tests/Released/releases.txt', 'Tests/Tools/**', '**/requirements.txt', 'docs/site/mermaid.txt') }}
+          key: tools-${{ inputs.full-phases }}-${{ hashFiles('Tests/Released/releases.txt', 'Tests/Tools/**', 'deploy/lib.sh', '**/requirements.txt', 'docs/site/mermaid.txt') }}
       - name: Replace the image's libcurl headers with those that the Debian package needs
         run: apt-get update && apt-get install --yes --no-install-recommends bzip2 libcurl4-gnutls-dev
       - uses: mamba-org/setup-micromamba@v2

@@ -17,9 +17,8 @@ from local_nodes import TIMEOUT, is_ready, kill, member_flags, reserve_port, sta
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "deploy/examples"
-# The `tools` of deploy/lib.sh.
-TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tandem"
-DEBIAN = TOOLS / "debian"
+# The unpacked Debian packages of the suite integrations.
+DEBIAN = Path(os.environ.get("DAEMONS_ROOT", "/"))
 TANDEM = os.environ["TESTED_TANDEM"]
 # An idle connection would count toward --connections-max.
 CLOSE = {"Connection": "close"}

@@ -1,12 +1,11 @@
 # Selects the files for deploy/lint and deploy/format. Sourced, not run.
-# shellcheck shell=bash disable=SC2034 source-path=SCRIPTDIR source=../../deploy/lib.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib.sh"
+# shellcheck shell=bash disable=SC2034 source=Tests/Tools/install.sh
+source "$(dirname "${BASH_SOURCE[0]}")/install.sh"
 
 swift_files=() c_files=() shell_files=() python_files=() javascript_files=() exempt_files=()
-ruff=("$tools/lint/bin/ruff" --config "$root/Tests/Tools/ruff.toml")
 
-# mypy needs the types of what the Python package imports.
-need_python_linters() { need_python_tools lint ruff==0.17.8 mypy==2.5.0 aiohttp==3.14.5 pytest==9.2.0; }
+# Requires need_python_linters.
+ruff() { "$linters/ruff" --config "$root/Tests/Tools/ruff.toml" "$@"; }
 
 # Sorts the files below the given paths (default: the whole project) into the arrays above, by extension or shebang.
 select_files() {

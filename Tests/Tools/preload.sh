@@ -8,7 +8,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib.sh"
 exec_preloaded() {
     [[ $# -ge 4 && $3 =~ ^([0-9][0-9.,]*|/.*)$ ]] ||
         fail 'expected milliseconds or an absolute directory, and then a command'
-    local folder=$tools/${0##*/} directory=$3
+    local folder=$root/.build-test/${0##*/} directory=$3
     local library=$folder/${0##*/}.so
     if [[ ! $library -nt $0.c ]]; then
         mkdir -p "$folder"

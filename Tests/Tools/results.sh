@@ -1,6 +1,6 @@
 # Runs the checks of deploy/test, and reports their results. Sourced after deploy/lib.sh, not run.
 # shellcheck shell=bash
-passed=0 failed=0 skipped=0 failures=() skip_reasons=()
+passed=0 failed=0 skipped=0 failures=() skip_reasons=() phase_times=()
 # The current phase, and the command that repeats it.
 phase='' repeat=''
 logs=${root:?}/.build-test/test-output
@@ -73,9 +73,22 @@ finish() {
 # Lets the current background job use only the processor time that other phases leave idle.
 lower_priority() { renice -n 19 -p "$BASHPID" >/dev/null; }
 
+# Usage: end_phase SECONDS
+end_phase() {
+    say "=== $phase: $1 s"
+    phase_times+=("$1 $phase")
+}
+
+list_slowest_phases() {
+    say "${phase_times[@]}" | sort --numeric-sort --reverse |
+        awk 'NR <= 5 { printf "%s%s %s s", NR == 1 ? "" : ", ", $2, $1 }'
+}
+
 # Usage: print_summary [NOTE ...]
 print_summary() {
-    say '' "All phases: $SECONDS s" "$@"
+    say '' "All phases: $SECONDS s"
+    ((${#phase_times[@]} < 2)) || say "Slowest phases: $(list_slowest_phases)"
+    (($# == 0)) || say "$@"
     if ((skipped)); then
         say 'Skipped:'
         say "${skip_reasons[@]}" | sort | uniq --count

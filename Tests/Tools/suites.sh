@@ -83,10 +83,10 @@ prepare_gateway() {
 }
 
 prepare_integrations() {
-    need_daemons debian cron haproxy nginx prometheus-alertmanager syslog-ng-core syslog-ng-mod-http tinyproxy-bin
-    # Caddy retries after a 503 since 2.11.3.
-    need_debian_program forky caddy
-    need_conda_tools traefik traefik=3
+    need_daemons daemons cron haproxy nginx prometheus-alertmanager syslog-ng-core syslog-ng-mod-http tinyproxy-bin
+    export DAEMONS_ROOT=$installed
+    need_caddy
+    need_traefik
     has_slow_tests || return 0
     need_packages default-jdk-headless php-cli php-curl php-guzzlehttp-guzzle php-mbstring ruby-typhoeus
     options=("$root/Tests/Pytest/languages/test_interpreted.py")
@@ -116,7 +116,7 @@ prepare_monitoring() {
 prepare_sqs() {
     has_slow_tests || return 0
     need_conda_tools opentofu opentofu=1.11 terraform-provider-aws=6.46
-    export TERRAFORM_PLUGINS=$tools/opentofu/plugins
+    export TERRAFORM_PLUGINS=$installed/plugins
 }
 
 # The suite shares the helpers of the web example's tests.

@@ -1,10 +1,10 @@
 """MkDocs hooks that turn Markdown written for the repository into a site that needs no other host."""
 
 import logging
+import os
 import posixpath
 import re
 import subprocess
-import sys
 from pathlib import Path
 
 import api
@@ -27,7 +27,7 @@ MOVED = {
 ORIGINS = {location: path for path, location in MOVED.items()}
 MERMAID = "assets/mermaid.min.js"
 # deploy/site installs this.
-MERMAID_SOURCE = Path(sys.prefix) / "mermaid/artoo_mermaid/assets/mermaid.min.js"
+MERMAID_SOURCE = Path(os.environ["MERMAID_PACKAGE"]) / "artoo_mermaid/assets/mermaid.min.js"
 # The folder of the site that has the linked files from outside docs/.
 SOURCES = "source/"
 RELATIVE_LINK = re.compile(r"(?<=\]\()[\w.][^)\s#:]*(?=[#)])")

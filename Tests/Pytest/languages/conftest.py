@@ -2,13 +2,13 @@ import os
 import subprocess
 
 import pytest
-from harness import TOOLS, recipe
+from harness import ROOT, recipe
 from secured import Secret
 
 # A compiler or the generator can take minutes on a slow machine.
 TOOL_TIMEOUT = 240
 TOOL_ENVIRONMENT = {
-    "GOCACHE": str(TOOLS / "go-cache"),
+    "GOCACHE": str(ROOT / ".build-test/go-cache"),
     "GOFLAGS": "-buildvcs=false",
     "GOPROXY": "off",
     "CGO_ENABLED": "0",
