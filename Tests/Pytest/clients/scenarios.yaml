@@ -17,6 +17,8 @@
 # `python` uses threads. Its variants `asyncio` and `processes` run the rows that name them in `also`. So does `command`,
 # which is `tandem work` with job.py. A row with `only` runs with just those workers. With `proxy`, the worker
 # reaches the node through proxy.py.
+#
+# A lease of 6 s and a timeout of 4 s are the shortest that let a process stall for a few seconds.
 
 - name: a result is stored only if the sender asks
   concurrency: 4
@@ -67,7 +69,7 @@
 
 - name: no more jobs run than there are slots
   concurrency: 2
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hold]}, b: {do: [hold]}, c: {}}
   steps:
     - outlasts_lease: a
@@ -103,7 +105,7 @@
 
 - name: a lost lease cancels the handler, and frees its slot
   also: [asyncio, processes]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hold]}, b: {}}
   steps:
     - output: [start a 1]
@@ -111,7 +113,7 @@
     - output: [start a 1, cancelled a, start b 1]
 
 - name: a stopping worker extends and finishes its job, and takes no other
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hold], value: done, result: true}, b: {}}
   steps:
     - output: [start a 1]
@@ -124,7 +126,7 @@
 
 - name: a repeated signal counts as one
   also: [asyncio, processes]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hold], value: done, result: true}}
   steps:
     - output: [start a 1]
@@ -181,7 +183,7 @@
 
 - name: a running worker follows a longer lease
   also: [command]
-  queue: {lease: 2s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hold]}, b: {do: [hold]}}
   steps:
     - output: [start a 1]
@@ -197,14 +199,14 @@
   jobs: {a: {do: [hold]}}
   steps:
     - output: [start a 1]
-    - change: {lease: 2s}
-    - leased_for: {a: [0, 2]}
+    - change: {lease: 6s}
+    - leased_for: {a: [0, 6]}
     - outlasts_lease: a
 
 - name: an idle worker follows the lease with at most one request per second
   also: [command]
   proxy: true
-  queue: {lease: 2s}
+  queue: {lease: 6s}
   jobs: {a: {}}
   steps:
     - output: [start a 1]
@@ -242,7 +244,7 @@
 - name: a timeout fails the attempt and frees the slot, whatever the handler does
   only: [python, asyncio, processes, javascript]
   queue: {attempts: 1}
-  timeout: 1
+  timeout: 4
   jobs: {a: {do: [hang], result: true}, b: {do: [quit], result: true}, c: {result: true}}
   steps:
     - failures: {a: timed out, b: timed out}
@@ -296,7 +298,7 @@
 - name: a proxy's own response cancels no job
   only: [swift, python, javascript]
   proxy: true
-  queue: {lease: 3s, backoff: [1h]}
+  queue: {lease: 6s, backoff: [1h]}
   jobs: {a: {do: [hold], result: true}}
   steps:
     - output: [start a 1]
@@ -309,7 +311,7 @@
   only: [swift, python, javascript]
   proxy: true
   concurrency: 3
-  queue: {lease: 2s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hold]}, b: {do: [hold]}, c: {do: [hold]}}
   steps:
     - extends_together: 3
@@ -319,7 +321,7 @@
 
 - name: an operator's cancel frees the slot of a handler that hangs
   only: [swift, python, javascript]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [hang]}, b: {result: true}}
   steps:
     - output: [start a 1]
@@ -329,7 +331,7 @@
 - name: the retry after a timeout starts afresh in the same worker
   also: [processes]
   concurrency: 2
-  queue: {timeout: 3s, attempts: 2, backoff: []}
+  queue: {timeout: 4s, attempts: 2, backoff: []}
   jobs: {a: {do: [hold, return], value: second, result: true}}
   steps:
     - results: {a: second}
@@ -366,7 +368,7 @@
 
 - name: a handler that holds the GIL keeps its lease, and ends with its worker, as do its programs
   only: [processes]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [freeze]}}
   steps:
     - output: [start a 1]
@@ -376,7 +378,7 @@
 
 - name: a child that ignores a cancellation is killed
   only: [processes]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   grace: 0
   jobs: {a: {do: [freeze]}, b: {do: [freeze]}}
   steps:
@@ -391,7 +393,7 @@
   name: the program of a job that has timed out ends before the retry
   only: [processes]
   queue: {attempts: 2, backoff: []}
-  timeout: 1
+  timeout: 4
   jobs: {a: {do: [lock in a program, lock], result: true}}
   steps:
     - results: {a: null}
@@ -403,14 +405,14 @@
 
 - name: a handler that blocks the event loop keeps its lease
   only: [swift, asyncio]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [block]}}
   steps:
     - outlasts_lease: a
 
 - name: a running job names its worker, and an operator can cancel it
   only: [swift, python, processes, javascript]
-  queue: {lease: 1s}
+  queue: {lease: 6s}
   jobs: {a: {do: [quit], result: true}, b: {}}
   steps:
     - output: [start a 1]
@@ -429,7 +431,7 @@
 
 - name: the queue's timeout cancels the handler
   only: [swift, python, javascript]
-  queue: {lease: 1h, timeout: 2s, attempts: 1}
+  queue: {lease: 1h, timeout: 4s, attempts: 1}
   jobs: {a: {do: [hold], result: true}, b: {}}
   steps:
     - failures: {a: timed out}

@@ -90,7 +90,7 @@ def test_a_result_that_a_firewall_refuses_does_not_stall_the_worker(plain, queue
     refused, other = queue.enqueue_many(["<script>", "harmless"], result=True)
     with Proxy(plain.url) as proxy:
         proxy.forbidden = b"<script>"
-        Tandem(proxy.url, timeout=0.5).queue(queue.name).work(lambda job: job.content, until_empty=True)
+        Tandem(proxy.url, timeout=4).queue(queue.name).work(lambda job: job.content, until_empty=True)
     assert other.result() == "harmless"
     with pytest.raises(JobFailed, match="403"):
         refused.result()

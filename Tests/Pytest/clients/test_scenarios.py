@@ -219,7 +219,7 @@ def run(directory, url, language, row):
 
 @pytest.fixture(scope="module")
 def runs(request, plain):
-    return run_selected_cases(request, lambda directory, case: run(directory, plain.url, *CASES[case]), threads=6)
+    return run_selected_cases(request, lambda directory, case: run(directory, plain.url, *CASES[case]), threads=12)
 
 
 @TABLE_TIMEOUT

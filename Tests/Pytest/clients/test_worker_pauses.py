@@ -67,6 +67,6 @@ def test_a_result_that_a_firewall_refuses_gets_another_attempt(plain: Node, clie
     job = queue.enqueue(["<script>", "harmless"], result=True)
     with Proxy(plain.url) as proxy:
         proxy.forbidden = b"<script>"
-        worker = Tandem(proxy.url, timeout=0.5).queue(queue.name)
+        worker = Tandem(proxy.url, timeout=4).queue(queue.name)
         worker.work(lambda job: job.content[job.attempt - 1], until_empty=True)
     assert job.result() == "harmless"

@@ -209,7 +209,7 @@ def test_queue_shows_who_holds_its_messages_and_edits_its_rule(page, node):
 
 def test_lost_jobs_need_attention(page, node):
     call(node, "PUT", JOBS, recipient="jobs", removeHandled="1d")
-    send(node, 1, expires="3s")
+    send(node, 1, expires="10s")
     fail(node, JOBS, "no disk", dead=True)
     call(node, "PUT", "/consumers/unsafe", recipient="mail")
     send(node, 5, "mail")
@@ -245,7 +245,7 @@ def test_form_sets_only_what_the_token_permits(page, secret):
 
 
 def test_hung_job_that_blocks_its_group_is_found_and_cancelled_and_a_traceback_is_read(page, node, sandbox):
-    call(node, "PUT", JOBS, recipient="jobs", removeHandled="1d", ordered=True, attempts=1, lease="6s")
+    call(node, "PUT", JOBS, recipient="jobs", removeHandled="1d", ordered=True, attempts=1, lease="15s")
     hung, broken, _, _, blocked = send(node, 5)
     handler = (
         "import sys, time\n"

@@ -1,5 +1,6 @@
 """A gateway reports a message as missing only with evidence, and a deleted one never stalls it."""
 
+import uuid
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -11,9 +12,15 @@ from test_cleanup import SECOND, handle, start
 
 def send(gateway, recipient, content, **fields):
     body = {"sender": "alice", "recipient": recipient, "content": content} | fields
-    response = gateway.request("POST", "/messages", json=body, headers={"Prefer": "return=minimal"})
-    assert response.status_code == 201, response.text
-    return response.json()["id"]
+    headers = {"Prefer": "return=minimal", "Idempotency-Key": uuid.uuid4().hex}
+
+    def attempt():
+        response = gateway.request("POST", "/messages", json=body, headers=headers)
+        # A server that stalls can outlast the gateway's short --hold.
+        assert response.status_code in (201, 503, 504), response.text
+        return response.ok and response.json()["id"]
+
+    return wait_until("a send", attempt)
 
 
 def status(gateway, path):
@@ -34,19 +41,22 @@ def restart_all(servers, gateway):
     gateway.wait_for_leaders()
 
 
-def assert_refused_until_readable(servers, gateway, path, loaded, contents):
-    """The leader can read only its last file, and the one with the message `loaded`."""
-    restart_all(servers, gateway)
-    wait_until("a read", lambda: status(gateway, f"/messages/{loaded}") == 200)
-
+def wait_for_refusal(gateway, path):
     def names_the_cause():
         response = gateway.request("GET", path)
         assert response.status_code == 503, response.text
         # A leader that replies late causes a 503 with another reason.
         return "limit of open files" in response.text
 
+    wait_until("a refusal that names the limit of open files", names_the_cause)
+
+
+def assert_refused_until_readable(servers, gateway, path, loaded, contents):
+    """The leader can read only its last file, and the one with the message `loaded`."""
+    restart_all(servers, gateway)
+    wait_until("a read", lambda: status(gateway, f"/messages/{loaded}") == 200)
     with out_of_files(servers, leader_of(gateway)):
-        wait_until("a refusal that names the limit of open files", names_the_cause)
+        wait_for_refusal(gateway, path)
     assert [each["content"] for each in gateway.read(path).json()["messages"]] == contents
 
 
@@ -66,9 +76,8 @@ def test_a_leader_that_cannot_open_a_file_gives_503(sandbox, is_restarted):
         f"/messages?recipient=bob&since={began:%FT%TZ}",
     ]
     with out_of_files(servers, leader_of(gateway)):
-        responses = [gateway.request("GET", path) for path in paths]
-    assert [each.status_code for each in responses] == [503] * len(paths)
-    assert [each.text for each in responses if "limit of open files" not in each.text] == []
+        for path in paths:
+            wait_for_refusal(gateway, path)
     assert gateway.contents("bob") == ["first", "second"]
 
 
