@@ -30,6 +30,14 @@ export interface WriteOptions extends CallOptions {
   key?: string;
 }
 
+export interface SendOptions extends WriteOptions {
+  /**
+   * Throws `LastDiffers` unless the recipient's last message has this ID. 0 means no message, and `undefined` is an
+   * error. A batch must have one recipient. Not with a delay.
+   */
+  ifLast?: number;
+}
+
 export interface MessageOptions {
   group?: string;
   /** From 0 to 9; higher priorities are delivered first. Default: 4. */
@@ -160,17 +168,17 @@ export class Tandem {
     sender: string,
     recipient: string,
     content: Content,
-    options?: MessageOptions & WriteOptions & { delay?: undefined },
+    options?: MessageOptions & SendOptions & { delay?: undefined },
   ): Promise<Message>;
   send(
     sender: string,
     recipient: string,
     content: Content,
-    options?: MessageOptions & WriteOptions,
+    options?: MessageOptions & SendOptions,
   ): Promise<Message | Scheduled>;
   /** Stores all messages or none. If they have a `key`, it stores only the new ones. */
-  sendBatch(drafts: (Draft & { deliver?: undefined })[], options?: WriteOptions): Promise<Message[]>;
-  sendBatch(drafts: Draft[], options?: WriteOptions): Promise<(Message | Scheduled)[]>;
+  sendBatch(drafts: (Draft & { deliver?: undefined })[], options?: SendOptions): Promise<Message[]>;
+  sendBatch(drafts: Draft[], options?: SendOptions): Promise<(Message | Scheduled)[]>;
   /** The stored messages. It fetches one page of `limit` messages at a time. */
   messages<C = any>(filter?: ListFilter): AsyncGenerator<Message<C>, void>;
   /** One page of a participant's conversations, the one with the latest message first. */
@@ -274,6 +282,14 @@ export interface Queue<C = any, R = any> {
   job(id: number, due?: string | null): JobHandle<R>;
   status(options?: CallOptions): Promise<QueueStatus>;
   /**
+   * Confirms that this worker still has the job's lease, by extending it. The worker extends leases by itself, but can
+   * notice a loss late.
+   *
+   * Every queue of this package has it. It is optional so that a mock needs none: call `queue.extend!(job)`.
+   * @throws {Rejected} If the lease is lost.
+   */
+  extend?(job: Job<C>): Promise<void>;
+  /**
    * Runs jobs until it is stopped, through failovers and outages. A job is acknowledged if the handler returns, and
    * retried if it throws. It can run more than once.
    * @throws {Rejected} If leasing fails permanently, for example because the queue or the token is gone.
@@ -340,6 +356,12 @@ export class TandemError extends Error {
 
 /** The cluster rejected the call, or its certificate is invalid. Nothing was stored, and a retry would fail too. */
 export class Rejected extends TandemError {}
+
+/** `ifLast` is not the ID of the recipient's last message. Nothing was stored. */
+export class LastDiffers extends Rejected {
+  /** The ID of the recipient's last message, or 0 if it has none. */
+  readonly lastId: number;
+}
 
 /** No node could serve the call in time, or the disk or the recipient is full. Nothing was stored. */
 export class Unavailable extends TandemError {}
