@@ -6,7 +6,7 @@ from harness import Sandbox, wait_for_http
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "ci: a test that CI runs, in a suite of which it runs only a part")
-    config.addinivalue_line("markers", "slow: a test of load or of a slow tool, which CI leaves to --full")
+    config.addinivalue_line("markers", "slow: a test of load or of a slow tool, or a variant; CI leaves it to --full")
 
 
 @pytest.hookimpl(wrapper=True)

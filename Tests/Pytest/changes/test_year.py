@@ -220,7 +220,7 @@ class Team:
 
 
 @pytest.mark.timeout(60 * 60)
-@pytest.mark.parametrize("erases", [True, False])
+@pytest.mark.parametrize("erases", [pytest.param(True, marks=pytest.mark.slow), False])
 def test_each_job_runs_once(sandbox: Sandbox, erases: bool, report: Callable[[str], None]) -> None:
     random = Random(int(os.environ.get("YEAR_SEED", "1")))
     nodes = sandbox.cluster(3)

@@ -26,7 +26,8 @@ final class ScanPlanTests: XCTestCase {
         let messages = replica.read(\.messages)
         let logSize = RetentionPolicy(maxMessages: UInt64(messages.count))
         var harmful = 0
-        for seed in UInt64(1)...4000 {
+        let seeds: Int = testSize(600, long: 4000)
+        for seed in 1...UInt64(seeds) {
             random = SeededGenerator(seed: seed)
             steps = []
             let before = change(Setup(replica.recentConsumers, replica.status), times: 7).after
@@ -38,7 +39,7 @@ final class ScanPlanTests: XCTestCase {
             guard missed.isEmpty else { return XCTFail("seed \(seed) misses \(missed): \(steps)") }
             if !all.isEmpty { harmful += 1 }
         }
-        XCTAssertGreaterThan(harmful, 500)
+        XCTAssertGreaterThan(harmful, seeds / 8)
     }
 
     func testAQueueThatContinuesARemovedQueuesCleanupNeedsNoScanOfTheWholeLog() {

@@ -57,8 +57,8 @@ final class NaiveSelectorTests: XCTestCase {
 
     func testLeasesAreThoseThatTheNaiveSelectorAllows() throws {
         try skipUnlessExhaustive()
-        let isLong = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1"
-        for seed in 1...UInt64(isLong ? 1500 : 100) where testRun?.totalFailureCount == 0 { try check(seed: seed) }
+        let seeds: UInt64 = testSize(40, long: 1500)
+        for seed in 1...seeds where testRun?.totalFailureCount == 0 { try check(seed: seed) }
     }
 
     private func check(seed: UInt64) throws {

@@ -6,7 +6,7 @@ import XCTest
 final class PromotionSoakTests: XCTestCase {
     func testRepeatedPromotionsLoseNoAcknowledgedEntry() throws {
         try skipUnlessExhaustive()
-        for seed in 1...60 as ClosedRange<UInt64> {
+        for seed in 1...UInt64(testSize(20, long: 60)) {
             var generator = SplitMix64(seed: seed)
             var network = Network(voters: ["a", "b"], seed: seed)
             network.elect("a")

@@ -7,6 +7,8 @@ import XCTest
 ///
 /// `RAFT_SOAK_SEEDS=20000 swift test -c release …` runs more seeds. `RAFT_SOAK_FIRST` sets the first one.
 final class SoakTests: XCTestCase {
+    private static let seeds: Int = testSize(15, long: 40)
+
     private func number(_ name: String, or standard: UInt64) -> UInt64 {
         ProcessInfo.processInfo.environment[name].flatMap(UInt64.init) ?? standard
     }
@@ -17,7 +19,7 @@ final class SoakTests: XCTestCase {
         var committed = 0
         var elections = 0
         var settled = 0
-        for seed in first..<(first + number("RAFT_SOAK_SEEDS", or: 40)) {
+        for seed in first..<(first + number("RAFT_SOAK_SEEDS", or: UInt64(Self.seeds))) {
             var soak = Soak(seed: seed)
             soak.run(steps: Soak.steps)
             soak.heal()
@@ -29,8 +31,8 @@ final class SoakTests: XCTestCase {
         }
         print("soak: \(committed) committed, \(elections) leaders, \(settled) settled")
         // The checks prove nothing if the faults prevent all progress.
-        XCTAssertGreaterThan(committed, 40 * 100)
-        XCTAssertGreaterThan(elections, 40 * 2)
+        XCTAssertGreaterThan(committed, Self.seeds * 100)
+        XCTAssertGreaterThan(elections, Self.seeds * 2)
     }
 
     /// E8: frequent membership changes during partitions, crashes and slow writes.
@@ -38,7 +40,7 @@ final class SoakTests: XCTestCase {
         try skipUnlessExhaustive()
         let first = number("RAFT_SOAK_FIRST", or: 1)
         var changes = 0
-        for seed in first..<(first + number("RAFT_SOAK_SEEDS", or: 40)) {
+        for seed in first..<(first + number("RAFT_SOAK_SEEDS", or: UInt64(Self.seeds))) {
             var soak = Soak(seed: seed, changePermille: 30)
             soak.run(steps: Soak.steps)
             soak.heal()
@@ -47,7 +49,7 @@ final class SoakTests: XCTestCase {
             changes += soak.network.checker.committed.count { $0.kind == .membership } - 1
         }
         print("soak: \(changes) changes of membership")
-        XCTAssertGreaterThan(changes, 40 * 2)
+        XCTAssertGreaterThan(changes, Self.seeds * 2)
     }
 
     func testTheSameSeedGivesTheSameOutputs() throws {

@@ -56,7 +56,7 @@ final class CorruptionTests: CorruptionTestCase {
         let (disk, model) = try makeLog(sealed: true)
         // Keep the seal intact, so that recovery does not mistake corruption for a torn write.
         let limit = try end(of: second, on: disk) - 56
-        for seed in 1...600 as ClosedRange<UInt64> {
+        for seed in 1...UInt64(testSize(200, long: 600)) {
             var generator = SeededGenerator(seed: seed)
             let path = Bool.random(using: &generator) ? first : second
             var bytes = try XCTUnwrap(disk.bytes(of: path))
@@ -83,7 +83,7 @@ final class CorruptionTests: CorruptionTestCase {
         try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let limit = try end(of: second, on: disk) - 56
-        for seed in 1...300 as ClosedRange<UInt64> {
+        for seed in 1...UInt64(testSize(100, long: 300)) {
             var generator = SeededGenerator(seed: seed)
             let copy = disk.copy()
             for _ in 0..<Int.random(in: 2...12, using: &generator) {

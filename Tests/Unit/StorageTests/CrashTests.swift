@@ -147,7 +147,7 @@ final class CrashTests: StorageTestCase {
     /// Each seed cuts the power at random operations, repeatedly on the same disk.
     func testAcknowledgedWritesSurviveRepeatedPowerCuts() throws {
         try skipUnlessExhaustive()
-        for seed in 1...60 as ClosedRange<UInt64> {
+        for seed in 1...UInt64(testSize(20, long: 60)) {
             var generator = SeededGenerator(seed: seed)
             var disk = FaultyDisk(seed: seed)
             var possible = [LogModel()]

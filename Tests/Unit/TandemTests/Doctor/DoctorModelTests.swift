@@ -1,5 +1,6 @@
 import Foundation
 import TandemRaft
+import TestSelection
 import XCTest
 
 @testable import TandemClientCommands
@@ -7,13 +8,13 @@ import XCTest
 /// Follows the planner through random disasters, and compares its steps with the truth that it can't see.
 final class DoctorModelTests: XCTestCase {
     func testFollowingTheStepsLosesNoMoreThanAnnounced() throws {
-        let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == nil ? 1500 : 20_000
+        let seeds: UInt64 = testSize(1500, long: 20_000)
         var taken: Set<RecoveryStep.Action> = []
         var broken: Set<String> = []
         // These seeds found faults that the first 1,500 miss.
         let rare: [UInt64] = [2137, 11_679, 15_287]
         let troubled = seeds..<seeds * 3 / 2
-        for seed in rare + Array(0..<troubled.upperBound) {
+        for seed in rare + Array(stride(from: 0, to: troubled.upperBound, by: testSize(7, long: 1))) {
             var recovery = ModelRecovery(seed: seed, hasTroubles: troubled.contains(seed))
             do {
                 try recovery.run()
