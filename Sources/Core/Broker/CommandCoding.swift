@@ -103,6 +103,19 @@ extension Command {
         try Envelope(payload: payload[...])
     }
 
+    /// Like `envelope(of:)`, but the result has no attributes. Instead of decoding them, it passes the stored bytes of
+    /// each to `visitAttribute`. See `StoredFields.encodedAttribute`.
+    package static func envelope(of payload: [UInt8], visitAttribute: (ArraySlice<UInt8>) -> Void)
+        throws(ByteCodingError) -> Envelope?
+    {
+        var attributeBytes: Range<Int>?
+        let envelope = try Envelope(payload: payload[...], attributeBytes: &attributeBytes)
+        guard let bytes = attributeBytes else { return envelope }
+        var reader = ByteReader(payload[bytes])
+        for _ in 0..<(try reader.number(bytes: 1)) { visitAttribute(payload[try reader.skipAttribute()]) }
+        return envelope
+    }
+
     /// A reader that is just after the first of these tags; nil if the payload has none of them.
     @inline(__always)
     private static func findExtension(in tags: ClosedRange<UInt8>, _ payload: [UInt8]) throws(ByteCodingError)

@@ -78,6 +78,14 @@ extension ByteReader {
         }
         return attributes
     }
+
+    /// Skips one attribute of that extension, and returns the range of its name and value with their lengths.
+    @inline(__always) mutating func skipAttribute() throws(ByteCodingError) -> Range<Int> {
+        let start = position
+        try skip(lengthBytes: 2)
+        try skip(lengthBytes: 2)
+        return start..<position
+    }
 }
 
 // MARK: JSON

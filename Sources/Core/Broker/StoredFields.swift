@@ -37,11 +37,9 @@ package struct StoredFields {
         reader.position = attributesStart
         var count = 0
         for _ in 0..<(try reader.number(bytes: 1)) {
-            let start = reader.position
-            try reader.skip(lengthBytes: 2)
-            let end = try reader.skip(lengthBytes: 2).upperBound
+            let attribute = try reader.skipAttribute()
             let isWanted = payload.withUnsafeBufferPointer { bytes in
-                let stored = bytes.extracting(start..<end)
+                let stored = bytes.extracting(attribute)
                 return wanted.contains { $0.withUnsafeBufferPointer { stored.hasSameBytes(as: $0) } }
             }
             if isWanted { count += 1 }

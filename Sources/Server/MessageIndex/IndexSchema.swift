@@ -7,9 +7,11 @@ struct ShardHeader: Sendable {
     var names = NameFilter()
     /// From the lowest to the highest last id of the rows that list all items of a block; nil if there is no block.
     var carried: ClosedRange<UInt64>?
+    /// In the order of the log.
+    var attributeTables: [StoredAttributeTable] = []
 }
 
-/// The SQLite schema of the message index.
+/// The SQLite schema of the message index. `StoredAttributeTable` adds an optional part.
 enum IndexSchema {
     /// An index of another version is rebuilt from the log.
     private static let version: Int64 = 11
@@ -54,7 +56,8 @@ enum IndexSchema {
             if row.number(3) > 0 { header?.carried = UInt64(row.number(3))...UInt64(row.number(4)) }
             return false
         }
-        guard let header else { throw IndexLoss.corruption("the file has no position") }
+        guard var header else { throw IndexLoss.corruption("the file has no position") }
+        header.attributeTables = try StoredAttributeTable.all(in: reader)
         return header
     }
 

@@ -28,9 +28,13 @@ final class IndexWriter {
         isEmpty = true
     }
 
-    func insert(_ messages: RecentMessages) throws {
+    /// Returns the attribute tables that it has added after the file's `count` earlier ones.
+    func insert(_ messages: RecentMessages, afterAttributeTables count: Int) throws -> [StoredAttributeTable] {
         do {
-            try database.transaction { try insertRows(of: messages) }
+            return try database.transaction {
+                try insertRows(of: messages)
+                return try StoredAttributeTable.insert(messages.attributes.tables, after: count, into: database)
+            }
         } catch {
             // The transaction that assigned the cached ids was rolled back.
             parties.removeAll()

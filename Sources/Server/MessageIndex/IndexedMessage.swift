@@ -21,8 +21,14 @@ package struct IndexedMessage: Hashable, Sendable {
     }
 
     /// Nil if the payload is no message.
-    @inline(__always) package init?(payload: [UInt8], id: UInt64) throws(ByteCodingError) {
-        guard let envelope = try Command.envelope(of: payload) else { return nil }
+    ///
+    /// - Parameter visitAttribute: gets the stored bytes of each attribute.
+    @inline(__always) package init?(
+        payload: [UInt8],
+        id: UInt64,
+        visitAttribute: (ArraySlice<UInt8>) -> Void = { _ in }
+    ) throws(ByteCodingError) {
+        guard let envelope = try Command.envelope(of: payload, visitAttribute: visitAttribute) else { return nil }
         let expires = try Command.expiry(of: payload)
         self.init(id: id, sender: envelope.sender, recipient: envelope.recipient, lane: envelope.lane, expires: expires)
     }

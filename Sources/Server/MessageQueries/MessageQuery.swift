@@ -60,6 +60,8 @@ package struct MessageQuery: Hashable, Sendable {
     package var origin: StreamOrigin?
     /// The prefix to which the reader is confined. Other recipients cause no gap, and don't move the page's position.
     package var readerPrefix: ExactText?
+    /// Whether the reader may read every message. See `maySkipByAttributes`.
+    package var readsEverything: Bool = false
     /// Whether the page may have its messages in `encoded` instead of `messages`.
     package var allowsEncoded: Bool = false
 
@@ -83,11 +85,16 @@ package struct MessageQuery: Hashable, Sendable {
         self.bytesMax = bytesMax
     }
 
-    /// Whether the query has a condition that the index can look up.
-    package var usesIndex: Bool {
-        filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty || lane?.isPlain == false
-            || !predecessors.isEmpty || relatedTo != nil
-    }
+    /// Whether the query has a condition other than attributes that the index can look up.
+    package var usesIndex: Bool { hasNames || lane?.isPlain == false || !predecessors.isEmpty || relatedTo != nil }
+
+    /// Whether the index of attributes may take a page further than it would get by reading each message.
+    ///
+    /// The end of such a page depends on the attributes of messages outside the filter's names, so it could reveal
+    /// whether other users have a value. A filter without names already requires a right to all names.
+    package var maySkipByAttributes: Bool { readsEverything || !hasNames }
+
+    private var hasNames: Bool { filter.restrictsRecipients || filter.sender != nil || !filter.participants.isEmpty }
 }
 
 /// One page of messages, in the order that the query requested.

@@ -31,6 +31,15 @@ package struct Envelope: Sendable {
 
     /// Nil if the payload is not a message.
     @inline(__always) init?(payload: ArraySlice<UInt8>) throws(ByteCodingError) {
+        var attributeBytes: Range<Int>?
+        try self.init(payload: payload, attributeBytes: &attributeBytes)
+        guard let bytes = attributeBytes else { return }
+        var reader = ByteReader(payload[bytes])
+        attributes = try reader.attributes()
+    }
+
+    /// Leaves `attributes` empty, and sets `attributeBytes` to their position in the payload, if it has any.
+    @inline(__always) init?(payload: ArraySlice<UInt8>, attributeBytes: inout Range<Int>?) throws(ByteCodingError) {
         var reader = ByteReader(payload)
         guard try reader.number(bytes: 1) == UInt64(Command.messageKind) else { return nil }
         _ = try reader.number(bytes: 8)
@@ -39,9 +48,10 @@ package struct Envelope: Sendable {
         try reader.skip(lengthBytes: 4)
         while !reader.isAtEnd {
             let tag = MessageExtras.Tag(rawValue: UInt8(try reader.number(bytes: 1)))
-            var value = ByteReader(payload[try reader.skip(lengthBytes: 4)])
+            let bytes = try reader.skip(lengthBytes: 4)
+            var value = ByteReader(payload[bytes])
             switch tag {
-            case .attributes: attributes = try value.attributes()
+            case .attributes: attributeBytes = bytes
             case .dead: deadLetterQueue = ExactText(try DeadLetter(decoding: &value).consumer)
             case .group: lane.group = ExactText(try value.text(lengthBytes: 2))
             case .priority: lane.priority = UInt8(try value.number(bytes: 1))

@@ -38,6 +38,8 @@ package struct IndexedBlock: Sendable {
     let sliceCount: Int
     /// The sender and the recipient of each message are the names of their lists.
     let messages: [IndexedMessage]
+    /// Those of all messages, with repetitions.
+    let attributes: [AttributeHash]
     /// The log entry of the carry.
     let index: UInt64
 
@@ -48,15 +50,16 @@ package struct IndexedBlock: Sendable {
         var lists = SliceLists()
         var messages: [IndexedMessage] = []
         messages.reserveCapacity(items.count)
+        var attributes: [AttributeHash] = []
         for item in items {
-            let envelope = try item.envelope
+            let message = item.payload
+            let envelope = try Command.envelope(of: message) { attributes.append(AttributeHash(stored: $0)) }
             let isPlain = envelope?.lane.isPlain == true
             let slice = BlockSlice(ids: item.id...item.id, index: index, bytes: item.location, hasPlain: isPlain)
             lists.add(slice, to: all)
             guard let envelope else { continue }
             let recipient = List.recipient.name(ExactText(envelope.recipient))
             let sender = List.sender.name(ExactText(envelope.sender))
-            let message = item.payload
             let expires = try Command.expiry(of: message)
             messages.append(
                 IndexedMessage(id: item.id, sender: sender.text, recipient: recipient.text, expires: expires)
@@ -71,6 +74,7 @@ package struct IndexedBlock: Sendable {
         }
         self.index = index
         self.messages = messages
+        self.attributes = attributes
         names = lists.names
         sliceCount = lists.sliceCount
         rows.reserveCapacity(names.count)

@@ -243,8 +243,14 @@ final class BackgroundIndexer: Sendable {
             // may have skipped an erasure.
             let followsSnapshot = position > .zero && position.next < from
             if batch.beginsErasure || followsSnapshot { try store.startShard() }
-            let end = batch.end
-            try store.feed(batch.messages, blocks: batch.blocks, through: end.index, chain: end.chain, isBurst: isBurst)
+            try store.feed(
+                batch.messages,
+                blocks: batch.blocks,
+                attributes: batch.attributes,
+                through: batch.end.index,
+                chain: batch.end.chain,
+                isBurst: isBurst
+            )
             searchedBytes.store(0, ordering: .relaxed)
             keepsFailing.store(false, ordering: .relaxed)
         }
@@ -252,7 +258,7 @@ final class BackgroundIndexer: Sendable {
 
     /// Collects a prefix of the range, from memory if the replica has offered those entries.
     private func batch(of range: ClosedRange<LogIndex>) throws -> IndexBatch {
-        var batch = IndexBatch(capacity: range.count)
+        var batch = IndexBatch(for: range)
         let entries = offered.take(from: range.lowerBound, through: range.upperBound)
         for index in entries.indices { try batch.add(entries[index]) }
         if entries.isEmpty { try log.scan(range, bytesMax: Self.batchBytes) { try batch.add($0) } }

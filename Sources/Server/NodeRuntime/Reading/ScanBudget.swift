@@ -6,6 +6,7 @@ import TandemStorage
 struct ScanBudget: Sendable {
     static let entriesMax = 100_000
     static let bytesMax = 32 << 20
+    static var bytesPerEntry: Int { bytesMax / entriesMax }
     /// The most that a scan reads at a time.
     static let stepBytes = 4 << 20
     /// About 10 ms of a search for a text.
@@ -30,6 +31,9 @@ struct ScanBudget: Sendable {
         entriesLeft -= 1
         bytesLeft -= count
     }
+
+    /// For other work that takes as long as a scan of this many entries.
+    mutating func spend(onEntries count: Int) { entriesLeft -= count }
 }
 
 extension SegmentedLog {

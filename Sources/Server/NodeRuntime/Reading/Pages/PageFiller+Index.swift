@@ -12,17 +12,24 @@ extension PageFiller {
     /// Adds the matches from the index. If the index fails, the page stays at its position for a scan.
     mutating func readIndexed(_ plan: IndexPlan) throws -> SourceOutcome {
         if page.isSearch { return try searchIndexed(plan) }
-        var discarded = 0
+        var (discarded, skipped) = (0, 0)
+        // Bounds the work for the entries that are skipped by their attributes.
+        var budget = ScanBudget()
         while let range = unreadRange(of: plan) {
+            guard !budget.isSpent else { return .pageEnds }
             // Ask for more ids as matches are discarded, so that a selective filter takes few lookups.
-            let limit = page.query.limit - page.ids.count + 1 + discarded
+            let limit = page.query.limit - page.ids.count + 1 + min(discarded + skipped, Self.discardedMax)
             // Assume that no other queue uses the group's name, until a message shows otherwise.
             let onlyLane = plan.hasLane && discarded == 0
             guard let matches = lookUp(plan, in: range, limit: limit, onlyLane: onlyLane) else { return .exhausted }
-            discarded += try offerEntries(matches.ids, untilDiscarding: onlyLane ? 1 : Self.discardedMax - discarded)
+            let passed = try offerEntries(matches.ids, untilDiscarding: onlyLane ? 1 : Self.discardedMax - discarded)
+            discarded += passed.discarded
+            skipped += passed.skipped
+            budget.spend(onEntries: passed.skipped)
             if discarded == Self.discardedMax { return .pageEnds }
             if onlyLane, discarded > 0 { continue }
             guard advance(past: matches, in: range, limit: limit) == .exhausted else { return .pageEnds }
+            skipToCandidate(of: plan, within: &budget)
         }
         return .exhausted
     }
@@ -60,18 +67,33 @@ extension PageFiller {
         return .exhausted
     }
 
-    /// Reads the entries with these ids until the page is full. Returns how many of them did not match.
-    private mutating func offerEntries(_ ids: [UInt64], untilDiscarding limit: Int) throws -> Int {
-        var discarded = 0
+    /// Reads the entries with these ids until the page is full.
+    ///
+    /// - Returns: how many of them did not match. One that its attributes rule out is not read. It counts as skipped if
+    ///   the query allows that, and otherwise as discarded, so that the page ends where it would without that help.
+    private mutating func offerEntries(_ ids: [UInt64], untilDiscarding limit: Int) throws
+        -> (discarded: Int, skipped: Int)
+    {
+        var (discarded, skipped) = (0, 0)
+        let maySkip = attributes?.maySkip == true
+        var unread = attributes?.candidates(among: ids[...]) ?? ids[...]
         var prefetch = PrefetchTrigger()
         var run: ArraySlice<Entry> = []
-        for (position, id) in ids.enumerated() where !page.isDone && discarded < limit {
-            if run.isEmpty { run = try consecutiveEntries(of: ids[position...])[...] }
-            if run.isEmpty, prefetch.isDue() { log.willRead(ids[position...].map { LogIndex($0) }) }
+        for id in ids where !page.isDone && discarded < limit {
+            guard id == unread.first else {
+                page.skip(to: id)
+                if maySkip { skipped += 1 } else { discarded += 1 }
+                continue
+            }
+            if run.isEmpty { run = try consecutiveEntries(of: unread)[...] }
+            if run.isEmpty, prefetch.isDue() { log.willRead(unread.map { LogIndex($0) }) }
+            unread.removeFirst()
             let entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
-            if try !offer(entry) { discarded += 1 }
+            guard try !offer(entry) else { continue }
+            discarded += 1
+            attributes?.recordRead(ofScattered: entry)
         }
-        return discarded
+        return (discarded, skipped)
     }
 
     /// Reads the first ids in one step if they are consecutive, as in a queue's backlog. Otherwise returns no entries.

@@ -12,8 +12,9 @@ extension PageFiller {
     mutating func scanLog(within budget: ScanBudget) throws {
         var budget = budget
         while page.mayRead, !budget.isSpent, let remaining = page.remaining {
-            let first = remaining.lowerBound
-            var last = min(remaining.upperBound, first + Self.scanStep - 1)
+            guard let ids = nextScanRange(in: remaining, within: &budget) else { continue }
+            let first = ids.lowerBound
+            var last = min(ids.upperBound, first + Self.scanStep - 1)
             if let block = snapshot.contents.directory.blocks(storedIn: first...last).first {
                 guard block.index > first else {
                     skip(block, within: &budget)
@@ -35,8 +36,10 @@ extension PageFiller {
         // The log can only be read forwards, so each step reads only as much as the page is likely to need.
         var step = min(UInt64(page.query.limit) + 1, Self.scanStep)
         while page.mayRead, !budget.isSpent, let remaining = page.remaining, remaining.upperBound > floor {
-            let last = remaining.upperBound
-            var first = max(remaining.lowerBound, floor + 1, last - min(step, last) + 1)
+            let unread = max(remaining.lowerBound, floor + 1)...remaining.upperBound
+            guard let ids = nextScanRange(in: unread, within: &budget) else { continue }
+            let last = ids.upperBound
+            var first = max(ids.lowerBound, last - min(step, last) + 1)
             if let block = snapshot.contents.directory.blocks(storedIn: first...last).last {
                 guard block.index < last else {
                     skip(block, within: &budget)
@@ -79,10 +82,13 @@ extension PageFiller {
             return (entries, ids.lowerBound + UInt64(entries.count) - 1)
         }
         var entries: [Entry] = []
+        let bytesBefore = budget.bytesLeft
         let lastRead = try log.scan(first...last, bytesMax: ScanBudget.stepBytes) { entry in
             budget.spend(onPayloadBytes: entry.payload.count)
             if entry.holdsCommand, try page.screen(entry.payload) { entries.append(entry) }
         }
+        let count = first.distance(to: lastRead) + 1
+        attributes?.recordRead(cost: AttributeFinder.cost(ofEntries: count, bytes: bytesBefore - budget.bytesLeft))
         return (entries, lastRead.rawValue)
     }
 
@@ -90,5 +96,6 @@ extension PageFiller {
     private mutating func skip(_ block: Block, within budget: inout ScanBudget) {
         page.skip(to: block.index)
         budget.spend(onPayloadBytes: 0)
+        attributes?.recordRead(cost: 1)
     }
 }

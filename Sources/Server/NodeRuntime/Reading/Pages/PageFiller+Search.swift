@@ -33,14 +33,31 @@ extension PageFiller {
         guard let range = unreadRange(of: plan),
             let matches = lookUp(plan, in: range, limit: limit, onlyLane: plan.hasLane)
         else { return .exhausted }
-        try searchEntries(matches.ids)
-        guard page.mayRead, matches.ids.count < limit else { return .pageEnds }
-        return advance(past: matches, in: range, limit: limit)
+        try searchCandidates(among: matches.ids)
+        guard page.mayRead else { return .pageEnds }
+        guard matches.ids.count == limit else { return advance(past: matches, in: range, limit: limit) }
+        var budget = ScanBudget.searchStep
+        skipToCandidate(of: plan, within: &budget)
+        return .pageEnds
+    }
+
+    /// Like `searchEntries`, but it reads the ids in parts, so that the first ones earn the lookups of attributes.
+    private mutating func searchCandidates(among ids: [UInt64]) throws {
+        guard let attributes else { return try searchEntries(ids[...]) }
+        for start in stride(from: 0, to: ids.count, by: Self.groupMax) where page.mayRead {
+            let part = ids[start...].prefix(Self.groupMax)
+            let candidates = attributes.candidates(among: part)
+            let bytesBefore = page.scannedBytes
+            try searchEntries(candidates)
+            let (count, bytes) = (AttributeFinder.seekCost * candidates.count, page.scannedBytes - bytesBefore)
+            attributes.recordRead(cost: AttributeFinder.cost(ofEntries: count, bytes: bytes))
+            if page.mayRead, let last = part.last { page.skip(to: last) }
+        }
     }
 
     /// Searches the entries with these ids, which are in the page's order. Only their bytes count as scanned.
-    private mutating func searchEntries(_ ids: [UInt64]) throws {
-        var rest = ids[...]
+    private mutating func searchEntries(_ ids: ArraySlice<UInt64>) throws {
+        var rest = ids
         var prefetchedEnd = 0
         while page.mayRead, let id = rest.first {
             let group = nearbyIDs(startOf: rest, bytesMax: page.searchBytesLeft)

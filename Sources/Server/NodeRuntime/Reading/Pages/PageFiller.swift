@@ -8,6 +8,8 @@ import TandemStorage
 /// 1. the carried blocks, up to the snapshot's floor;
 /// 2. the entries that the index finds, up to its position;
 /// 3. the rest of the log, which is scanned. The scan also covers the second range if the index can't be used.
+///
+/// In each source, the index can also rule out the entries that lack the query's attributes.
 struct PageFiller {
     /// How reading from one source has ended.
     enum SourceOutcome {
@@ -21,6 +23,17 @@ struct PageFiller {
     let snapshot: MessageReader.Snapshot
     /// It keeps its progress if a read fails, so that another filler can continue it.
     var page: PageBuilder
+    /// Nil unless the query has attributes.
+    let attributes: AttributeFinder?
+    /// The entries that `attributes` has last found worth reading.
+    var candidateRun: ClosedRange<UInt64>?
+
+    init(reader: MessageReader, snapshot: MessageReader.Snapshot, page: PageBuilder) {
+        self.reader = reader
+        self.snapshot = snapshot
+        self.page = page
+        attributes = AttributeFinder(page.query, in: reader.indexer)
+    }
 
     var log: SegmentedLog { reader.log }
 
@@ -75,9 +88,14 @@ struct PageFiller {
         var checked: UInt64?
         // Keep the progress through blocks without a match, even if a trim interrupts the scan.
         defer { if let checked { page.skip(to: checked) } }
-        let (bytesMax, namesMax) = (min(effort.budget.bytesLeft, page.searchBytesLeft), effort.namesMax)
-        let query = page.query
-        let stop = try reader.visitCarried(ids, query, in: snapshot, bytesMax: bytesMax, namesMax: namesMax) { item in
+        let stop = try reader.visitCarried(
+            ids,
+            page.query,
+            in: snapshot,
+            bytesMax: min(effort.budget.bytesLeft, page.searchBytesLeft),
+            namesMax: effort.namesMax,
+            attributes: attributes
+        ) { item in
             page.skip(before: item.id)
             _ = try page.offer(item.payload, id: item.id)
             return !page.isDone

@@ -264,6 +264,7 @@ package final class SubscriptionCursor: Sendable {
         query.endsBeforeGap = true
         query.excess = .reportedAsGap
         query.readerPrefix = caller.prefix
+        query.readsEverything = caller.mayRead(to: nil, from: nil)
         query.origin = state.withLock { $0.origin }
         source.page(query) { [self] in deliver($0) }
     }

@@ -121,6 +121,7 @@ struct Listing: Sendable {
     func query(for selection: MessageSelection) -> MessageQuery {
         var query = selection.query(in: view, listLimit: handler.configuration.listLimit)
         query.readerPrefix = read.caller.prefix
+        query.readsEverything = read.caller.mayRead(to: nil, from: nil)
         if reservation == nil, handler.isAwaitingMemory(read.caller) { query.bytesMax = PageAction.probeBytes }
         return query
     }
