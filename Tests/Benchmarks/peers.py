@@ -1,7 +1,7 @@
 """Tandem beside comparable systems: the same work, in turn.
 
-Each system runs only while it is measured, except the RabbitMQ and PostgreSQL clusters. They are slow to start, and
-stay idle in between.
+Each system runs only while it is measured, except the RabbitMQ and PostgreSQL clusters, and the servers of the search
+by attribute. They are slow to start, and stay idle in between.
 """
 
 import concurrent.futures
@@ -15,6 +15,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
+import attributes
 import data
 import loads
 import search
@@ -39,6 +40,7 @@ class Peers:
         self.baseline = baseline
         self.seconds = seconds
         self.running = contextlib.ExitStack()
+        by_attribute = attributes.AttributeSearch(self.running)
         # Each workload has one load for Tandem, and one for each peer.
         self.workloads = {
             "1 client": (lambda: self.tandem(1), {"etcd": lambda: self.etcd(1), "NATS": lambda: self.nats(1)}),
@@ -65,6 +67,17 @@ class Peers:
             ),
             "latest 10": (self.tandem_pages, {"PostgreSQL": self.postgres_pages}),
             "a word in 2,000,000 messages": (search.in_tandem, {"PostgreSQL": search.in_postgres}),
+            f"an attribute in {attributes.COUNT:,} messages": (
+                by_attribute.in_tandem,
+                {"PostgreSQL scan": by_attribute.by_scan, "PostgreSQL GIN": by_attribute.by_gin},
+            ),
+            "batches with 3 attributes": (
+                attributes.tandem_sends,
+                {
+                    "PostgreSQL": lambda: by_attribute.inserts(has_gin=False),
+                    "PostgreSQL GIN": lambda: by_attribute.inserts(has_gin=True),
+                },
+            ),
             "1000 event streams": (self.tandem_streams, {"nchan": self.nchan_streams}),
             "10 ms apart, 1 sender": self.distant_senders(1),
             "10 ms apart, 8 senders": self.distant_senders(8),
