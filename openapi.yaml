@@ -92,7 +92,8 @@ paths:
       summary: Send a message or a batch.
       description: |
         Scope: `append:SENDER` for each message. `work:SENDER` is enough for a job's result, whatever the claim `to`
-        says: a message to `SENDER.results.ID` that has `expires` and no `deliver`.
+        says: a message to `SENDER.results.ID` whose content is a JSON object with only the member `value`. It must have
+        `expires`, and no `deliver`, `attributes`, `group` or `priority`.
 
         Returns 201 once the message is on disk on a majority of the voters, and on at least `copies` and `--min-copies`
         of them. A pair with a witness writes to both voters. If one is unavailable for longer than `--degrade-after`,

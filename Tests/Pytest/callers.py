@@ -2,7 +2,8 @@
 
 Each library has a program that takes OPERATION NAME TIMEOUT, TANDEM_URL and TANDEM_TOKEN. `send` and `read` use NAME as
 the recipient, and `queue` reads the status of that queue. `enqueue` sends it a job, from SENDER if that is set.
-`result` awaits its job with the ID in JOB. On a failure, the program prints `KIND: MESSAGE` and exits with 1.
+`result` awaits its job with the ID in JOB. `cancel` cancels that job, or else one that it enqueues, and prints `true`
+or `false` to standard error. On a failure, the program prints `KIND: MESSAGE` and exits with 1.
 """
 
 import os

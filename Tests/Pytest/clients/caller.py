@@ -18,6 +18,10 @@ try:
         tandem.queue(name).enqueue("hello", **options)
     elif operation == "result":
         tandem.queue(name).job(int(os.environ["JOB"])).result(float(timeout))
+    elif operation == "cancel":
+        queue = tandem.queue(name)
+        job = queue.job(int(os.environ["JOB"])) if "JOB" in os.environ else queue.enqueue("hello")
+        print(str(job.cancel()).lower(), file=sys.stderr)
     else:
         tandem.queue(name).status()
 except (TandemError, ValueError) as error:

@@ -2,9 +2,11 @@
 
 import os
 import select
+import shutil
 import signal
 import socket
 import subprocess
+import sys
 
 import pytest
 from harness import TANDEM, TIMEOUT, wait_until
@@ -28,6 +30,31 @@ def handle(job):
 if __name__ == "__main__":
     Tandem().queue(os.environ["QUEUE"]).work(handle, until_empty=True, **{sys.argv[1]: 1})
 """
+# XNU's poll watches only the descriptors whose mask has an event.
+MAC_POLL = """
+import select
+
+class Poll:
+    def __init__(self, real=select.poll):
+        self.real = real()
+
+    def __getattr__(self, name):
+        return getattr(self.real, name)
+
+    def register(self, descriptor, mask):
+        if mask:
+            self.real.register(descriptor, mask)
+
+select.poll = Poll
+"""
+COUNT_CHECKS = """
+const fs = require("node:fs");
+const { fstatSync } = fs;
+let count = 0;
+fs.fstatSync = (descriptor, options) => ((count += descriptor <= 2), fstatSync(descriptor, options));
+require("node:module").syncBuiltinESMExports();
+if (require("node:worker_threads").isMainThread) process.on("exit", () => fs.writeFileSync("checks", `${count}`));
+"""
 
 
 def fill(client, queue, attempts):
@@ -39,8 +66,8 @@ def fill(client, queue, attempts):
 def command(sandbox, kind, queue):
     if kind == "command":
         return [TANDEM, "work", queue.name, "--until-empty", "--", "sh", "-c", SCRIPT]
-    if kind in ["console", "writeSync", "child", "script", "spawn", "spawnSync"]:
-        return [NODE, HERE / "javascript/printing-worker.mjs", queue.name, kind]
+    if kind in ["console", "writeSync", "child", "script", "python", "spawn", "spawnSync"]:
+        return [shutil.which(NODE), HERE / "javascript/printing-worker.mjs", queue.name, kind]
     sandbox.write("program.py", PROGRAM)
     return [PYTHON, "program.py", kind]
 
@@ -124,11 +151,70 @@ def test_a_javascript_worker_adds_nothing_to_its_output_after_other_failures(san
     assert queue.status()["dead"] == 1
 
 
+def python_child_environment(plain, has_bash):
+    """Without Bash, the worker has no check that writes nothing."""
+    return {"TANDEM_URL": plain.url, "PYTHON": sys.executable} | ({} if has_bash else {"PATH": os.devnull})
+
+
+@pytest.mark.parametrize(("has_bash", "breaks"), [(True, ""), (False, "\n")])
+def test_a_failed_child_adds_no_blank_lines(sandbox, plain, client, queue, has_bash, breaks):
+    client.request("PATCH", consumer_path(queue.name), {"attempts": 3, "backoff": []})
+    queue.enqueue("exit")
+    sandbox.write("closed", "")
+    pipes = dict.fromkeys(["stdout", "stderr"], subprocess.PIPE)
+    environment = python_child_environment(plain, has_bash)
+    worker = sandbox.start(*command(sandbox, "writeSync", queue), env=environment, **pipes)
+    output, errors = worker.communicate(timeout=TIMEOUT)
+    assert output == "start\nend\n" * 3 + breaks
+    assert errors.splitlines().count("") == len(breaks)
+    assert queue.status()["dead"] == 1
+
+
+@pytest.mark.parametrize("has_bash", [True, False])
+def test_a_javascript_worker_stops_after_a_child_has_exited_with_1(sandbox, plain, client, queue, has_bash):
+    fill(client, queue, attempts=2)
+    reader, writer = os.pipe()
+    os.close(reader)
+    environment = python_child_environment(plain, has_bash)
+    worker = sandbox.start(*command(sandbox, "python", queue), env=environment, stdout=writer, stderr=subprocess.PIPE)
+    os.close(writer)
+    errors = worker.communicate(timeout=TIMEOUT)[1]
+    assert "the reader of its output has ended" in errors
+    assert worker.returncode == 1
+    assert {"leased": 0, "dead": 0}.items() <= queue.status().items()
+    if has_bash:
+        assert errors.count(", attempt ") == 1
+
+
+def test_python_stops_with_the_poll_of_a_mac(sandbox, plain, client, queue):
+    fill(client, queue, attempts=2)
+    sandbox.write("program.py", MAC_POLL + PROGRAM)
+    reader, writer = os.pipe()
+    os.close(reader)
+    environment = {"TANDEM_URL": plain.url, "QUEUE": queue.name}
+    worker = sandbox.start(PYTHON, "program.py", "concurrency", env=environment, stdout=writer, stderr=subprocess.PIPE)
+    os.close(writer)
+    assert "reader" in worker.communicate(timeout=TIMEOUT)[1]
+    assert queue.status()["dead"] == 0
+
+
+def test_javascript_looks_for_terminals_only_at_its_start(sandbox, plain, queue):
+    queue.enqueue_many(range(JOBS))
+    sandbox.write("closed", "")
+    sandbox.write("count.cjs", COUNT_CHECKS)
+    node, *arguments = command(sandbox, "writeSync", queue)
+    environment = {"TANDEM_URL": plain.url}
+    worker = sandbox.start(node, "--require=./count.cjs", *arguments, env=environment, stdout=subprocess.DEVNULL)
+    assert worker.wait(TIMEOUT) == 0
+    assert 0 < int((sandbox.directory / "checks").read_text()) < JOBS
+
+
 def run_through_a_logout(sandbox, plain, queue, kind):
     """The terminal hangs up during the first job. As after `exit` in a shell, the worker gets no SIGHUP."""
     terminal, device = os.openpty()
     environment = {"TANDEM_URL": plain.url, "QUEUE": queue.name}
-    worker = sandbox.start(*command(sandbox, kind, queue), env=environment, stdout=device, stderr=device)
+    streams = dict.fromkeys(["stdin", "stdout", "stderr"], device)
+    worker = sandbox.start(*command(sandbox, kind, queue), env=environment, **streams)
     os.close(device)
     with open(terminal, "rb") as screen:
         assert select.select([screen], [], [], TIMEOUT)[0]

@@ -10,6 +10,8 @@ from secured import Secret
 from tandem_client import Tandem
 from workers import COMMANDS, start_worker
 
+VALUES: list[object] = [None, False, 0, -1.5, "", 'é\n"😀' + "\u0301" * 200, [], {}, {"task": "a", "value": [None]}]
+
 
 class User:
     """Sends requests with a new token."""
@@ -158,15 +160,32 @@ def test_work_stays_inside_the_prefix(server: Node, secret: Secret) -> None:
 
 def test_work_permits_sending_only_results(server: Node, secret: Secret) -> None:
     worker = User(server, secret, "--scope=work:thumbs", "--to=log")
-    assert worker.status("POST", "/messages", draft("thumbs", "thumbs.results.7", expires="1h")) == 201
-    for refused in [
-        draft("thumbs", "thumbs.results.7"),
-        draft("thumbs", "thumbs.results.7", expires="2h", deliver="1h"),
-        draft("thumbs", "thumbs.results.7.dead", expires="1h"),
-        draft("thumbs", "thumbs", expires="1h"),
-        draft("other", "other.results.7", expires="1h"),
-    ]:
-        assert worker.status("POST", "/messages", refused) == 403, refused
+    result = draft("thumbs", "thumbs.results.7", expires="1h", content={"value": "done"})
+    for value in VALUES:
+        assert worker.status("POST", "/messages", result | {"content": {"value": value}}) == 201, value
+    changes: list[dict[str, object]] = [
+        {"expires": None},
+        {"expires": "2h", "deliver": "1h"},
+        {"recipient": "thumbs.results.7.dead"},
+        {"recipient": "thumbs"},
+        {"sender": "other", "recipient": "other.results.7"},
+        {"content": "done"},
+        {"content": {"task": "refund", "args": [17], "value": 1}},
+        {"attributes": {"kind": "refund"}},
+        {"group": "a"},
+        {"priority": 9},
+    ]
+    for change in changes:
+        assert worker.status("POST", "/messages", result | change) == 403, change
+
+
+def test_another_shape_of_a_result_needs_append(server: Node, secret: Secret) -> None:
+    result = draft("thumbs", "thumbs.results.7", expires="1h")
+    worker = User(server, secret, "--scope=work:thumbs")
+    detail = server.request("POST", "/messages", json=result, auth=("", worker.token)).json()["detail"]
+    assert "append:thumbs" in detail and '{"value":' in detail
+    sender = User(server, secret, "--scope", "work:thumbs", "append:thumbs", "--to-prefix=thumbs.results.")
+    assert sender.status("POST", "/messages", result) == 201
 
 
 def test_append_permits_only_sending(node: Node, secret: Secret) -> None:
@@ -203,9 +222,12 @@ def test_a_library_works_and_returns_results(sandbox: Sandbox, server: Node, sec
         queue.enqueue({"name": "a", "do": ["raise", "return"], "value": "first"}, result=True),
         queue.enqueue({"name": "b", "do": ["return"], "value": "second"}, result=True),
     ]
+    # Swift's scenario worker returns only texts.
+    values = [] if language == "swift" else VALUES
+    jobs += [queue.enqueue({"name": "c", "do": ["return"], "value": value}, result=True) for value in values]
     worker = User(server, secret, f"--scope=work:{language}")
     start_worker(sandbox, language, worker.environment, language)
-    assert [job.result(TIMEOUT) for job in jobs] == ["first", "second"]
+    assert [job.result(TIMEOUT) for job in jobs] == ["first", "second", *values]
     assert "scope" not in (sandbox.directory / "errors").read_text()
 
 

@@ -65,7 +65,7 @@ def test_an_ack_sends_only_results_without_recipients(node: Node, secret: Secret
         [delivery] = node.request("POST", "/consumers/mail/lease", json={}, auth=worker).json()["deliveries"]
         ack = {"leases": [delivery["lease"]], "send": [JOB | {"sender": "mail"}]}
         assert node.request("POST", "/consumers/mail/ack", json=ack, auth=worker).status_code == 403
-        ack["send"] = [{"sender": "mail", "recipient": f"mail.results.{job}", "content": "done", "expires": "1h"}]
+        ack["send"] = [{"sender": "mail", "recipient": f"mail.results.{job}", "content": {"value": 1}, "expires": "1h"}]
         assert node.request("POST", "/consumers/mail/ack", json=ack, auth=worker).status_code == 201
     assert node.contents("deploys") == []
 

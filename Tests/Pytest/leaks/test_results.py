@@ -6,9 +6,15 @@ import pytest
 from harness import Node, Sandbox, find_primary
 from secured import Secret
 
-RESULT = {"sender": "mail", "recipient": "mail.results.1", "content": "done", "expires": "1h"}
+RESULT = {"sender": "mail", "recipient": "mail.results.1", "content": {"value": "done"}, "expires": "1h"}
+TASK = {"task": "refund", "args": [17]}
+AS_TEXT = {"content": '{"value":"done"}', "contentType": "application/json"}
 NOT_RESULTS = [
-    {"sender": "mail", "recipient": "mail.results.1", "content": "done"},
+    {"sender": "mail", "recipient": "mail.results.1", "content": {"value": "done"}},
+    *(RESULT | {"content": content} for content in (TASK, TASK | {"value": 1}, {"value": 1} | TASK, {}, [TASK], 17)),
+    *(RESULT | {"content": text} for text in ("done", AS_TEXT["content"])),
+    RESULT | AS_TEXT | {"content": '{"value":1,"value":2}'},
+    *(RESULT | field for field in ({"attributes": {"kind": "refund"}}, {"group": "a"}, {"priority": 9})),
     RESULT | {"deliver": "1m"},
     RESULT | {"sender": "deploys"},
     RESULT | {"sender": "deploys", "recipient": "deploys.results.1"},
@@ -45,9 +51,9 @@ def test_work_sends_only_results_through_any_node(sandbox: Sandbox, options: tup
             assert post(node, "/messages/batch", batch).status_code == 403, draft
             assert post(node, "/consumers/mail/ack", ack | {"send": batch}).status_code == 403, draft
         assert post(node, "/consumers/mail/ack", ack | {"send": [RESULT]}).status_code == 201
-        assert post(node, "/messages", RESULT).status_code == 201
+        assert post(node, "/messages", RESULT | {"key": node.address}).status_code == 201
         # A backup encodes a form again before it forwards it.
-        assert node.request("POST", "/messages", data=RESULT, auth=worker).status_code == 201
+        assert node.request("POST", "/messages", data=RESULT | AS_TEXT, auth=worker).status_code == 201
 
     stored = [message for message in primary.get("/messages").json()["messages"] if message["sender"] != "web"]
     assert [message["recipient"] for message in stored] == [RESULT["recipient"]] * 3 * len(nodes)

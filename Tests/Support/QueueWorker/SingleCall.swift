@@ -23,11 +23,19 @@ enum SingleCall {
             case "result":
                 guard let id = environment["JOB"].flatMap({ UInt64($0) }) else { preconditionFailure("JOB is no id") }
                 try await TandemJobHandle<Ping>(id: id, queue: client.consumer(name)).result(timeout: .seconds(timeout))
+            case "cancel":
+                let isCancelled = try await cancel(environment["JOB"].flatMap { UInt64($0) }, in: client.consumer(name))
+                FileHandle.standardError.write(Data("\(isCancelled)\n".utf8))
             default: _ = try await client.consumer(name).status()
             }
         } catch {
             FileHandle.standardError.write(Data("\(error)\n".utf8))
             exit(1)
         }
+    }
+
+    private static func cancel(_ id: UInt64?, in queue: TandemConsumer) async throws(TandemError) -> Bool {
+        guard let id else { return try await queue.enqueue(Ping()).cancel() }
+        return try await TandemJobHandle<Ping>(id: id, queue: queue).cancel()
     }
 }

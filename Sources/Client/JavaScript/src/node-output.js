@@ -1,19 +1,26 @@
 // Detects that the process's output has no reader. Every handler that prints could then fail.
+import { spawnSync } from "node:child_process";
 import { channel } from "node:diagnostics_channel";
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
 import { now } from "./timers.js";
 
-const descriptors = [1, 2];
+const outputs = [1, 2];
 /** @type {Set<(cause?: string) => void>} All workers share their listeners, because Node.js warns of more than ten. */
 const watchers = new Set();
+/** @type {Set<number>} Only these descriptors can hang up. Checking others before every job would be costly. */
+let terminals = new Set();
 /** @type {Set<number>} The descriptors whose terminal has hung up. */
 const redirected = new Set();
 let redirectedAt = -Infinity;
 const childProcesses = channel("child_process");
 /** When a child process that may have shared the output has last failed. */
 let childFailedAt = -Infinity;
+/** When such a child has last ended because of SIGPIPE. */
+let childBrokeAt = -Infinity;
+/** A shell exits with this status if SIGPIPE has ended its last command. */
+const brokenPipeStatus = 141;
 
 /** @param {string} [cause] */
 function notify(cause) {
@@ -37,8 +44,10 @@ function noteStreamError(error) {
  * @param {any} message
  */
 function watchChild({ process: child }) {
-  child.once("exit", (/** @type {number | null} */ status) => {
-    if (status !== 0 && !(child.stdout && child.stderr)) childFailedAt = now();
+  child.once("exit", (/** @type {number | null} */ status, /** @type {string | null} */ signal) => {
+    if (status === 0 || (child.stdout && child.stderr)) return;
+    childFailedAt = now();
+    if (isBrokenPipe({ status, signal })) childBrokeAt = childFailedAt;
   });
 }
 
@@ -54,7 +63,10 @@ function listen(method) {
  * @returns {() => void} a function that removes `watcher`
  */
 export function onOutputClosed(watcher) {
-  if (watchers.size === 0) listen("on");
+  if (watchers.size === 0) {
+    terminals = new Set([0, ...outputs].filter(isOrWasTerminal));
+    listen("on");
+  }
   watchers.add(watcher);
   return () => {
     watchers.delete(watcher);
@@ -65,12 +77,14 @@ export function onOutputClosed(watcher) {
   };
 }
 
-/** After a logout, redirects the output of the process and of its later children to /dev/null. */
+/** After a logout, redirects the terminal of the process and of its later children to /dev/null. */
 export function leaveHungUpTerminal() {
-  for (const descriptor of descriptors.filter(hasHungUp)) {
+  for (const descriptor of terminals) {
+    if (!hasHungUp(descriptor)) continue;
+    terminals.delete(descriptor);
     // Node.js has no `dup2`, but a new descriptor gets the lowest free number.
     closeSync(descriptor);
-    if (openSync("/dev/null", "w") !== descriptor) notify("its terminal has hung up");
+    if (openSync("/dev/null", "r+") !== descriptor) notify("its terminal has hung up");
     redirected.add(descriptor);
     redirectedAt = now();
   }
@@ -81,37 +95,85 @@ export function leaveHungUpTerminal() {
  * the watchers if the reader has ended.
  * @param {unknown} error
  * @param {number} startedAt When the handler started.
+ * @param {boolean} isFinal Whether no later attempt of the job would get this check.
  */
-export function isFromLostOutput(error, startedAt) {
+export function isFromLostOutput(error, startedAt, isFinal) {
   leaveHungUpTerminal();
-  // The check writes a line break to a pipe, so other failures must not cause it.
-  const isClosed = (childFailedAt >= startedAt || mayBeFromOutput(error)) && descriptors.some(hasLostReader);
+  const causes = causesOf(error);
+  const sawBrokenPipe = childBrokeAt >= startedAt || causes.some(isBrokenPipe);
+  const isSuspect = sawBrokenPipe || childFailedAt >= startedAt || causes.some(isFromChildWithOutput);
+  const mayWrite = (/** @type {number} */ pipe) => sawBrokenPipe || (looksBroken(pipe) ?? isFinal);
+  const isClosed = isSuspect && outputs.some((descriptor) => hasLostReader(descriptor, mayWrite));
   if (isClosed) notify();
   return isClosed || redirectedAt >= startedAt;
 }
 
-/** @param {unknown} error */
-function mayBeFromOutput(error) {
+/**
+ * @param {unknown} error
+ * @returns {any[]} the error and its causes
+ */
+function causesOf(error) {
   const chain = new Set();
   for (let link = Object(error); link && !chain.has(link); link = link.cause) chain.add(link);
-  return [...chain].some(({ message, signal, output }) => {
-    // `execSync` and `execFileSync` list the output that they have captured.
-    const isFromChild = signal === "SIGPIPE" || (Array.isArray(output) && output.slice(1, 3).includes(null));
-    // The error of a socket has the same code, but another message.
-    return isFromChild || (typeof message === "string" && message.startsWith("EPIPE:"));
+  return [...chain];
+}
+
+/** @param {{message?: unknown, status?: unknown, signal?: unknown}} failure */
+function isBrokenPipe({ message, status, signal }) {
+  // The error of a socket has the same code, but another message.
+  const isFromWrite = typeof message === "string" && message.startsWith("EPIPE:");
+  return isFromWrite || signal === "SIGPIPE" || status === brokenPipeStatus;
+}
+
+/**
+ * `execSync` and `execFileSync` list the output that they have captured.
+ * @param {{output?: unknown}} error
+ */
+function isFromChildWithOutput({ output }) {
+  return Array.isArray(output) && output.slice(1, 3).includes(null);
+}
+
+/**
+ * @param {number} descriptor
+ * @param {(pipe: number) => boolean} mayWrite Whether the check may add a line break to the output.
+ */
+function hasLostReader(descriptor, mayWrite) {
+  const write = () => {
+    // An empty write fails on a socket, but always succeeds on a pipe.
+    if (!fstatSync(descriptor).isFIFO()) writeSync(descriptor, "");
+    else if (mayWrite(descriptor)) writeSync(descriptor, "\n");
+  };
+  return errorCode(write) === "EPIPE";
+}
+
+/**
+ * Checks a pipe without writing. Node.js can't poll a descriptor, but Bash can, and Linux reports the writing end as
+ * ready for input once it has no reader.
+ * @param {number} pipe
+ * @returns {boolean | undefined} nothing if the system has no such check
+ */
+function looksBroken(pipe) {
+  if (process.platform !== "linux") return undefined;
+  const { status } = spawnSync("bash", ["-c", "read -t 0 -u 3"], {
+    // As one of the first three descriptors, the pipe would become blocking for this process too.
+    stdio: ["ignore", "ignore", "ignore", pipe],
+    env: { PATH: process.env.PATH },
+    timeout: 1000,
   });
+  return status === 0 || status === 1 ? status === 0 : undefined;
 }
 
 /** @param {number} descriptor */
-function hasLostReader(descriptor) {
-  // Node.js can't poll a descriptor, and an empty write to a pipe always succeeds.
-  return errorCode(() => writeSync(descriptor, fstatSync(descriptor).isFIFO() ? "\n" : "")) === "EPIPE";
+function isOrWasTerminal(descriptor) {
+  return isatty(descriptor) || (hasHungUp(descriptor) && errorCode(() => writeSync(descriptor, "")) === "EIO");
 }
 
-/** @param {number} descriptor */
-function hasHungUp(descriptor) {
-  if (isatty(descriptor)) return false;
-  return errorCode(() => fstatSync(descriptor).isCharacterDevice() && writeSync(descriptor, "")) === "EIO";
+/**
+ * A terminal that has hung up is still a device. A program may also have closed the descriptor.
+ * @param {number} terminal
+ */
+function hasHungUp(terminal) {
+  return !isatty(terminal) && !errorCode(() => fstatSync(terminal)) && fstatSync(terminal).isCharacterDevice();
 }
 
 /** @param {() => unknown} action */

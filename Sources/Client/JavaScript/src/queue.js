@@ -124,7 +124,7 @@ export class Queue {
 
   /** @param {import("../tandem-client").Job} job */
   async extend(job) {
-    const run = runOfJob.get(job);
+    const run = runOfJob(job);
     check(run !== undefined, "extend needs the job that the handler got");
     await run?.worker.leases.extend([run.lease]);
   }

@@ -46,7 +46,8 @@ export function resultMessage(queue, job, value) {
   const expires = job.attributes[resultAttribute];
   if (expires === undefined) return undefined;
   try {
-    const content = decode(encode({ value: value ?? null }));
+    // JSON omits a value that is undefined, also after `toJSON`.
+    const content = { value: null, ...decode(encode({ value })) };
     return { sender: queue, recipient: resultRecipient(queue, job.id), content, expires };
   } catch (error) {
     // A retry would repeat the handler's effects, and fail again.
@@ -78,16 +79,7 @@ export class JobHandle {
   async cancel(options = {}) {
     checkOptions(options, ["signal"]);
     const watch = new Watch(this, now() + this.queue.cluster.timeout, options.signal);
-    // The job can change its state between the two requests.
-    do {
-      const job = await watch.lookUp(false);
-      if (job.state === "done") return false;
-      if (await watch.cancel(job)) return true;
-      // A moved job has no attempt once its copy is gone.
-      if (job.state === "moved" && job.attempt === undefined) return false;
-    } while (now() < watch.deadline);
-    const causes = "its state keeps changing, or the token lacks the scope post for its sender";
-    throw new Unavailable(`can't cancel job ${this.id} of ${watch.owner}: ${causes}`);
+    return watch.cancel();
   }
 
   /** @param {{timeout?: number | string, signal?: AbortSignal}} options */
@@ -159,41 +151,90 @@ class Watch {
   }
 
   /**
-   * Follows the job to another queue after a rename or a split.
    * @param {boolean} waits
    * @returns {Promise<JobState>}
    */
   async lookUp(waits) {
+    const jobs = await this.locate(waits);
+    if (jobs.size > 1) throw this.ambiguity(jobs);
+    const [job] = jobs.values();
+    return job;
+  }
+
+  /** @param {Map<string, JobState>} jobs */
+  ambiguity(jobs) {
+    const cause = `job ${this.id} is not in ${this.owner}, but in each of ${[...jobs.keys()].join(", ")}`;
+    return new Rejected(`${cause}; pass the name of the one that you mean to queue()`);
+  }
+
+  /**
+   * Follows the job to another queue after a rename or a split.
+   * @param {boolean} waits
+   * @returns {Promise<Map<string, JobState>>} the job's state in this queue, or else in each queue that has it
+   */
+  async locate(waits) {
     try {
       const job = await this.get(jobPath(this.owner, this.id), waits);
       // The queue may have started after the job. An outcome also becomes unknown as time passes.
-      if (job.outcome !== "unknown" || (await this.follow()).length !== 1) return job;
+      const others = job.outcome === "unknown" ? await this.follow() : undefined;
+      return others?.size === 1 ? others : new Map([[this.owner, job]]);
     } catch (error) {
       if (!(error instanceof Rejected) || !isJobMissing(error)) throw error;
+      const others = await this.follow();
+      if (others.size > 0) return others;
       const remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs.";
-      const owners = await this.follow();
-      if (owners.length === 0) throw new Rejected(`${error.message} ${remedy}`, error);
-      if (owners.length > 1) {
-        const cause = `job ${this.id} is not in ${this.owner}, but in each of ${owners.join(", ")}`;
-        throw new Rejected(`${cause}; pass the name of the one that you mean to queue()`);
-      }
+      throw new Rejected(`${error.message} ${remedy}`, error);
     }
-    return this.get(jobPath(this.owner, this.id), false);
   }
 
   /** Returns the other queues that have the job. Among several, it follows none, because any may be an observer. */
   async follow() {
-    const route = Route.of(this.queue.cluster, this.queue.name);
-    const owners = await route.findOwners(this.id, this.recipient, (path) => this.get(path, false));
-    if (owners.length === 1) this.owner = owners[0];
+    const owners = await this.route.findOwners(this.id, this.recipient, (path) => this.get(path, false));
+    if (owners.size === 1) [this.owner] = owners.keys();
     return owners;
+  }
+
+  get route() {
+    return Route.of(this.queue.cluster, this.queue.name);
+  }
+
+  get isFromEnqueue() {
+    return this.recipient !== undefined;
+  }
+
+  async cancel() {
+    const jobs = await this.locate(false);
+    if (jobs.size > 1 && !this.isFromEnqueue && !(await this.route.isRecipient())) throw this.ambiguity(jobs);
+    for (const [owner, job] of jobs) {
+      this.owner = owner;
+      if (await this.cancelFrom(job)) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Deletes the message, unless the owner has finished the job.
+   * @param {JobState} first
+   */
+  async cancelFrom(first) {
+    // The job can change its state between the two requests.
+    for (let job = first; job.state !== "done"; job = await this.lookUp(false)) {
+      if (await this.delete(job)) return true;
+      // A moved job has no attempt once its copy is gone.
+      if (job.state === "moved" && job.attempt === undefined) return false;
+      if (now() >= this.deadline) {
+        const causes = "its state keeps changing, or the token lacks the scope post for its sender";
+        throw new Unavailable(`can't cancel job ${this.id} of ${this.owner}: ${causes}`);
+      }
+    }
+    return false;
   }
 
   /**
    * @param {JobState} job
    * @returns {Promise<boolean>} false if the job has changed its state
    */
-  async cancel({ id, state, due }) {
+  async delete({ id, state, due }) {
     const { cluster } = this.queue;
     const { signal } = this;
     try {

@@ -7,6 +7,7 @@ import { abortable, now } from "./timers.js";
  * @typedef {import("./cluster.js").Cluster} Cluster
  * @typedef {{recipient?: string, recipients?: string[], recipientPrefix?: string, sender?: string}} Filter
  * @typedef {(path: string) => Promise<any>} Reader
+ * @typedef {import("./results.js").JobState} JobState
  */
 
 const filterLifetime = 10;
@@ -72,6 +73,11 @@ export class Route {
     const recipients = names.length > 0 ? names.join(", ") : `names that start with ${filter.recipientPrefix}`;
     const cause = `the queue ${this.name} gets the messages to ${recipients}, so enqueue can't choose a recipient`;
     throw new Rejected(`${cause}; use queue(RECIPIENT), or send`);
+  }
+
+  /** Whether the name is that of a recipient, and not only of a queue. */
+  async isRecipient() {
+    return covers(await this.currentFilter(), this.name);
   }
 
   /** The sender of a job whose caller has named none. Call `recipient` first, which reads the queue. */
@@ -150,18 +156,21 @@ export class Route {
    * @param {number} id
    * @param {string | undefined} recipient
    * @param {Reader} get
-   * @returns {Promise<string[]>} the names of the queues that have the job
+   * @returns {Promise<Map<string, JobState>>} the job's state in each queue that has it
    */
   async findOwners(id, recipient, get) {
     const { owner } = this;
-    if (owner && (await hasJob(owner, id, get))) return [owner];
+    const known = owner && (await findJob(owner, id, get));
+    if (known) return new Map([[owner, known]]);
     const recipients = recipient === undefined ? [this.name, ...recipientsOf(await this.currentFilter())] : [recipient];
-    const owners = [];
+    /** @type {Map<string, JobState>} */
+    const owners = new Map();
     for await (const queue of listQueues(get)) {
       const isCandidate = queue.name !== this.name && recipients.some((name) => covers(queue, name));
-      if (isCandidate && (await hasJob(queue.name, id, get))) owners.push(queue.name);
+      const job = isCandidate && (await findJob(queue.name, id, get));
+      if (job) owners.set(queue.name, job);
     }
-    if (owners.length === 1) this.owner = owners[0];
+    if (owners.size === 1) [this.owner] = owners.keys();
     return owners;
   }
 }
@@ -195,17 +204,19 @@ function covers(filter, name) {
 }
 
 /**
- * Whether the queue has evidence of the job. It also reports an ID before its start as done.
+ * The job's state, if the queue has evidence of the job. It also reports an ID before its start as done.
  * @param {string} name
  * @param {number} id
  * @param {Reader} get
+ * @returns {Promise<JobState | undefined>}
  */
-async function hasJob(name, id, get) {
+async function findJob(name, id, get) {
   try {
-    const { state, outcome = "unknown" } = await get(jobPath(name, id));
-    return state !== "done" || outcome !== "unknown";
+    const job = await get(jobPath(name, id));
+    const { state, outcome = "unknown" } = job;
+    return state !== "done" || outcome !== "unknown" ? job : undefined;
   } catch (error) {
-    if (error instanceof Rejected) return false;
+    if (error instanceof Rejected) return undefined;
     throw error;
   }
 }

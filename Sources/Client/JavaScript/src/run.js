@@ -16,8 +16,14 @@ const abandonAfter = 1;
 const abandonLostAfter = 7;
 const graceEnd = "the grace period ended before the job finished";
 
-/** @type {WeakMap<import("../tandem-client").Job, Run>} */
-export const runOfJob = new WeakMap();
+/** A job's hidden link to its run. A WeakMap costs a worker more CPU time. */
+const runKey = Symbol("run");
+
+/**
+ * @param {import("../tandem-client").Job} job
+ * @returns {Run | undefined}
+ */
+export const runOfJob = (job) => Object(job)[runKey];
 
 /**
  * One run of the handler, from the lease until its outcome is reported. An attempt counts only if the handler failed,
@@ -43,7 +49,7 @@ export class Run {
     const { signal } = this.cancellation;
     /** @type {import("../tandem-client").Job} */
     this.job = { id: scheduled ?? id, content, attempt, group, attributes, message, signal };
-    runOfJob.set(this.job, this);
+    Object.defineProperty(this.job, runKey, { value: this });
     this.startedAt = now();
     /** @type {(outcome: Outcome | undefined) => void} Stops waiting for the handler. */
     this.abandon = () => {};
@@ -136,9 +142,12 @@ export class Run {
     } catch (error) {
       if (this.state !== "running") return this.endCancelled();
       worker.log(error, job);
-      const isExcused = platform.isFromLostOutput?.(error, calledAt);
+      const failure = describe(error);
+      // Without a limit, the setting is 0. Any attempt then counts as final, or a lost output might never be noticed.
+      const isFinal = Boolean(failure.dead) || job.attempt >= worker.attempts;
+      const isExcused = platform.isFromLostOutput?.(error, calledAt, isFinal);
       if (isExcused && this.mayRestart) return this.end({ action: "release" });
-      return this.end({ action: "nack", ...describe(error) });
+      return this.end({ action: "nack", ...failure });
     } finally {
       cancelTimeout();
     }

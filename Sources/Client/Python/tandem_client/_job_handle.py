@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import time
 from typing import Any
 
@@ -29,6 +30,8 @@ class AsyncJobHandle:
         self.id = id
         self.due = due
         self._transport = transport
+        self._name = queue
+        self._is_from_enqueue = recipient is not None
         # After a rename or a split, this becomes the queue that has the job.
         self._queue = queue
         self._recipient = recipient
@@ -68,12 +71,27 @@ class AsyncJobHandle:
         Returns False if the job had already left the queue.
         """
         deadline = time.monotonic() + self._transport.timeout
+        try:
+            states = await self._locate(deadline, waits=False)
+        except TandemError as error:
+            if error.type == "not-on-this-engine":
+                raise Rejected("Cancelling a job needs a cluster, not a gateway.") from None
+            raise
+        if len(states) > 1 and not self._is_from_enqueue and self._recipient != self._name:
+            raise self._ambiguity(states)
+        for queue, state in states.items():
+            # This handle must not choose among several queues, or `result` would await a guessed one.
+            job = copy.copy(self)
+            job._queue = queue
+            if await job._cancel_from(state, deadline):
+                return True
+        return False
+
+    async def _cancel_from(self, state: JSON, deadline: float) -> bool:
+        """Deletes the message, unless this queue has finished the job."""
         attempted: str | None = None
         refusal: TandemError | None = None
         while True:
-            state = await self._read_state(deadline, waits=False)
-            if state is None:
-                raise Rejected("Cancelling a job needs a cluster, not a gateway.")
             if state.get("state") == "done":
                 return attempted is not None and state.get("outcome") == "deleted"
             is_scheduled = state.get("waitsFor") == "due"
@@ -96,6 +114,7 @@ class AsyncJobHandle:
                 if error.type != "no-such-message" and error.status != 410:
                     raise
                 refusal = error
+            state = await self._only_state(deadline, waits=False)
 
     async def _stored_result(self, deadline: float, waits: bool) -> JSON | None:
         filters = {"recipient": result_recipient(self._queue, self.id), "sender": self._queue, "content": "json"}
@@ -119,12 +138,8 @@ class AsyncJobHandle:
 
     async def _read_state(self, deadline: float, waits: bool) -> JSON | None:
         try:
-            return await self._get(self._state_path(self._queue), deadline, waits)
+            return await self._only_state(deadline, waits)
         except TandemError as error:
-            if error.type in _ABSENT:
-                if not await self._follow(deadline):
-                    raise _with_remedy(error) from None
-                return await self._read_state(deadline, waits)
             if error.type != "not-on-this-engine":
                 raise
             if self.due and waits:
@@ -135,35 +150,58 @@ class AsyncJobHandle:
     def _state_path(self, queue: str) -> str:
         return f"{consumer_path(queue)}/messages/{self.id}?preview=1"
 
-    async def _follow(self, deadline: float) -> bool:
-        """Looks for the job in the other queues of its recipient, and returns whether one has it."""
-        route = await find_route(self._transport, self._queue)
-        if route.successor and await self._is_in(route.successor, deadline):
-            self._queue = route.successor
-            return True
-        try:
-            recipient = self._recipient = self._recipient or recipient_of(self._queue, route.settings)
-        except Rejected:
-            return False
-        others = [name for name in await queues_of(self._transport, recipient, deadline) if name != self._queue]
-        owners = [name for name in others if await self._is_in(name, deadline)]
-        if len(owners) > 1:
-            raise Rejected(
-                f"Job {self.id} is not in {self._queue}, but in each of {', '.join(owners)}. "
-                "Pass the name of the one that you mean to queue()."
-            )
-        if owners:
-            self._queue = route.successor = owners[0]
-        return bool(owners)
+    async def _only_state(self, deadline: float, waits: bool) -> JSON:
+        states = await self._locate(deadline, waits)
+        if len(states) > 1:
+            raise self._ambiguity(states)
+        [state] = states.values()
+        return state
 
-    async def _is_in(self, queue: str, deadline: float) -> bool:
+    def _ambiguity(self, states: dict[str, JSON]) -> Rejected:
+        return Rejected(
+            f"Job {self.id} is not in {self._queue}, but in each of {', '.join(states)}. "
+            "Pass the name of the one that you mean to queue()."
+        )
+
+    async def _locate(self, deadline: float, waits: bool) -> dict[str, JSON]:
+        """The job's state by the name of its queue. If this queue lacks the job, several others may have it."""
+        queue = self._queue
         try:
-            await self._get(self._state_path(queue), deadline, waits=False)
+            return {queue: await self._get(self._state_path(queue), deadline, waits)}
         except TandemError as error:
             if error.type not in _ABSENT:
                 raise
-            return False
-        return True
+            states = await self._search_other_queues(deadline)
+            if not states:
+                raise _with_remedy(error) from None
+        if len(states) == 1:
+            [self._queue] = states
+        return states
+
+    async def _search_other_queues(self, deadline: float) -> dict[str, JSON]:
+        route = await find_route(self._transport, self._queue)
+        if route.successor and (states := await self._states_in([route.successor], deadline)):
+            return states
+        try:
+            recipient = self._recipient = self._recipient or recipient_of(self._queue, route.settings)
+        except Rejected:
+            return {}
+        others = [name for name in await queues_of(self._transport, recipient, deadline) if name != self._queue]
+        states = await self._states_in(others, deadline)
+        if len(states) == 1:
+            [route.successor] = states
+        return states
+
+    async def _states_in(self, queues: list[str], deadline: float) -> dict[str, JSON]:
+        """Omits the queues that lack the job."""
+        states: dict[str, JSON] = {}
+        for queue in queues:
+            try:
+                states[queue] = await self._get(self._state_path(queue), deadline, waits=False)
+            except TandemError as error:
+                if error.type not in _ABSENT:
+                    raise
+        return states
 
     async def _get(self, path: str, deadline: float, waits: bool) -> JSON:
         network = self._transport.network

@@ -18,7 +18,8 @@ def is_output_closed() -> bool:
         return False
     poller = select.poll()
     for descriptor in _DESCRIPTORS:
-        poller.register(descriptor, 0)
+        # On macOS, an empty mask would not even report errors.
+        poller.register(descriptor, select.POLLOUT)
     closed = [descriptor for descriptor, events in poller.poll(0) if events & (select.POLLERR | select.POLLHUP)]
     return not all(map(_is_device, closed))
 

@@ -100,40 +100,49 @@ extension TandemConsumer {
         }
     }
 
-    /// Returns a job that was enqueued here, and the queue that has it.
-    func locateJob(id: UInt64, wait: Duration = .zero) async throws(TandemError) -> (job: Job, queue: TandemConsumer) {
+    /// A job's state in one queue.
+    typealias LocatedJob = (job: Job, queue: TandemConsumer)
+
+    /// Returns a job that was enqueued here, and the queue that has it. Throws if several other queues have it, because
+    /// any of them may be a mere observer.
+    func locateJob(id: UInt64, wait: Duration = .zero) async throws(TandemError) -> LocatedJob {
+        let places = try await locateJobInAllQueues(id: id, wait: wait)
+        guard places.count == 1 else { throw ambiguity(of: id, among: places) }
+        return places[0]
+    }
+
+    /// Returns the job in this queue, or else in each other queue of its recipient. Throws if no queue has it.
+    func locateJobInAllQueues(id: UInt64, wait: Duration = .zero) async throws(TandemError) -> [LocatedJob] {
         let missing: TandemError
         do throws(TandemError) {
-            return (try await job(id: id, wait: wait), self)
+            return [(try await job(id: id, wait: wait), self)]
         } catch {
             guard error.isJobMissing else { throw error }
             missing = error
         }
         if let successor = client.queues[name]?.successor, let found = try await find(id, in: successor, wait: wait) {
-            return found
+            return [found]
         }
-        if let owner = try await onlyOtherQueue(with: id), let found = try await find(id, in: owner, wait: wait) {
+        var places: [LocatedJob] = []
+        for other in try await queuesWithTheSameRecipient() {
+            if let found = try await find(id, in: other, wait: .zero) { places.append(found) }
+        }
+        if places.count > 1 { return places }
+        if let owner = places.first?.queue.name, let found = try await find(id, in: owner, wait: wait) {
             client.queues.update(name) { $0.successor = owner }
-            return found
+            return [found]
         }
         let remedy = "If the queue was renamed or split, use the name of the queue that now gets its jobs."
         throw TandemError(missing.code, "\(missing.message) \(remedy)", problem: missing.problem)
     }
 
-    /// Throws if several queues have the job, because any of them may be a mere observer.
-    private func onlyOtherQueue(with id: UInt64) async throws(TandemError) -> String? {
-        var owners: [String] = []
-        for other in try await queuesWithTheSameRecipient() where try await find(id, in: other, wait: .zero) != nil {
-            owners.append(other)
-        }
-        guard owners.count > 1 else { return owners.first }
-        let cause = "job \(id) is not in \(name), but in each of \(owners.joined(separator: ", "))"
-        throw TandemError(.rejected, "\(cause); use the name of the queue that you mean")
+    func ambiguity(of id: UInt64, among places: [LocatedJob]) -> TandemError {
+        let owners = places.map { $0.queue.name }.joined(separator: ", ")
+        let cause = "job \(id) is not in \(name), but in each of \(owners)"
+        return TandemError(.rejected, "\(cause); use the name of the queue that you mean")
     }
 
-    private func find(_ id: UInt64, in name: String, wait: Duration) async throws(TandemError)
-        -> (job: Job, queue: TandemConsumer)?
-    {
+    private func find(_ id: UInt64, in name: String, wait: Duration) async throws(TandemError) -> LocatedJob? {
         let queue = client.consumer(name)
         do throws(TandemError) {
             return (try await queue.job(id: id, wait: wait), queue)

@@ -82,11 +82,11 @@ extension TandemConsumer {
         if !attributes.isEmpty { message.attributes = attributes.merging(message.attributes ?? [:]) { $1 } }
         guard message.deliver != nil else {
             let stored: Message = try await client.postWithTrace(message, copies: nil, key: idempotencyKey)
-            return TandemJobHandle(id: stored.id, queue: self)
+            return TandemJobHandle(enqueued: stored.id, queue: self)
         }
         let scheduled: TandemClient.ScheduledMessage
         scheduled = try await client.postWithTrace(message, copies: nil, key: idempotencyKey)
-        return TandemJobHandle(id: scheduled.id, queue: self)
+        return TandemJobHandle(enqueued: scheduled.id, queue: self)
     }
 }
 

@@ -6,11 +6,19 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
     /// The job's id. It stays valid when a delayed job becomes due.
     public let id: UInt64
     private let queue: TandemConsumer
+    private let isFromEnqueue: Bool
 
     /// Creates the handle of a job that was enqueued elsewhere, without contacting the cluster.
     public init(id: UInt64, queue: TandemConsumer) {
         self.id = id
         self.queue = queue
+        isFromEnqueue = false
+    }
+
+    init(enqueued id: UInt64, queue: TandemConsumer) {
+        self.id = id
+        self.queue = queue
+        isFromEnqueue = true
     }
 
     /// The id and the queue.
@@ -30,11 +38,23 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
     /// - Returns: False if the job had already left the queue.
     @discardableResult
     public func cancel(reason: String? = nil) async throws(TandemError) -> Bool {
+        let places = try await queue.locateJobInAllQueues(id: id)
+        if places.count > 1, !isFromEnqueue {
+            guard isQueueName(try await queue.recipientOfJobs()) else { throw queue.ambiguity(of: id, among: places) }
+        }
+        for place in places where try await cancel(at: place) { return true }
+        return false
+    }
+
+    private func isQueueName(_ recipient: String) -> Bool { recipient.utf8.elementsEqual(queue.name.utf8) }
+
+    /// Deletes the message, unless this queue has finished the job.
+    private func cancel(at place: TandemConsumer.LocatedJob) async throws(TandemError) -> Bool {
         var hasTriedToDelete = false
         var failure = TandemError(.unavailable, "can't cancel \(self), because its state keeps changing; retry later")
         // The job can move to its next state between two requests: from delayed to unread, to leased, to done.
         for _ in 1...6 {
-            let job = try await status()
+            let job = hasTriedToDelete ? try await place.queue.locateJob(id: id).job : place.job
             if job.state == .done { return hasTriedToDelete && job.outcome == "deleted" }
             hasTriedToDelete = true
             do throws(TandemError) {

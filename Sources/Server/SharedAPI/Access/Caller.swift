@@ -1,4 +1,5 @@
 package import TandemBroker
+import TandemCoding
 package import TandemHTTPServer
 package import TandemSecurity
 
@@ -183,6 +184,11 @@ package enum Caller: Sendable {
             let draft = Draft(sender: names.sender, recipient: names.recipient, content: "")
             if !body.isScheduled, isOwnResult(payload, from: names.sender) { continue }
             guard var problem = denial(of: draft) else { continue }
+            if has(.work(ExactText(names.sender))), JobResult(Command.draft(ofOwn: payload)) != nil {
+                problem.detail +=
+                    #" A work scope permits only a result with the JSON content {"value":…}, "#
+                    + "and without attributes, a group or a priority."
+            }
             problem.members.position = body.isBatch ? offset + 1 : nil
             throw problem
         }
@@ -191,7 +197,15 @@ package enum Caller: Sendable {
     /// Whether the message is a result of a queue that the caller works on. No limit on recipients applies to those.
     /// This is not part of `denial`, so that it permits no hooks, recurring messages or deletions.
     private func isOwnResult(_ payload: [UInt8], from sender: String) -> Bool {
-        has(.work(ExactText(sender))) && JobResult(Command.draft(ofOwn: payload)) != nil
+        guard has(.work(ExactText(sender))) else { return false }
+        let draft = Command.draft(ofOwn: payload)
+        guard JobResult(draft) != nil else { return false }
+        // A queue that reads a prefix gets results too, and would take any other shape for one of its jobs.
+        guard draft.isJSON, draft.attributes.isEmpty, !draft.hasGroupOrPriority else { return false }
+        guard case .object(let members)? = try? JSONScanner.document(Array(draft.content.utf8), membersMax: 2) else {
+            return false
+        }
+        return members.map(\.name) == ["value"]
     }
 
     /// Refuses a new message from an application's token that has not chosen its recipients. Such a token can still

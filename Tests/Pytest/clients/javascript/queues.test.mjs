@@ -127,6 +127,13 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
     assert.deepEqual(await collect(tandem.messages({ recipientPrefix: `${name}.results.` })), [{ value: 1 }]);
   });
 
+  it("a result has a value even if JSON omits the handler's", async () => {
+    const queue = tandem.queue((await createQueue()).name);
+    const job = await queue.enqueue("job", { result: true });
+    await queue.work(() => ({ toJSON() {} }), { untilEmpty: true });
+    assert.equal(await job.result(), null);
+  });
+
   it("a stopping worker releases the job of a handler that ignores its signal", async () => {
     const queue = await createQueue();
     await queue.enqueue("endless");
