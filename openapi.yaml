@@ -1912,6 +1912,9 @@ paths:
         the ID of the job's current message. The cluster remembers the latest 100,000 such IDs. For an older one, it
         searches the queue's unhandled jobs, and responds with 503 if that takes more than 2 seconds.
 
+        A 404 has `shared: true` if `name` is the message's recipient, the token may read it, and a queue with `keep`
+        or `removeHandled` has not handled it.
+
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/messages/3'
         ```
@@ -4984,6 +4987,12 @@ components:
           x-extensible-enum: [due, pause, delay, group, maxLeased, blocked, rate, worker, turn]
         blockedBy: { type: integer, format: int64, minimum: 1, description: The open job that holds up the group. }
         due: { type: string, format: date-time, description: When a scheduled job enters the queue. }
+        shared:
+          type: boolean
+          description: |
+            True if another queue with `keep` or `removeHandled` has not handled the message, so that deleting it would
+            take that queue's job too. Otherwise absent, and also for a `done` job without `message`.
+        recipient: { type: string, description: The message's recipient. Present only with `shared`. }
         message:
           $ref: '#/components/schemas/EmbeddedMessage'
           description: Omitted once the message has expired, or was deleted or removed.
@@ -5999,6 +6008,7 @@ components:
         scope: { type: string, description: A scope for the request. It may be another user's. `detail` names the weakest. }
         leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
         formerFilter: { $ref: '#/components/schemas/ConsumerRecipients' }
+        shared: { type: boolean, description: The job is not in this consumer. See `getJob`. }
         message: { type: string, description: 'The same as `detail`, in the response of a gateway to an SQS client.' }
     ProblemType:
       type: string

@@ -308,7 +308,8 @@ export interface JobHandle<R = any> {
   result(options?: CallOptions & { timeout?: Duration }): Promise<R>;
   /**
    * Deletes the job for every queue of its recipient, even if it runs or is a dead letter. Resolves to false if the
-   * job had already left the queue.
+   * job had already left the queue. Throws `Rejected` if another queue has yet to handle it, unless the handle is from
+   * `enqueue`, or from `job` under the name of the job's recipient.
    *
    * Every handle of this package has it. It is optional so that a mock needs none: call `job.cancel!()`.
    */

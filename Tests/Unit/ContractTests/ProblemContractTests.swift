@@ -61,6 +61,7 @@ final class ProblemContractTests: XCTestCase {
         problem.members.lastId = 4
         problem.members.leases = ["7-1"]
         problem.members.formerFilter = .init(recipient: "orders", recipients: nil, recipientPrefix: nil, sender: "shop")
+        problem.members.shared = true
         problem.members.message = "A detail."
         let body = try JSONSerialization.jsonObject(
             with: Data(problem.response(instance: "/messages", outcome: .notAccepted).body)

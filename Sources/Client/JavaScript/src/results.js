@@ -17,6 +17,8 @@ import { check, checkOptions, seconds, target } from "./values.js";
  * @property {boolean} [leaseExpired]
  * @property {number} [attempt]
  * @property {string} [due]
+ * @property {boolean} [shared]
+ * @property {string} [recipient]
  */
 
 /** Its value is the result's time to live. */
@@ -203,7 +205,14 @@ class Watch {
   }
 
   async cancel() {
-    const jobs = await this.locate(false);
+    let jobs;
+    try {
+      jobs = await this.locate(false);
+    } catch (error) {
+      // The token can't list the recipient's queues.
+      if (error instanceof Rejected && error.problem?.shared) return this.deleteForOtherQueues();
+      throw error;
+    }
     if (jobs.size > 1 && !this.isFromEnqueue && !(await this.route.isRecipient())) throw this.ambiguity(jobs);
     for (const [owner, job] of jobs) {
       this.owner = owner;
@@ -217,9 +226,16 @@ class Watch {
    * @param {JobState} first
    */
   async cancelFrom(first) {
+    // The search ends at the queue that last had a job, but other queues may have this one too.
+    if (first.state === "done" && first.shared && this.owner !== this.queue.name) {
+      return this.mayDeleteShared(first) && this.deleteForOtherQueues();
+    }
     // The job can change its state between the two requests.
     for (let job = first; job.state !== "done"; job = await this.lookUp(false)) {
-      if (await this.delete(job)) return true;
+      if (job.shared && !this.mayDeleteShared(job)) throw this.refusalOfShared(job);
+      const isDeleted = await this.delete(job.due ? `/scheduled/${this.id}` : `/messages/${job.id}`);
+      // A worker may have finished the job just before the deletion.
+      if (isDeleted && (job.state === "moved" || (await this.lookUp(false)).outcome === "deleted")) return true;
       // A moved job has no attempt once its copy is gone.
       if (job.state === "moved" && job.attempt === undefined) return false;
       if (now() >= this.deadline) {
@@ -230,21 +246,37 @@ class Watch {
     return false;
   }
 
+  /** @param {JobState} job */
+  mayDeleteShared(job) {
+    return this.isFromEnqueue || job.recipient === this.queue.name;
+  }
+
+  /** @param {JobState} job */
+  refusalOfShared({ recipient }) {
+    return new Rejected(
+      `can't cancel job ${this.id} of ${this.owner}, because another queue would lose it too; to delete it for all ` +
+        `queues, call queue(${JSON.stringify(recipient)}).job(${this.id}).cancel(); to stop it in one queue once it ` +
+        "has started, use tandem queue cancel",
+    );
+  }
+
+  async deleteForOtherQueues() {
+    if (await this.delete(`/messages/${this.id}`)) return true;
+    throw new Rejected(`can't cancel job ${this.id}: it is gone, or the token lacks the scope post for its sender`);
+  }
+
   /**
-   * @param {JobState} job
-   * @returns {Promise<boolean>} false if the job has changed its state
+   * @param {string} path
+   * @returns {Promise<boolean>} false if the message is missing, or if the token may not delete it
    */
-  async delete({ id, state, due }) {
-    const { cluster } = this.queue;
-    const { signal } = this;
+  async delete(path) {
     try {
-      await cluster.call({ method: "DELETE", path: due ? `/scheduled/${this.id}` : `/messages/${id}`, signal });
+      await this.queue.cluster.call({ method: "DELETE", path, signal: this.signal });
+      return true;
     } catch (error) {
       if (error instanceof Rejected && [404, 410].includes(error.status ?? 0)) return false;
       throw error;
     }
-    // A worker may have finished the job just before the deletion.
-    return state === "moved" || (await this.lookUp(false)).outcome === "deleted";
   }
 
   /**

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import json
 import time
 from typing import Any
 
@@ -68,7 +69,8 @@ class AsyncJobHandle:
     async def cancel(self) -> bool:
         """Deletes the job for every queue of its recipient, even if it runs or is a dead letter.
 
-        Returns False if the job had already left the queue.
+        Returns False if the job had already left the queue. Raises `Rejected` if another queue has yet to handle it,
+        unless the handle is from `enqueue`, or from `job` under the name of the job's recipient.
         """
         deadline = time.monotonic() + self._transport.timeout
         try:
@@ -76,6 +78,9 @@ class AsyncJobHandle:
         except TandemError as error:
             if error.type == "not-on-this-engine":
                 raise Rejected("Cancelling a job needs a cluster, not a gateway.") from None
+            # The token can't list the recipient's queues.
+            if error.problem.get("shared"):
+                return await self._delete_for_other_queues(deadline)
             raise
         if len(states) > 1 and not self._is_from_enqueue and self._recipient != self._name:
             raise self._ambiguity(states)
@@ -87,13 +92,46 @@ class AsyncJobHandle:
                 return True
         return False
 
+    def _may_delete_shared(self, state: JSON) -> bool:
+        return self._is_from_enqueue or state["recipient"] == self._name
+
+    def _refusal_of_shared(self, state: JSON) -> Rejected:
+        return Rejected(
+            f"Can't cancel job {self.id} of {self._queue}, because another queue would lose it too. To delete it for "
+            f"all queues, call queue({json.dumps(state['recipient'], ensure_ascii=False)}).job({self.id}).cancel(). "
+            "To stop it in one queue once it has started, use tandem queue cancel."
+        )
+
+    async def _delete_for_other_queues(self, deadline: float) -> bool:
+        if refusal := await self._delete(f"/messages/{self.id}", deadline):
+            raise self._lack_of_scope(refusal)
+        return True
+
+    async def _delete(self, path: str, deadline: float) -> TandemError | None:
+        """Returns the refusal if the message is missing, or if the token may not delete it."""
+        try:
+            await self._transport.call("DELETE", path, None, is_repeatable=True, timeout=time_left(deadline))
+        except Rejected as error:
+            if error.type != "no-such-message" and error.status != 410:
+                raise
+            return error
+        return None
+
+    def _lack_of_scope(self, refusal: TandemError) -> Rejected:
+        return Rejected(f"Can't cancel job {self.id}. The token must be able to send as its sender. {refusal}")
+
     async def _cancel_from(self, state: JSON, deadline: float) -> bool:
         """Deletes the message, unless this queue has finished the job."""
+        # The search ends at the queue that last had a job, but other queues may have this one too.
+        if state.get("state") == "done" and state.get("shared") and self._queue != self._name:
+            return self._may_delete_shared(state) and await self._delete_for_other_queues(deadline)
         attempted: str | None = None
         refusal: TandemError | None = None
         while True:
             if state.get("state") == "done":
                 return attempted is not None and state.get("outcome") == "deleted"
+            if state.get("shared") and not self._may_delete_shared(state):
+                raise self._refusal_of_shared(state)
             is_scheduled = state.get("waitsFor") == "due"
             is_moved = state.get("state") == "moved"
             path = f"/scheduled/{self.id}" if is_scheduled else f"/messages/{state['id']}"
@@ -101,19 +139,13 @@ class AsyncJobHandle:
                 # A moved job has no attempt once its copy is gone.
                 if is_moved and "attempt" not in state:
                     return False
-                raise Rejected(f"Can't cancel job {self.id}. The token must be able to send as its sender. {refusal}")
+                raise self._lack_of_scope(refusal)
             if time.monotonic() >= deadline and attempted:
                 raise Unavailable(f"Can't cancel job {self.id} of {self._queue} in time. Try again.")
-            attempted, refusal = path, None
             # The job can start or end in the meantime, so the next round checks the effect.
-            try:
-                await self._transport.call("DELETE", path, None, is_repeatable=True, timeout=time_left(deadline))
-                if is_scheduled or is_moved:
-                    return True
-            except Rejected as error:
-                if error.type != "no-such-message" and error.status != 410:
-                    raise
-                refusal = error
+            attempted, refusal = path, await self._delete(path, deadline)
+            if not refusal and (is_scheduled or is_moved):
+                return True
             state = await self._only_state(deadline, waits=False)
 
     async def _stored_result(self, deadline: float, waits: bool) -> JSON | None:

@@ -52,6 +52,10 @@ extension TandemConsumer {
         public let blockedBy: UInt64?
         /// When a scheduled job enters the queue.
         public let due: Timestamp?
+        /// True if another queue with `keep` or `removeHandled` has not handled the message, and otherwise nil.
+        public let shared: Bool?
+        /// The message's recipient, if the job is `shared`.
+        public let recipient: String?
         /// The message, if it is still stored.
         public let message: Message?
     }

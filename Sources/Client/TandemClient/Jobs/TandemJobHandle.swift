@@ -1,5 +1,6 @@
 import HTTPTypes
 import Messaging
+import TandemAPI
 
 /// A job, as its sender sees it.
 public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStringConvertible {
@@ -36,9 +37,18 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
     ///
     /// - Parameter reason: Ignored, because nothing of a deleted job is kept.
     /// - Returns: False if the job had already left the queue.
+    /// - Throws: `.rejected` if another queue has yet to handle the job, unless the handle is from `enqueue`, or its
+    ///   queue's name is the job's recipient.
     @discardableResult
     public func cancel(reason: String? = nil) async throws(TandemError) -> Bool {
-        let places = try await queue.locateJobInAllQueues(id: id)
+        let places: [TandemConsumer.LocatedJob]
+        do throws(TandemError) {
+            places = try await queue.locateJobInAllQueues(id: id)
+        } catch {
+            // The token can't list the recipient's queues.
+            guard error.problem?.shared == true else { throw error }
+            return try await deleteForOtherQueues()
+        }
         if places.count > 1, !isFromEnqueue {
             guard isQueueName(try await queue.recipientOfJobs()) else { throw queue.ambiguity(of: id, among: places) }
         }
@@ -46,16 +56,48 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
         return false
     }
 
-    private func isQueueName(_ recipient: String) -> Bool { recipient.utf8.elementsEqual(queue.name.utf8) }
+    private func isQueueName(_ name: String) -> Bool { name.utf8.elementsEqual(queue.name.utf8) }
+
+    private func mayDeleteShared(_ job: TandemConsumer.Job) -> Bool {
+        isFromEnqueue || job.recipient.map(isQueueName) == true
+    }
+
+    private func refusal(ofShared job: TandemConsumer.Job) -> TandemError {
+        let recipient = (job.recipient ?? "").debugDescription
+        let handle = "TandemJobHandle<\(Job.self)>(id: \(id), queue: client.consumer(\(recipient)))"
+        return TandemError(
+            .rejected,
+            "can't cancel \(self), because another queue would lose it too; to delete it for all queues, call "
+                + "\(handle).cancel(); to stop it in one queue once it has started, use tandem queue cancel"
+        )
+    }
+
+    private func deleteForOtherQueues() async throws(TandemError) -> Bool {
+        do throws(TandemError) {
+            try await queue.client.deleteMessage(id: id)
+            return true
+        } catch {
+            throw error.problem?.name == "no-such-message" ? lackOfScope(error) : error
+        }
+    }
+
+    private func lackOfScope(_ error: TandemError) -> TandemError {
+        error.explained("can't cancel \(self); the token needs the scope send for the job's sender")
+    }
 
     /// Deletes the message, unless this queue has finished the job.
     private func cancel(at place: TandemConsumer.LocatedJob) async throws(TandemError) -> Bool {
+        // The search ends at the queue that last had a job, but other queues may have this one too.
+        if place.job.state == .done, place.job.shared == true, !isQueueName(place.queue.name) {
+            return mayDeleteShared(place.job) ? try await deleteForOtherQueues() : false
+        }
         var hasTriedToDelete = false
         var failure = TandemError(.unavailable, "can't cancel \(self), because its state keeps changing; retry later")
         // The job can move to its next state between two requests: from delayed to unread, to leased, to done.
         for _ in 1...6 {
             let job = hasTriedToDelete ? try await place.queue.locateJob(id: id).job : place.job
             if job.state == .done { return hasTriedToDelete && job.outcome == "deleted" }
+            if job.shared == true, !mayDeleteShared(job) { throw refusal(ofShared: job) }
             hasTriedToDelete = true
             do throws(TandemError) {
                 try await delete(job)
@@ -64,7 +106,7 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
                 guard error.problem?.name == "no-such-message" else { throw error }
                 // A moved job has no attempt once its copy is gone.
                 if job.state == .moved, job.attempt == nil { return false }
-                failure = error.explained("can't cancel \(self); the token needs the scope send for the job's sender")
+                failure = lackOfScope(error)
             }
         }
         throw failure

@@ -7,7 +7,7 @@ import TandemThreads
 /// What has become of one job in one consumer.
 struct FoundJob: Sendable {
     enum Stage: Sendable {
-        case scheduled(due: Timestamp)
+        case scheduled(due: Timestamp, envelope: Envelope)
         case unread
         case open(OpenMessage)
         /// The origin is nil if the copy in `deadTo` was not found.
@@ -117,7 +117,9 @@ struct JobFinder: Sendable {
         // The filter at the time when the schedule becomes a message decides.
         let messageID = snapshot.messages(continuing: id).first ?? .max
         guard consumer.filter.matches(schedule.draft.envelope, id: messageID) else { throw missing(id) }
-        guard !snapshot.isScheduled(id) else { return FoundJob(id: id, stage: .scheduled(due: schedule.due)) }
+        guard !snapshot.isScheduled(id) else {
+            return FoundJob(id: id, stage: .scheduled(due: schedule.due, envelope: schedule.draft.envelope))
+        }
         let isCancelled = id > snapshot.linksIncompleteThrough && snapshot.messages(continuing: id).isEmpty
         return FoundJob(id: id, stage: .done(isCancelled ? .deleted : .unknown))
     }

@@ -38,7 +38,8 @@ struct JobHandler: QueueRouteHandler {
         let id = try call.messageID()
         let previewBytes = try call.query.previewBytes
         try queues.serve(call) { step in
-            let (job, finder) = try await waitForJob(id, of: name, step)
+            let (job, finder) = try await find(id, of: name, step)
+            let sharedRecipient = JobSharing(snapshot: finder.snapshot).recipient(ifShared: job, of: name)
             let obstacle = try await obstacle(to: job, finder)
             let showsErrors = !job.isHidden && call.caller.mayReadErrors(of: finder.consumer)
             let detail = showsErrors ? try await detail(of: job, finder) : nil
@@ -49,10 +50,25 @@ struct JobHandler: QueueRouteHandler {
                 json.add("detail", detail)
                 json.add("waitsFor", obstacle?.cause.rawValue)
                 if let blocker = obstacle?.blocker { json.add("blockedBy", blocker) }
+                if let sharedRecipient {
+                    json.add("shared", true)
+                    json.add("recipient", sharedRecipient)
+                }
                 guard let message = job.message, !job.isHidden else { return }
                 json.add(message: call.caller.view(of: message), previewBytes: previewBytes)
             }
             return response.holding(reservation)
+        }
+    }
+
+    private func find(_ id: UInt64, of name: ExactText, _ step: ConsumerAttempt) async throws -> (FoundJob, JobFinder) {
+        do {
+            return try await waitForJob(id, of: name, step)
+        } catch var problem as Problem where problem.type == .noSuchConsumer || problem.type == .noSuchMessage {
+            // The name may be the job's recipient. A token that may cancel the job need not be able to list its queues.
+            let sharing = JobSharing(snapshot: try await step.staleSnapshot())
+            if try await sharing.isAwaited(id, at: name, step) { problem.members.shared = true }
+            throw problem
         }
     }
 
@@ -124,7 +140,7 @@ extension QueueContext {
 extension [UInt8] {
     fileprivate mutating func add(stageOf job: FoundJob, withReason: Bool) {
         switch job.stage {
-        case .scheduled(let due):
+        case .scheduled(let due, _):
             add("state", "unread")
             add("due", due.description)
         case .unread: add("state", "unread")
