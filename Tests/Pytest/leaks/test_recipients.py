@@ -112,7 +112,7 @@ def test_the_command_makes_no_token_without_recipients(sandbox: Sandbox, secret:
     ("issuer", "grant", "advice"),
     [
         ("https://login.test", "p=post:user/{sub}", "--grant 'p=post:user/{sub} to-any'"),
-        ("https://agent.buildkite.com", "p=read:builds", "--grant 'p:sub=SUBJECT=SCOPES'"),
+        ("https://agent.buildkite.com", "p=read:builds", "--grant 'p:pipeline_id=ID=SCOPES'"),
     ],
 )
 def test_a_node_does_not_start_with_an_open_grant(

@@ -149,24 +149,43 @@ final class GrantTests: XCTestCase {
         XCTAssertFalse(bob.grantsAllow(.post("u/bob"), to: "log"), "the other grant must not let it delete")
     }
 
-    func testGrantOfAPublicIssuerNeedsAClaim() throws {
+    func testGrantOfAPublicIssuerNamesItsOwner() throws {
         func settings(_ issuer: String, _ grants: String...) throws -> ProviderSettings {
             let grants = try grants.map { try Grant(parsing: $0) }
             return try ProviderSettings(name: "p", issuer: issuer, keys: "file", audiences: ["tandem"], grants: grants)
         }
-        let issuers = [
-            "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
-            "accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io",
-            "https://app.eu.terraform.io",
+        let cases: [(issuers: [String], accepted: [String], refused: [String])] = [
+            (
+                ["https://token.actions.githubusercontent.com"],
+                ["repository", "repository_id", "repository_owner", "repository_owner_id"],
+                ["ref", "environment", "job_workflow_ref", "workflow", "actor"]
+            ),
+            (["https://gitlab.com"], ["project_path", "namespace_id"], ["ref", "ref_protected", "environment"]),
+            (["https://accounts.google.com", "accounts.google.com"], ["email", "hd"], ["email_verified", "azp"]),
+            (
+                ["https://agent.buildkite.com"], ["pipeline_id", "organization_slug"],
+                ["pipeline_slug", "build_branch"]
+            ),
+            (
+                ["https://app.terraform.io", "https://app.eu.terraform.io"],
+                ["terraform_organization_name", "terraform_workspace_id"],
+                ["terraform_workspace_name", "terraform_project_name"]
+            ),
         ]
-        for issuer in issuers {
-            XCTAssertThrowsError(try settings(issuer, "p:sub=7=admin", "p=receive:ci")) { error in
-                XCTAssertTrue("\(error)".contains("--grant 'p:sub=SUBJECT=SCOPES'"), "\(error)")
-                XCTAssertTrue("\(error)".contains("everybody, use 'p:iss=\(issuer)=SCOPES'"), "\(error)")
+        for (issuers, accepted, refused) in cases {
+            for issuer in issuers {
+                for grant in ["p=receive:ci"] + (refused + ["aud"]).map({ "p:\($0)=7=receive:ci" }) {
+                    XCTAssertThrowsError(try settings(issuer, "p:sub=7=admin", grant), grant) { error in
+                        XCTAssertTrue(accepted.allSatisfy { "\(error)".contains($0) }, "\(error)")
+                        XCTAssertTrue("\(error)".contains("everybody, use 'p:iss=\(issuer)=SCOPES'"), "\(error)")
+                    }
+                }
+                for claim in accepted + ["sub"] {
+                    XCTAssertNoThrow(try settings(issuer, "p:\(claim)=7=receive:ci", "other=receive:ci"), claim)
+                }
+                XCTAssertNoThrow(try settings(issuer, "p:iss=\(issuer)=receive:user/{sub}"))
             }
-            XCTAssertNoThrow(try settings(issuer, "p:repository_id=7=receive:ci", "other=receive:ci"))
-            XCTAssertNoThrow(try settings(issuer, "p:iss=\(issuer)=receive:user/{sub}"))
         }
-        XCTAssertNoThrow(try settings("https://login.example.com", "p=receive:ci"))
+        XCTAssertNoThrow(try settings("https://login.example.com", "p=receive:ci", "p:ref=main=receive:ci"))
     }
 }

@@ -46,7 +46,8 @@ package struct Grant: Sendable {
     }
 
     var limitsRecipients: Bool { templates.contains(where: \.limitsRecipients) }
-    var isUnconditional: Bool { condition == nil }
+    /// Nil if the grant applies to every token.
+    var claim: String? { condition?.claim }
 
     /// Rejects a limit that would have no effect.
     private func requireSendScope() throws(SecurityError) {

@@ -33,11 +33,8 @@ package struct ProviderSettings: Sendable {
         self.issuer = ExactText(issuer)
         self.audiences = audiences.map { ExactText($0) }
         self.grants = grants.filter { $0.provider == name }
-        guard !Self.publicIssuers.contains(self.issuer) || !self.grants.contains(where: \.isUnconditional) else {
-            throw SecurityError(
-                "anyone can get a token from this provider, so each of its grants needs a claim, as in --grant "
-                    + "'\(name):sub=SUBJECT=SCOPES'. To admit everybody, use '\(name):iss=\(issuer)=SCOPES'"
-            )
+        if let publicIssuer = PublicIssuer.named(self.issuer) {
+            for grant in self.grants { try publicIssuer.requireOwner(in: grant, issuer: issuer) }
         }
         if let keys, !keys.contains("://") {
             source = .file(keys)
@@ -50,12 +47,6 @@ package struct ProviderSettings: Sendable {
             source = .discovery(base + "/.well-known/openid-configuration")
         }
     }
-
-    /// Issuers from which anyone can get a token with an audience of their choice.
-    private static let publicIssuers: [ExactText] = [
-        "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
-        "accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io", "https://app.eu.terraform.io",
-    ]
 
     /// Keys that arrive without TLS could be anyone's, so plain HTTP is accepted only on loopback.
     private static func origin(of url: String) throws(SecurityError) -> BaseURL {
