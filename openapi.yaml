@@ -2499,19 +2499,19 @@ paths:
       operationId: listCleanups
       tags: [administration]
       security: [{ bearer: [] }, {}]
-      summary: Name the queues whose `removeHandled` differs from the policy's `maxAge`.
+      summary: Name the queues with `removeHandled`, and compare it with the policy's `maxAge`.
       description: |
         Scope: `admin`.
 
         A queue's cleanup replaces the policy for its handled messages. The response omits a queue if rules cover all
-        of its recipients, and names none if the policy has no `maxAge`. It is linearizable.
+        of its recipients. If the policy has no `maxAge`, `shorter` and `longer` are empty. It is linearizable.
 
         ```
         curl -s http://127.0.0.1:12345/retention/cleanups
         ```
       responses:
         '200':
-          description: The queues that remove handled messages sooner, and those that keep them longer.
+          description: All such queues, those that remove handled messages sooner, and those that keep them longer.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -2519,6 +2519,7 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/CleanupReport' }
               example:
+                all: { queues: [{ name: jobs, removeHandled: 1d }], count: 1 }
                 shorter: { queues: [{ name: jobs, removeHandled: 1d }], count: 1 }
                 longer: { queues: [], count: 0 }
         '307': { $ref: '#/components/responses/ToPrimary' }
@@ -2696,7 +2697,7 @@ paths:
       description: |
         Scope: `admin`.
 
-        The next matching rule, or else the policy, then applies to its recipients, and may remove their messages.
+        The next matching rule, or else a queue's cleanup or the policy, then applies, and may remove its messages.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/retention/rules/jobs
@@ -5882,6 +5883,7 @@ components:
       type: object
       required: [shorter, longer]
       properties:
+        all: { $ref: '#/components/schemas/CleanupList' }
         shorter: { $ref: '#/components/schemas/CleanupList' }
         longer: { $ref: '#/components/schemas/CleanupList' }
     CleanupList:

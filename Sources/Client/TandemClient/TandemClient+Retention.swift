@@ -98,7 +98,7 @@ extension TandemClient {
         try await setPaused(paused, of: name)
     }
 
-    /// Removes a retention rule. The next matching rule, or else the policy, then applies to its recipients.
+    /// Removes a retention rule. The next matching rule, or else a queue's cleanup or the policy, then applies.
     ///
     /// - Throws: `.rejected` with the problem `no-such-rule` if there is none.
     public func removeRetentionRule(_ name: String) async throws(TandemError) {

@@ -42,10 +42,13 @@ export const hasForAllOwnNames = (scope) => may(scope) || !!confinement(scope)
 
 export const mayKeep = () => hasForAllOwnNames("receive")
 
+/** The default of `removeHandled`. */
+export const DEFAULT_AGE = "1d"
+
 /** The settings of `tandem queue create`, as far as the user's token permits them. */
 export function safeDefaults() {
   if (!mayKeep()) return {}
-  return hasForAllOwnNames("send") ? { keep: true, removeHandled: "1d" } : { keep: true }
+  return hasForAllOwnNames("send") ? { keep: true, removeHandled: DEFAULT_AGE } : { keep: true }
 }
 
 /**

@@ -1,6 +1,6 @@
 // The dialogs that create a queue and edit its settings.
-import { APIError, json, request, withQuery } from "./api.js"
-import { consumerPath, mayKeep, safeDefaults } from "./consumer.js"
+import { APIError, isProblem, json, request, withQuery } from "./api.js"
+import { DEFAULT_AGE, consumerPath, mayKeep, safeDefaults } from "./consumer.js"
 import { h } from "./dom.js"
 import { controls, create, note, showDialog } from "./form.js"
 import { approve } from "./preview.js"
@@ -71,8 +71,11 @@ export function createQueue() {
       settings.removeHandled = defaultAge
     }
     if (skipsExisting.checked) settings.after = "latest"
-    await approve({ method: "PUT", path: consumerPath(name.value), body: settings }, async (noticeNames) => {
-      if (hasDefault && noticeNames.includes("old-messages")) throw await missingCleanup(settings)
+    await approve({ method: "PUT", path: consumerPath(name.value), body: settings }, async (notices) => {
+      if (!hasDefault) return
+      const isAtRisk = notices ? namesOldMessages(notices, name.value)
+        : !skipsExisting.checked && await mayHaveOldMessage(settings, 0)
+      if (isAtRisk) throw await missingCleanup(settings)
     })
     await create("queue", consumerPath(name.value), settings)
     location.hash = withQuery("consumers", { name: name.value })
@@ -84,15 +87,33 @@ export function createQueue() {
 const recipientsOf = ({ recipient, recipients, recipientPrefix }) =>
   recipientPrefix ? [`${recipientPrefix}*`] : recipients ?? (recipient ? [recipient] : [])
 
+/** @param {Values} queue Whether it has a recipient that is not its name. */
+const hasOtherRecipients = (queue) => recipientsOf(queue).some((name) => name !== queue.name)
+
+/** @param {Values} queue */
+const hasDefaultCleanup = (queue) =>
+  queue.removeHandled === DEFAULT_AGE && recipientsOf(queue).length > 0 && !hasOtherRecipients(queue)
+
+/** @param {import("./preview.js").Notice[]} notices @param {string} queue */
+const namesOldMessages = (notices, queue) =>
+  notices.some(({ name, consumer }) => name === "old-messages" && consumer === queue)
+
 /**
- * Whether a queue has the default cleanup, which a change would apply to other recipients.
- * @param {Values} before
- * @param {Values} after
+ * Stands in for the preview's search for messages that are older than the default cleanup.
+ * @param {Values} settings Those of a queue with one recipient.
+ * @param {number} start
  */
-function widensDefaultCleanup(before, after) {
-  const hasOthers = (/** @type {Values} */ settings) => recipientsOf(settings).some((name) => name !== before.name)
-  const { removeHandled: defaultAge } = safeDefaults()
-  return !!defaultAge && before.removeHandled === defaultAge && !hasOthers(before) && hasOthers(after)
+async function mayHaveOldMessage(settings, start) {
+  const query = { recipient: recipientsOf(settings)[0], sender: settings.sender, until: DEFAULT_AGE, order: "desc" }
+  const attributes = Object.entries(settings.match ?? {}).flatMap(([name, values]) =>
+    [values].flat().map((value) => `&attribute=${encodeURIComponent(`${name}=${value}`)}`))
+  try {
+    const { messages, more } = await json(withQuery("/messages", { ...query, limit: 1 }) + attributes.join(""))
+    return messages.length ? messages[0].id > start : more
+  } catch (error) {
+    if (!(error instanceof APIError)) throw error
+    return !isProblem(error, "scope-missing")
+  }
 }
 
 /** @param {Values} settings */
@@ -120,16 +141,25 @@ export function editQueue(consumer, refresh) {
       changes.recipient = null
       delete changes.recipients
     }
-    const changed = { ...consumer, ...changes }
     const namesCleanup = hasAsked ? !!ageInput?.value.trim() : "removeHandled" in changes
-    if (ageInput && !namesCleanup && widensDefaultCleanup(consumer, changed)) {
+    // The dialog has emptied the field itself, which must not turn the cleanup off.
+    if (!namesCleanup) delete changes.removeHandled
+    const changed = { ...consumer, ...changes }
+    async function askForCleanup() {
       // An unchanged field is no choice, so the user must fill it in again.
-      ageInput.value = ""
+      if (ageInput) ageInput.value = ""
       hasAsked = true
       throw await missingCleanup(changed)
     }
+    if (ageInput && !namesCleanup && hasDefaultCleanup(consumer) && hasOtherRecipients(changed)) await askForCleanup()
     const path = consumerPath(consumer.name)
-    const isConfirmed = await approve({ method: "PATCH", path, body: changes })
+    const isConfirmed = await approve({ method: "PATCH", path, body: changes }, async (notices) => {
+      if (namesCleanup) return
+      const changesFilter = ["recipient", ...filterSettings("").map(({ name }) => name)].some((name) => name in changes)
+      const isAtRisk = notices ? namesOldMessages(notices, consumer.name)
+        : changesFilter && hasDefaultCleanup(changed) && await mayHaveOldMessage(changed, consumer.after)
+      if (isAtRisk) await askForCleanup()
+    })
     await request(isConfirmed ? `${path}?skip=true` : path, { method: "PATCH", body: JSON.stringify(changes) })
     await refresh()
     return "Settings saved."

@@ -1,5 +1,6 @@
 """The console asks before the default cleanup of a day reaches a history."""
 
+import pytest
 from browsing import call, press
 from clocks import TravellingNode
 from harness import Node, Sandbox
@@ -38,3 +39,24 @@ def test_a_new_queue_with_old_messages_needs_a_choice(page: Page, sandbox: Sandb
     submit(page, "Create", {AGE: "90d"})
     press(page.get_by_role("dialog", name="Make this change?"), "Continue")
     expect(region(page, "Cleanup")).to_contain_text("Can be removed after 90d")
+
+
+@pytest.mark.parametrize("has_preview", [True, False])
+def test_a_corrected_filter_needs_a_choice(page: Page, sandbox: Sandbox, has_preview: bool) -> None:
+    [node] = sandbox.cluster(1, node_type=TravellingNode)
+    call(node, "POST", "/messages", sender="shop", recipient="jobs", content="job", attributes={"kind": "paid"})
+    node.restart()
+    call(node, "PUT", JOBS, recipient="jobs", removeHandled="1d", match={"kind": ["payed"]})
+    if not has_preview:
+        page.route("**/preview", lambda route: route.fulfill(status=403))
+    page.goto(f"{node.url}/#consumers?name=jobs")
+    press(page, "Edit")
+    dialog = page.get_by_role("dialog")
+    submit(page, "Save", {"Attributes, one name=value per line": "kind=paid"})
+    expect(dialog).to_contain_text("would delete each message to jobs a day after it was sent")
+    expect(dialog.get_by_label(AGE)).to_be_empty()
+    assert node.get(JOBS).json()["match"] == {"kind": ["payed"]}
+    submit(page, "Save", {"Attributes, one name=value per line": "kind=lost"})
+    expect(dialog).to_have_count(0)
+    settings = node.get(JOBS).json()
+    assert (settings["match"], settings["removeHandled"]) == ({"kind": ["lost"]}, "1d")

@@ -9,8 +9,10 @@ package struct CleanupChoice: Sendable {
 
     /// What the default would do, and then a line for each choice.
     ///
-    /// - Parameter policyAge: the policy's `maxAge`; nil if there is none, or if it is unknown.
-    package func lines(recipients: [String], prefix: String?, policyAge: String?) -> [String] {
+    /// - Parameters:
+    ///   - policyAge: the policy's `maxAge`; nil if there is none, or if it is unknown.
+    ///   - hasRule: whether a retention rule replaces the cleanup for any of the recipients.
+    package func lines(recipients: [String], prefix: String?, policyAge: String?, hasRule: Bool = false) -> [String] {
         let names = prefix.map { ["\($0)*"] } ?? recipients
         let messages = names.isEmpty ? "each message" : "each message to \(names.joined(separator: ", "))"
         let choices: [(value: String, meaning: String)] = [
@@ -18,8 +20,11 @@ package struct CleanupChoice: Sendable {
             (policyAge ?? off, "others read them too, so keep them as long as the policy does"),
         ]
         let width = choices.reduce(0) { max($0, $1.value.count) } + 4
-        let risk = "this queue would delete \(messages) a day after it was sent, once it is handled. Choose one:"
-        return [risk]
+        let risk =
+            hasRule
+            ? "this queue needs a cleanup for \(messages) that no retention rule covers, now or later."
+            : "this queue would delete \(messages) a day after it was sent, once it is handled."
+        return ["\(risk) Choose one:"]
             + choices.map {
                 "  \(setting) \($0.value)\(String(repeating: " ", count: width - $0.value.count))\($0.meaning)"
             }

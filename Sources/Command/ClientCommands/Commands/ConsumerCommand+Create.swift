@@ -41,8 +41,11 @@ extension ConsumerCommand {
         func run() async throws {
             options.selection.warnAboutPatterns()
             let settings = queue(from: .queueDefaults)
-            let writeCheck: any WriteCheck =
-                options.removeHandled == nil ? HistoryCheck(settings: settings, others: check) : check
+            let history = HistoryCheck(queue: target.name, others: check) { [start = options.start] existing in
+                guard existing == nil, case .after(let id) = start else { return nil }
+                return (settings, id)
+            }
+            let writeCheck: any WriteCheck = options.removeHandled == nil ? history : check
             try await target.withConsumer(check: writeCheck) { consumer in
                 guard let (status, isNew) = try await create(consumer, with: settings) else {
                     return StandardError.write(unchangedNotice)

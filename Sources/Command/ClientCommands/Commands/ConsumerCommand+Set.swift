@@ -12,8 +12,8 @@ extension ConsumerCommand {
                 If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only \
                 the old filter matches are skipped. In a work queue, that needs --skip or a confirmation.
 
-                If a queue is named after its recipient and has --remove-handled 1d, giving it other recipients \
-                needs --remove-handled too.
+                If a queue is named after its recipient and has --remove-handled 1d, giving it other recipients, \
+                or further messages that are older than a day, needs --remove-handled too.
                 """
         )
 
@@ -47,7 +47,14 @@ extension ConsumerCommand {
         func run() async throws {
             if let missingSettingWarning { StandardError.write(missingSettingWarning) }
             options.selection.warnAboutPatterns()
-            try await target.withConsumer(check: check) { consumer in
+            let history = HistoryCheck(queue: target.name, others: check) { existing in
+                guard let existing else { return nil }
+                var settings = existing.settings
+                change(&settings)
+                return settings.filter == existing.settings.filter ? nil : (settings, existing.after)
+            }
+            let writeCheck: any WriteCheck = options.removeHandled == nil ? history : check
+            try await target.withConsumer(check: writeCheck) { consumer in
                 if options.needsExistingPush, try await !isPushing(consumer) {
                     throw ValidationError("The --push-* options require --push, because the queue has no URL yet.")
                 }
@@ -87,12 +94,14 @@ extension ConsumerCommand {
             if options.removeHandled == nil, filter.recipients != nil || filter.recipientPrefix != nil {
                 try await consumer.requireOwnRecipient(after: options.apply(to:), asking: .command)
             }
-            return try await consumer.update(skip: skip) { settings in
-                if widened.contains(.to) { settings.select(recipients: nil) }
-                if widened.contains(.match) { settings.match = nil }
-                if widened.contains(.from) { settings.sender = nil }
-                options.apply(to: &settings)
-            }
+            return try await consumer.update(skip: skip) { change(&$0) }
+        }
+
+        private func change(_ settings: inout TandemConsumer.Settings) {
+            if widened.contains(.to) { settings.select(recipients: nil) }
+            if widened.contains(.match) { settings.match = nil }
+            if widened.contains(.from) { settings.sender = nil }
+            options.apply(to: &settings)
         }
 
         private func isPushing(_ consumer: TandemConsumer) async throws -> Bool {

@@ -264,7 +264,11 @@ extension Retention.Rule {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a rule. The next matching rule, or else the cluster's limits, then cover its recipients."
+            abstract: "Remove a rule.",
+            discussion: """
+                The next matching rule then covers its recipients. Without one, a queue's --remove-handled applies to \
+                that queue's messages, however old they are, and the cluster's limits apply to the others.
+                """
         )
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions

@@ -28,10 +28,10 @@ struct Retention: AsyncParsableCommand {
     /// Names the queues for which the policy's age is untrue. The policy is already known or changed, so a failure is
     /// only a warning.
     static func printCleanups(under policy: MessageRetention, using client: TandemClient) async throws {
-        guard policy.maxAge != nil else { return }
         do {
             let report = try await client.cleanups()
-            try print(report.shorter, that: "remove handled messages sooner")
+            let shorter = policy.maxAge == nil ? report.all : report.shorter
+            if let shorter { try print(shorter, that: "remove handled messages sooner") }
             try print(report.longer, that: "keep handled messages longer")
         } catch let error as TandemError {
             StandardError.write("The queues with their own cleanup are not shown: \(error.message)")

@@ -14,13 +14,15 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
     var yes = false
 
     func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError) -> Bool {
-        try await check(write, using: client) { _ in nil }
+        try await check(write, using: client) { _ in }
     }
 
-    /// - Parameter refusal: returns an error if the preview rules out the write.
-    func check(_ write: PlannedWrite, using client: TandemClient, refusal: (SetupPreview) async -> TandemError?)
-        async throws(TandemError) -> Bool
-    {
+    /// - Parameter review: throws to rule out the write. It gets the result of `SetupPreview.ifAvailable`.
+    func check(
+        _ write: PlannedWrite,
+        using client: TandemClient,
+        review: (SetupPreview?) async throws(TandemError) -> Void
+    ) async throws(TandemError) -> Bool {
         let preview: SetupPreview?
         do throws(TandemError) {
             preview = try await SetupPreview.ifAvailable(of: [write], using: client)
@@ -29,7 +31,7 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
             guard error.code == .rejected else { throw error }
             return false
         }
-        if let preview, let error = await refusal(preview) { throw error }
+        try await review(preview)
         preview?.writeWarnings()
         if write.isRemoval, let preview, preview.undelivered > 0 {
             let remedy = "To drop them, use tandem queue purge while the queue exists."
@@ -69,6 +71,9 @@ extension SetupPreview {
             return isUnsupported ? nil : unknown
         }
     }
+
+    /// False for the lower bound that `ifAvailable` returns in place of a preview that has failed.
+    package var isFromCluster: Bool { lastMessage != nil }
 
     /// The queues that the notices with this name are about.
     package func queues(withNotice name: String) -> Set<ExactText> {

@@ -104,4 +104,12 @@ extension SetupValue {
 
     /// The recipients that the definition of a queue names.
     var recipients: [String] { (self["recipients"]?.items ?? [self["recipient"] ?? .null]).compactMap(\.text) }
+
+    /// Selects the recipients of a queue or a rule.
+    var recipientFilter: MessageFilter {
+        var filter = MessageFilter()
+        filter.recipients = recipients.map { ExactText($0) }
+        filter.recipientPrefix = self["recipientPrefix"]?.text.map { ExactText($0) }
+        return filter
+    }
 }

@@ -1,4 +1,5 @@
 import Glibc
+import TandemBroker
 import TandemClient
 import TandemClientCommands
 import TandemCommandSupport
@@ -67,12 +68,13 @@ struct SetupEntry {
 
     /// Leaves an existing queue's cleanup alone if the file omits it. A new queue must choose one, and so must one
     /// that has had the default for its own recipient.
-    func withStoredCleanup(current: SetupValue?, policy: SetupValue?) throws -> SetupEntry {
+    ///
+    /// - Parameter rules: the recipients of each rule after the changes.
+    func withStoredCleanup(current: SetupValue?, policy: SetupValue?, rules: [MessageFilter]) throws -> SetupEntry {
         guard omitsCleanup else { return self }
-        guard let current else { throw missingCleanup(policy: policy) }
-        let age = current["removeHandled"]?.text.flatMap { Duration(shortForm: $0) }
-        if DefaultCleanup.isUsed(by: name, recipients: current.recipients, removeHandled: age) {
-            throw missingCleanup(policy: policy)
+        let age = current?["removeHandled"]?.text.flatMap { Duration(shortForm: $0) }
+        guard let current, !DefaultCleanup.isUsed(by: name, recipients: current.recipients, removeHandled: age) else {
+            throw missingCleanup(policy: policy, hasRule: rules.contains(where: settings.recipientFilter.overlaps))
         }
         var completed = source
         completed["removeHandled"] = current["removeHandled"]
@@ -80,11 +82,12 @@ struct SetupEntry {
         return try SetupEntry(kind, name: name, completed, directory: directory)
     }
 
-    func missingCleanup(policy: SetupValue?) -> SetupError {
+    func missingCleanup(policy: SetupValue?, hasRule: Bool = false) -> SetupError {
         let lines = CleanupChoice.file.lines(
             recipients: settings.recipients,
             prefix: settings["recipientPrefix"]?.text,
-            policyAge: policy?["maxAge"]?.text
+            policyAge: policy?["maxAge"]?.text,
+            hasRule: hasRule
         )
         var missing = error(lines[0])
         missing.details = Array(lines.dropFirst())

@@ -15,7 +15,7 @@ struct SetupGuard {
 
     /// Prints what the plan would do to messages, and refuses a harmful one.
     func review(_ preview: SetupPreview) async throws {
-        try requireChosenCleanups(in: preview)
+        try requireChosenCleanups(of: preview.queues(withNotice: SetupPreview.Notice.oldMessages))
         preview.writeWarnings()
         if preview.notices.contains(where: { $0.name == "incomplete-rollback" }) {
             try refuse(
@@ -42,13 +42,25 @@ struct SetupGuard {
     }
 
     /// Even `--force` does not say whether old messages are jobs or a history.
-    private func requireChosenCleanups(in preview: SetupPreview) throws {
-        let queues = preview.queues(withNotice: SetupPreview.Notice.oldMessages)
+    private func requireChosenCleanups(of queues: Set<ExactText>) throws {
         var errors = SetupErrors()
         for entry in plan.changes.map(\.entry) where entry.hasDefaultCleanup && queues.contains(ExactText(entry.name)) {
             errors.add(entry.missingCleanup(policy: plan.policy))
         }
         try errors.requireNone()
+    }
+
+    /// Without a preview, this checks each queue that gets the default cleanup, or keeps it under another filter.
+    func requireChosenCleanupsByListing() async throws {
+        var queues: Set<ExactText> = []
+        for change in plan.changes where change.entry.hasDefaultCleanup {
+            guard change.changesFilter || change.body["removeHandled"] != nil else { continue }
+            let filter = ReadFilter(try change.entry.settings.queueFilter())
+            if try await client.mayHaveOldMessage(matching: filter, after: 0) {
+                queues.insert(ExactText(change.entry.name))
+            }
+        }
+        try requireChosenCleanups(of: queues)
     }
 
     /// Setting a limit separately accepts its loss, but unlike `--force`, it leaves the other checks on.
@@ -94,6 +106,18 @@ struct SetupGuard {
         guard let position = error.problem?.position, steps.indices.contains(position - 1) else { return error }
         let failure = steps[position - 1].failure(error, in: file)
         return error.problem?.status == 412 ? OutdatedPlan(failure: failure) : failure
+    }
+}
+
+extension ReadFilter {
+    /// - Parameter filter: that of a queue.
+    fileprivate init(_ filter: MessageFilter) {
+        self.init(
+            recipients: filter.recipientNames.isEmpty ? nil : filter.recipientNames.map(\.text),
+            recipientPrefix: filter.recipientPrefix?.text,
+            sender: filter.sender?.text
+        )
+        for (name, values) in filter.match { match[name.text] = values.map(\.text) }
     }
 }
 

@@ -48,14 +48,14 @@ struct SetupPlan {
         var ruleNames: [[UInt8]: String] = [:]
         for (name, rule) in cluster.all(.rule) { ruleNames[Self.scope(of: rule)] = name }
         let policy = file.entries.first { $0.kind == .policy }?.settings ?? cluster[.policy, ""]
+        let rules = Self.rules(of: file, besides: prunes ? [] : cluster.all(.rule))
         for written in file.entries {
             _ = try errors.collect {
                 if let refusal = cluster.refusals[written.kind] { throw written.error(refusal.message) }
                 if written.kind == .rule { try Self.claimScope(of: written, among: &ruleNames) }
                 let current = cluster[written.kind, written.name]
-                var entry = try written.withStoredCleanup(current: current, policy: policy).withStoredURL(
-                    current: current
-                )
+                var entry = try written.withStoredCleanup(current: current, policy: policy, rules: rules)
+                    .withStoredURL(current: current)
                 // A gateway may refuse `keep`, depending on the limits of its streams.
                 if !cluster.isGateway { entry = entry.withDefaultKeep(current: current) }
                 let stored = entry.kind == .consumer ? cluster.pushCredentials(of: entry.name) : nil
@@ -145,6 +145,14 @@ struct SetupPlan {
     }
 
     // MARK: The scopes of rules
+
+    /// The recipients of the file's rules, and of the stored ones that it does not replace.
+    private static func rules(of file: SetupFile, besides stored: [SetupValue.Member]) -> [MessageFilter] {
+        var rules: [ExactText: SetupValue] = [:]
+        for (name, rule) in stored { rules[ExactText(name)] = rule }
+        for entry in file.entries where entry.kind == .rule { rules[ExactText(entry.name)] = entry.settings }
+        return rules.values.map(\.recipientFilter)
+    }
 
     private static func specificity(of rule: SetupValue) -> Int { rule["recipientPrefix"]?.text?.utf8.count ?? .max }
 

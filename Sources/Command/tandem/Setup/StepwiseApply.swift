@@ -21,6 +21,7 @@ struct StepwiseApply {
         do {
             let writes = steps.map(\.write)
             let preview = try await SetupPreview.ifAvailable(of: writes, wait: safety.patience, using: safety.client)
+            if preview?.isFromCluster != true { try await safety.requireChosenCleanupsByListing() }
             if let preview { try await safety.review(preview) }
         } catch let error as TandemError {
             throw safety.failure(error, among: steps)

@@ -52,12 +52,16 @@ extension CleanupReport {
     /// Omits a queue if all of its recipients have rules, because a rule replaces the cleanup.
     init(_ status: ReplicaStatus, _ snapshot: ConsumerSnapshot) {
         self.init()
-        guard let maxAge = status.retention.maxAge.map({ Duration.milliseconds($0) }) else { return }
+        var cleaning = Queues()
+        let maxAge = status.retention.maxAge.map { Duration.milliseconds($0) }
         for queue in snapshot.cleaning where !status.compaction.rules.covers(queue.settings.filter) {
             guard let age = queue.settings.removeHandled else { continue }
+            cleaning.append(queue.name.text, removeHandled: age)
+            guard let maxAge else { continue }
             if age < maxAge { shorter.append(queue.name.text, removeHandled: age) }
             if age > maxAge { longer.append(queue.name.text, removeHandled: age) }
         }
+        all = cleaning
     }
 }
 

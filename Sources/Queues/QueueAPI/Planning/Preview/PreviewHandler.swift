@@ -20,8 +20,10 @@ struct PreviewHandler: QueueRouteHandler {
             var count = EffectCount(difference, step, began: list.began)
             var preview = try await count.run()
             let routes = try await RouteNotices(difference: difference, step: step).all()
+            var history = HistorySearch(difference, step, began: list.began)
+            let histories = try await history.notices()
             let listed = try await plan?.notices() ?? list.rehearsal.notices
-            preview.notices = listed + risks + preview.notices + routes + watch.notices
+            preview.notices = listed + risks + preview.notices + routes + histories + watch.notices
             preview.lastMessage = difference.before.consumers.log.lastMessage
             return .json(preview)
         }

@@ -40,15 +40,8 @@ struct RouteNotices {
                 notice(about: $0, continuedBy: new, hasChosenStart: isCreated && queue.hasChosenStart)
             }
             if isCreated, let notice = try await skippedJobs(of: new, reader) { notices.append(notice) }
-            let former: [Consumer] = queue.old.map { [$0] } ?? continued.map(\.consumer)
-            let keptLonger = former.contains { $0.settings.removeHandled.map { $0 > DefaultCleanup.age } ?? true }
-            if keptLonger, let notice = try await oldMessages(of: new, after: new.start ?? 0, reader) {
-                notices.append(notice)
-            }
             guard isCreated, continued.isEmpty, after.mayHaveUnread(new) else { continue }
-            guard let stored = try await storedMessages(of: new, reader) else { continue }
-            notices.append(stored)
-            if let notice = try await oldMessages(of: new, after: new.after, reader) { notices.append(notice) }
+            if let notice = try await storedMessages(of: new, reader) { notices.append(notice) }
         }
         let rerouted = difference.queues.filter { $0.old?.isWatched == true && $0.old?.route != $0.new?.route }
         for queue in rerouted.prefix(Self.queuesMax) {
@@ -129,33 +122,6 @@ struct RouteNotices {
             "The new queue \(queue.name.text) gets \(amount), even if an earlier queue has run them. "
             + "To skip them, start it after the ID \(after.log.lastMessage)."
         return SetupPreview.Notice(SetupPreview.Notice.storedMessages, detail, consumer: queue.name.text)
-    }
-
-    /// Messages that are older than the default cleanup may be a history that others read, instead of a backlog.
-    private func oldMessages(of queue: Consumer, after start: UInt64, _ reader: BacklogReader) async throws
-        -> SetupPreview.Notice?
-    {
-        let name = queue.name.text
-        let recipients = queue.settings.filter.recipientNames.map(\.text)
-        guard DefaultCleanup.isUsed(by: name, recipients: recipients, removeHandled: queue.settings.removeHandled),
-            difference.after.rules.rule(for: name) == nil
-        else { return nil }
-        var verb = "may have"
-        do {
-            var query = reader.query(for: queue, after: start)
-            query.through = try await step.reader.lastID(olderThan: DefaultCleanup.age, in: difference.before.consumers)
-            query.limit = 1
-            guard query.after < query.through else { return nil }
-            let found = try await reader.count(query)
-            guard found.count > 0 || found.stoppedAt != nil else { return nil }
-            if found.count > 0 { verb = "has" }
-        } catch is ReadFailure {
-            // A failed read does not show that there are none.
-        }
-        let detail =
-            "The queue \(name) \(verb) messages that are older than a day. "
-            + "Its cleanup deletes them as soon as they are handled."
-        return SetupPreview.Notice(SetupPreview.Notice.oldMessages, detail, consumer: name)
     }
 
     // MARK: Senders
