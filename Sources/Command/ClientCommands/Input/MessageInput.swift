@@ -158,7 +158,7 @@ struct MessageInput {
     /// How to pass a parameter to the command; nil if it has one already.
     private func advice(for parameter: SendParameter) -> String? {
         switch parameter {
-        case .ifLast: "send this message alone: tandem send --from SENDER --to RECIPIENT --if-last ID -- TEXT"
+        case .ifLast: "run tandem send --from SENDER --to RECIPIENT --if-last ID -- TEXT for this message"
         case .copies: hasCopies ? nil : "add --copies COUNT, which applies to all messages"
         }
     }
