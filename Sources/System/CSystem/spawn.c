@@ -74,8 +74,10 @@ int cprocess_start_guard(void) {
 // Runs in the child of vfork. Returns an error number if the program does not start.
 static __attribute__((noinline)) int execute(pid_t worker, int input, int errors, const char *path,
                                              char *const *arguments, char *const *environment) {
+  // In a background group of the worker's session, a command that used the terminal would be stopped forever.
+  if (setsid() < 0) return errno;
   // The death signal ends at least the command itself if the guard is killed too. posix_spawn can't set it.
-  if (setpgid(0, 0) != 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) return errno;
+  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) return errno;
   if (getppid() != worker) return ESRCH;
   // This child still holds the guard's pipe open, so the guard can't miss the entry.
   if (!replace_command(0, getpid())) return EAGAIN;

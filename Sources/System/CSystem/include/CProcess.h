@@ -9,7 +9,8 @@
 /// SIGKILL. Call it once, before the other functions. Returns 0, or an error number.
 int cprocess_start_guard(void);
 
-/// Starts a program in its own process group, with default signal handling and only the standard descriptors.
+/// Starts a program in its own session and process group, with no controlling terminal, default signal handling and
+/// only the standard descriptors.
 ///
 /// Its standard input is an in-memory file. Unlike a pipe, that is complete even if this process is killed.
 /// Its standard error is the descriptor `errors`.
