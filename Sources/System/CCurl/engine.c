@@ -14,6 +14,9 @@
 
 enum { EVENTS_PER_WAIT = 64 };
 
+/* CURLMOPT_QUICK_EXIT. The program can run with a newer libcurl than its headers. */
+static const CURLMoption MULTI_QUICK_EXIT = (CURLMoption)(CURLOPTTYPE_LONG + 21);
+
 /* No timer is set. */
 static const int64_t NEVER = INT64_MAX;
 
@@ -116,6 +119,9 @@ ccurl_engine *ccurl_engine_new(int wake, long idle_connections_max) {
   curl_multi_setopt(engine->multi, CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING);
   /* The default shrinks with the number of in-flight transfers, and would close reusable connections. */
   curl_multi_setopt(engine->multi, CURLMOPT_MAXCONNECTS, idle_connections_max);
+  /* Since 8.20, the cleanup would otherwise wait for a silent name server. Older versions refuse the option, and use
+     CURLOPT_QUICK_EXIT. */
+  curl_multi_setopt(engine->multi, MULTI_QUICK_EXIT, 1L);
   return engine;
 }
 
