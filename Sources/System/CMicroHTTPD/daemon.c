@@ -183,6 +183,16 @@ bool cmicrohttpd_has_whole_head(struct MHD_Connection *connection) {
   return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE) != NULL;
 }
 
+bool cmicrohttpd_is_stuck(struct MHD_Connection *connection) {
+  if (MHD_get_connection_info(connection, MHD_CONNECTION_INFO_HTTP_STATUS) != NULL) return true;
+  /* The library does not report its free space, but it can add a field only if there is some. */
+  return MHD_set_connection_value(connection, MHD_FOOTER_KIND, "", NULL) == MHD_NO;
+}
+
+void cmicrohttpd_expire(struct MHD_Connection *connection) {
+  MHD_set_connection_option(connection, MHD_CONNECTION_OPTION_TIMEOUT, 1u);
+}
+
 struct MHD_Response *cmicrohttpd_reply(const uint8_t *body, size_t body_bytes) {
   return MHD_create_response_from_buffer(body_bytes, (void *)body, MHD_RESPMEM_MUST_COPY);
 }

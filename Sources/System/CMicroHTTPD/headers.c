@@ -176,3 +176,21 @@ void cmicrohttpd_inspect(struct MHD_Connection *connection, const char *method, 
   bool may_have_lost_host = (head->violations & CMICROHTTPD_HEADERS_TOO_LARGE) != 0;
   if (inspection.hosts == 0 && is_1_1 && !may_have_lost_host) head->violations |= CMICROHTTPD_MISSING_HOST;
 }
+
+static enum MHD_Result count_field(void *closure, enum MHD_ValueKind kind, const char *name, size_t name_bytes,
+                                   const char *value, size_t value_bytes) {
+  (void)value;
+  size_t *bytes = closure;
+  *bytes += CMICROHTTPD_FIELD_BYTES;
+  /* The library parses a copy of the cookies. */
+  if (kind == MHD_HEADER_KIND && equals(name, name_bytes, "cookie")) *bytes += value_bytes;
+  if (kind == MHD_FOOTER_KIND) *bytes += name_bytes + value_bytes + 4; /* colon, space, line end */
+  return MHD_YES;
+}
+
+size_t cmicrohttpd_request_bytes(struct MHD_Connection *connection) {
+  const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+  size_t bytes = info == NULL ? 0 : info->header_size;
+  MHD_get_connection_values_n(connection, MHD_HEADER_KIND | MHD_COOKIE_KIND | MHD_FOOTER_KIND, count_field, &bytes);
+  return bytes;
+}

@@ -57,21 +57,6 @@ class LimitTests: XCTestCase {
         }
     }
 
-    /// libmicrohttpd 0.9.75 stops reading, so only the deadline ends the request.
-    func testOverlongChunkExtensionIsRefused() throws {
-        let server = try ServerUnderTest(self, configure: { $0.receiveTimeout = .seconds(1) })
-        let client = try server.connect()
-        try client.send("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n")
-        // The server may close the connection before it has read everything.
-        try? client.send("1;\(String(repeating: "a", count: 40_000))")
-        let status: Int = try client.reply().status
-        XCTAssertTrue([408, 413].contains(status), "\(status)")
-        XCTAssertEqual(try client.rest(), "")
-        client.shutdownSending()
-        server.wait(for: 0, of: "connections", \.connections)
-        XCTAssertEqual(server.handled.all, [])
-    }
-
     func testTooManyParametersGet400() throws {
         let server = try ServerUnderTest(self)
         for (separators, status) in [(220, 200), (221, 400), (600, 400), (4000, 400)] {

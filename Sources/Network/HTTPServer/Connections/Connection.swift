@@ -48,11 +48,15 @@ final class Connection {
     var phase = Phase.idle
     /// Whether a refusal was written directly to the socket. If so, nothing more is sent and no handler is called.
     var hasSentRefusal = false
+    /// Whether the loop has closed the connection, and waits for the library to notice.
+    var isClosing: Bool = false
     /// The request target, or nil if it was refused.
     var target: RequestTarget?
     var targetRefusal: Refusal?
     var (headerBuffer, bodyBuffer) = (ReusedBuffer(), ReusedBuffer())
     var head: RequestHead?
+    /// Whether `head` announces a chunked body.
+    var hasChunkedBody: Bool = false
     var admission: Admission?
     var intake: RequestIntake?
     /// Set while `handling`, `parked` or `resuming`.

@@ -27,6 +27,8 @@ extension ConnectionLoop {
         case .awaitingMemory, .parked, .streamWaiting: preconditionFailure("the library closed a suspended connection")
         case .idle, .awaitingHead, .receiving, .handling, .resuming, .replying, .streaming: break
         }
+        // The library has dropped a stuck upload without ending its request. The socket is still open.
+        if connection.isReceiving, connection.hasChunkedBody { refuseStuckUpload(on: connection) }
         deadlines.remove(connection.id.slot)
         slots.release(connection.id)
         connection.permit = nil
@@ -51,6 +53,7 @@ extension ConnectionLoop {
         connection.stream?.end()
         connection.stream = nil
         connection.head = nil
+        connection.hasChunkedBody = false
         connection.admission = nil
         connection.intake = nil
         (connection.target, connection.targetRefusal) = (nil, nil)

@@ -16,7 +16,13 @@ extension ConnectionLoop {
     }
 
     private func passDeadline(of connection: Connection) {
+        // The library misses the shutdown of a socket that it neither reads nor watches.
+        if connection.isClosing { connection.library.expire() }
         switch connection.phase {
+        case .receiving where connection.hasChunkedBody && connection.library.isStuck():
+            refuseStuckUpload(on: connection)
+            // The library keeps the loop busy for as long as it has this connection.
+            connection.library.expire()
         case .awaitingHead, .receiving:
             if connection.socket.hasEnded { return close(connection) }
             if connection.receiveUntil > now { return receive(on: connection, until: connection.receiveUntil) }
@@ -62,8 +68,9 @@ extension ConnectionLoop {
     }
 
     /// Shuts down the socket, so that the library sees EOF and closes the connection. Also sets a deadline, so that the
-    /// loop checks again if the library does not close it.
+    /// loop makes the library close it otherwise.
     func close(_ connection: Connection) {
+        connection.isClosing = true
         if connection.phase != .idle { connection.tunnel?.isAborted = true }
         connection.socket.shutdown()
         setDeadline(connection, now + .seconds(1))

@@ -18,6 +18,12 @@ extension ConnectionLoop {
         }
     }
 
+    /// Refuses an upload with a chunk line that does not fit in the library's buffer. 0.9.75 then polls the connection
+    /// forever without reading it. 1.0.1 queues an error, but never sends it.
+    func refuseStuckUpload(on connection: Connection) {
+        turnAway(connection, .badRequest("A chunk's size line is too long. Omit its extensions and leading zeros."))
+    }
+
     private func connectionAtFault(status: Int, isAboutChunks: Bool) -> Connection? {
         // Include connections that were already refused, because the library may still be reading them.
         let candidates = slots.all.filter { !($0.awaitsHead && $0.hasAwaitedMemory) }

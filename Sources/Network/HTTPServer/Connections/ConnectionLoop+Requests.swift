@@ -4,8 +4,8 @@ import TandemThreads
 extension ConnectionLoop {
     /// The number of URL parameters that count only with their own length.
     static let parametersMax = 100
-    /// What each further parameter adds to the URL's length. It is also the library's memory for one header.
-    static let parameterBytes: Int = 64
+    /// What each further parameter adds to the URL's length.
+    private static let parameterBytes: Int = 64
 
     func requestBegan(_ connection: Connection, target: some Collection<UInt8>) {
         environment.counters.requests.add(1)
@@ -35,16 +35,16 @@ extension ConnectionLoop {
         isDraining ? environment.configuration.drainReceiveTimeout : environment.configuration.receiveTimeout
     }
 
-    /// Sets the receive deadline, and checks once a second for a disconnect. The library misses a disconnect that
-    /// arrives together with part of the body.
+    /// Sets the receive deadline, and checks once a second for a stuck upload or a disconnect. The library misses a
+    /// disconnect that arrives together with part of the body.
     func receive(on connection: Connection, until end: MonotonicInstant) {
         connection.receiveUntil = end
         setDeadline(connection, min(end, now + .seconds(1)))
     }
 
-    /// Writes a refusal directly to the socket, bypassing the library, and closes the connection.
+    /// Writes a refusal directly to the socket, unless one was sent already, and closes the connection.
     func turnAway(_ connection: Connection, _ refusal: Refusal) {
-        sendFinalResponse(refusal, to: connection)
+        if !connection.hasSentRefusal { sendFinalResponse(refusal, to: connection) }
         // Discard unread bytes, or closing would send a reset, which can overtake the refusal.
         _ = connection.socket.discardReceived()
         close(connection)
@@ -65,6 +65,8 @@ extension ConnectionLoop {
         do throws(Refusal) {
             let head = try validHead(connection, method: line.parsedMethod, inspected)
             connection.head = head
+            connection.hasChunkedBody = inspected.isChunked
+            guard ensureSpaceForResponse(on: connection) else { return false }
             if inspected.announcedBytes == nil, !inspected.isChunked, needsLength(head) { throw .lengthRequired }
             // Reject a health check with a body, which could hold a slot reserved for peers by sending slowly.
             if connection.isServedOnce, inspected.isChunked || (inspected.announcedBytes ?? 0) > 0 {
@@ -110,6 +112,14 @@ extension ConnectionLoop {
         return RequestHead(method: method, target: target, headers: HeaderBlock(packed: inspected.packed))
     }
 
+    /// Refuses a request that would take effect without getting a response, and then returns false. Cookies, trailers
+    /// and padding can make a request that large within the limits.
+    private func ensureSpaceForResponse(on connection: Connection) -> Bool {
+        if connection.library.hasSpaceForResponse { return true }
+        turnAway(connection, .headersTooLarge)
+        return false
+    }
+
     /// A request without a length has no body (RFC 9112 §6.3). If it has a media type, its client probably sends one
     /// anyway, which the handler would not see.
     private func needsLength(_ head: RequestHead) -> Bool {
@@ -133,6 +143,8 @@ extension ConnectionLoop {
             if environment.kind == .peers, !isDraining, !connection.hasSentRefusal {
                 connection.receiveUntil = now + environment.configuration.receiveTimeout
             }
+            // Postpone the check for a stuck upload, which uses up memory.
+            if connection.hasChunkedBody { receive(on: connection, until: connection.receiveUntil) }
         case .refuseNow(let refusal):
             sendFinalResponse(refusal, to: connection)
             // Keep reading for another second. Otherwise, a reset could discard the response.
@@ -153,6 +165,7 @@ extension ConnectionLoop {
             guard !connection.hasSentRefusal else { return false }
             guard let intake = connection.intake, let head = connection.head else { return false }
             connection.intake = nil
+            if connection.hasChunkedBody, !ensureSpaceForResponse(on: connection) { return false }
             if case .refuse(let response) = connection.admission { return send(response, on: connection) }
             switch intake.ended() {
             case .handle(let body): return handle(connection, head, body)

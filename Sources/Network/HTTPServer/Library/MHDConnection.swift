@@ -5,6 +5,13 @@ import TandemCoding
 
 /// The library's connection. Valid from `connectionOpened` to `connectionClosed`, on the loop's thread only.
 struct MHDConnection {
+    /// The size of the buffer that a request's head and trailers share with the response's head.
+    static let bufferBytes: Int = Int(CMICROHTTPD_CONNECTION_BYTES)
+    /// What a header or cookie takes in that buffer, besides its text.
+    static let fieldBytes: Int = Int(CMICROHTTPD_FIELD_BYTES)
+    /// Enough for the head of any response, except for a page's `Link`.
+    private static let responseHeadBytes: Int = 1024
+
     let raw: OpaquePointer
 
     /// Only valid within the access handler. The library then stops reading, timing out and detecting disconnects.
@@ -16,6 +23,15 @@ struct MHDConnection {
 
     /// Whether all headers of the request have arrived.
     var hasWholeHead: Bool { cmicrohttpd_has_whole_head(raw) }
+
+    /// Whether the request leaves space for a response. Otherwise, the library would close the connection instead.
+    var hasSpaceForResponse: Bool { cmicrohttpd_request_bytes(raw) + Self.responseHeadBytes <= Self.bufferBytes }
+
+    /// Whether the library has stopped reading the request's body. Each call uses up ``fieldBytes`` of the buffer.
+    func isStuck() -> Bool { cmicrohttpd_is_stuck(raw) }
+
+    /// Makes the library close the connection after one idle second. Not valid within the library's callbacks.
+    func expire() { cmicrohttpd_expire(raw) }
 
     /// Validates and copies the request's headers in one pass. `scratch` belongs to the loop, and has at least
     /// `headerBytesMax` bytes.

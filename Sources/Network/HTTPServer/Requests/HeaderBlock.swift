@@ -64,10 +64,10 @@ struct HeaderBlock: Sendable {
     /// The memory that the headers take in the library. It copies cookies to parse them.
     var libraryBytes: Int {
         var bytes = packed.count
-        packed.withUnsafeBufferPointer { Self.forEachEntry(in: $0) { _, _ in bytes += ConnectionLoop.parameterBytes } }
+        packed.withUnsafeBufferPointer { Self.forEachEntry(in: $0) { _, _ in bytes += MHDConnection.fieldBytes } }
         forEachValue(of: .cookie) { cookies in
             let count = cookies.count { $0 == UInt8(ascii: ";") } + 1
-            bytes += cookies.count + count * ConnectionLoop.parameterBytes
+            bytes += cookies.count + count * MHDConnection.fieldBytes
         }
         return bytes
     }

@@ -1,4 +1,3 @@
-import CTandemMicroHTTPD
 package import HTTPTypes
 import TandemCoding
 
@@ -81,10 +80,9 @@ package final class Request: Sendable {
     package var headers: HTTPFields { head.headers.fields }
 
     /// The space for the response's headers. They share one buffer with the request's line and headers, and the library
-    /// closes the connection if they don't fit. If 0.17.0 relays the response, its parameters take space too.
+    /// closes the connection if they don't fit.
     package var responseHeaderBytesMax: Int {
-        let targetBytes = target.utf8.count + query.count * ConnectionLoop.parameterBytes
-        return Int(CMICROHTTPD_CONNECTION_BYTES) - targetBytes - head.headers.libraryBytes
+        MHDConnection.bufferBytes - target.utf8.count - head.headers.libraryBytes
     }
 
     /// A header's value, without decoding all ``headers``. Values on several lines are joined with commas.

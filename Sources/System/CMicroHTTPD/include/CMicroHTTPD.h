@@ -22,6 +22,8 @@ struct cmicrohttpd_daemon;
 
 /* A connection's buffer for the heads of a request and its response. A larger one costs an mmap per connection. */
 #define CMICROHTTPD_CONNECTION_BYTES 32768
+/* What a header, cookie or trailer takes in that buffer, besides its text. */
+#define CMICROHTTPD_FIELD_BYTES 64
 
 /* Called on the thread that runs the daemon. `context` is what `connection_opened` returned. */
 struct cmicrohttpd_callbacks {
@@ -75,6 +77,14 @@ void cmicrohttpd_resume(struct MHD_Connection *connection);
 
 /* Whether all headers of the current request have arrived. */
 bool cmicrohttpd_has_whole_head(struct MHD_Connection *connection);
+/* How much of the connection's buffer the current request's head, cookies and trailers take. */
+size_t cmicrohttpd_request_bytes(struct MHD_Connection *connection);
+/* Whether the library has stopped reading a request's body, because its buffer is full, or because it has queued an
+   error of its own. Each call takes CMICROHTTPD_FIELD_BYTES of the buffer until the request ends. */
+bool cmicrohttpd_is_stuck(struct MHD_Connection *connection);
+/* Makes the library close the connection after one second without traffic, unless it is suspended. Each run visits
+   every such connection. Must not be called from a callback, in which the library may be closing it already. */
+void cmicrohttpd_expire(struct MHD_Connection *connection);
 
 /* Header violations. The library itself accepts all of these. */
 #define CMICROHTTPD_BAD_NAME 0x001               /* a name with a byte outside RFC 9110's token */

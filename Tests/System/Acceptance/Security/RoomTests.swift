@@ -115,6 +115,8 @@ final class RoomTests: SecuredClusterTestCase {
         let api = cluster.api(of: "a")
         let rooms = Self.manyRooms + Self.manyRooms.prefix(12).map { "\($0)x" }
         var headers = bearer(try await pageToken(cluster, rooms: rooms))
+        // Each header takes 64 more bytes of the buffer.
+        for number in 0..<90 { headers["X-\(number)"] = "a" }
         var linked: Set<Bool> = []
         for count in stride(from: 70, through: rooms.count, by: 2) {
             let target = "/messages?\(union(Array(rooms.prefix(count))))"

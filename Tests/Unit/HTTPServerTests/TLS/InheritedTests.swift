@@ -4,6 +4,10 @@ import XCTest
 // These suites run a second time through TLS, which must not change what clients and handlers observe.
 // Test discovery finds inherited tests only in a class that also declares one.
 
+final class FullBufferOverTLSTests: FullBufferTests, OverTLS {
+    func testSuiteUsesTLS() throws { try assertUsesTLS() }
+}
+
 final class LifecycleOverTLSTests: LifecycleTests, OverTLS {
     func testSuiteUsesTLS() throws { try assertUsesTLS() }
 }
