@@ -8,22 +8,23 @@ package import TandemReplica
 // Writes of messages.
 extension FakeReplica {
     package func propose(
-        _ payloads: [[UInt8]],
-        key: IdempotencyKey?,
-        isRepetition: Bool,
-        basis: WriteBasis?,
-        copies: Int,
+        _ proposal: MessageProposal,
         hold: Duration,
         completion: @escaping @Sendable (WriteOutcome) -> Void
     ) {
         let outcome = state.withLock { state -> WriteOutcome? in
-            state.proposals.append(Proposal(payloads: payloads, key: key, copies: copies))
+            state.proposals.append(Proposal(payloads: proposal.payloads, key: proposal.key, copies: proposal.copies))
             if state.isSilent { return nil }
             if !state.writeOutcomes.isEmpty { return state.writeOutcomes.removeFirst() }
-            if let ids = key.flatMap({ state.keys[$0] }) { return .repeated(ids: ids, copies: 2) }
-            if isRepetition { return .notAccepted(.expired) }
-            let outcome = Self.commit(payloads, on: basis, to: &state)
-            if let key, case .committed(let ids, _, _) = outcome { state.keys[key] = ids }
+            if let ids = proposal.key.flatMap({ state.keys[$0] }) { return .repeated(ids: ids, copies: 2) }
+            var taken: [Int: ClosedRange<UInt64>] = [:]
+            for (position, key) in proposal.messageKeys.enumerated() { taken[position] = state.keys[key] }
+            if !taken.isEmpty { return .keysTaken(ids: taken, copies: 2) }
+            if proposal.replaysOnly { return .notAccepted(.nothingToReplay) }
+            let outcome = Self.commit(proposal.payloads, on: proposal.basis, to: &state)
+            guard case .committed(let ids, _, _) = outcome else { return outcome }
+            if let key = proposal.key { state.keys[key] = ids }
+            for (key, id) in zip(proposal.messageKeys, ids) { state.keys[key] = id...id }
             return outcome
         }
         if let outcome { completion(outcome) }
@@ -45,32 +46,6 @@ extension FakeReplica {
         }
         state.status.appliedIndex = last
         return .committed(ids: first...last, firstStamp: stamp(of: first), copies: 2)
-    }
-
-    package func propose(
-        _ payloads: [[UInt8]],
-        keys: [IdempotencyKey],
-        isRepetition: Bool,
-        basis: WriteBasis?,
-        copies: Int,
-        hold: Duration,
-        completion: @escaping @Sendable (WriteOutcome) -> Void
-    ) {
-        let outcome = state.withLock { state -> WriteOutcome in
-            state.proposals.append(Proposal(payloads: Command.adding(each: keys, to: payloads), copies: copies))
-            if !state.writeOutcomes.isEmpty { return state.writeOutcomes.removeFirst() }
-            var taken: [Int: ClosedRange<UInt64>] = [:]
-            for (position, key) in keys.enumerated() { taken[position] = state.keys[key] }
-            if !taken.isEmpty { return .keysTaken(ids: taken, copies: 2) }
-            if isRepetition { return .notAccepted(.expired) }
-            let outcome = Self.commit(payloads, on: basis, to: &state)
-            guard case .committed = outcome else { return outcome }
-            for (key, message) in zip(keys, state.messages.suffix(keys.count)) {
-                state.keys[key] = message.id...message.id
-            }
-            return outcome
-        }
-        completion(outcome)
     }
 
     package func compare(

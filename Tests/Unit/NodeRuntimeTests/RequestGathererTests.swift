@@ -14,11 +14,11 @@ final class RequestGathererTests: XCTestCase {
     private func turn(adding count: Int, proposed: Int?) -> [UInt8] {
         for _ in 0..<count {
             added += 1
-            gatherer.add(ClientWrite(payloads: [[added]], key: nil, copies: 1, holdUntil: now) { _ in }, now: now)
+            gatherer.add(ClientWrite(MessageProposal([[added]], copies: 1), holdUntil: now) { _ in }, now: now)
         }
         var released: [UInt8] = []
         gatherer.release(proposed: proposed.map { ($0, 0) }, now: now) { input in
-            if case .write(let write) = input { released += write.payloads[0] }
+            if case .write(let write) = input { released += write.proposal.payloads[0] }
         }
         return released
     }

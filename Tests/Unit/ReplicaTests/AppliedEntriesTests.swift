@@ -24,9 +24,7 @@ final class AppliedEntriesTests: XCTestCase {
     private func write(_ drafts: [Draft], _ replica: TestReplica, _ told: Told<WriteOutcome>) -> ReplicaInput {
         .write(
             ClientWrite(
-                payloads: Command.unstampedPayloads(of: drafts),
-                key: nil,
-                copies: 1,
+                MessageProposal(Command.unstampedPayloads(of: drafts), copies: 1),
                 holdUntil: replica.now + .seconds(1),
                 completion: told.record
             )

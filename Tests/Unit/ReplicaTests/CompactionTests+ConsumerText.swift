@@ -20,7 +20,7 @@ extension CompactionTests {
         var draft = Draft(sender: "s", recipient: "q", content: "job", expires: expires)
         draft.group = "secret"
         let payloads = Command.unstampedPayloads(of: [draft, draft])
-        replica.turn(.write(ClientWrite(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+        replica.turn(.write(ClientWrite(MessageProposal(payloads, copies: 1), holdUntil: replica.now) { _ in }))
         try run(for: 2)
         guard case .leased(let leased)? = try perform(.consumer("q", .lease(max: 1))) else { return ([], []) }
         XCTAssertEqual(try filesWithSecret().contains("state"), true)

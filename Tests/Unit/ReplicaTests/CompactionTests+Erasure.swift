@@ -65,7 +65,7 @@ extension CompactionTests {
         try send(200, to: "audit")
         let draft = Draft(sender: "alice", recipient: "chat", content: "", expires: .after(.seconds(85)))
         let payloads = Command.unstampedPayloads(of: [draft])
-        replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+        replica.turn(.write(.init(MessageProposal(payloads, copies: 1), holdUntil: replica.now) { _ in }))
         try run(for: 100, step: 1)
         XCTAssertGreaterThan(broker.compaction.erasureIndex, 0)
         XCTAssertEqual(try stored("chat").count, 1, "the first erasure was within the grace period")

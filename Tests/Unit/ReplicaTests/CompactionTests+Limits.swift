@@ -110,7 +110,7 @@ extension CompactionTests {
             for batch in 0..<6 {
                 let drafts = (0..<1000).map { Draft(sender: "a", recipient: "u\(batch).\($0)", content: content) }
                 let payloads = Command.unstampedPayloads(of: drafts)
-                replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+                replica.turn(.write(.init(MessageProposal(payloads, copies: 1), holdUntil: replica.now) { _ in }))
                 try settle()
             }
         }

@@ -71,14 +71,9 @@ extension CompactionTests {
         let told = Told<WriteOutcome>()
         let keys = numbers.compactMap { IdempotencyKey("\($0)") }
         let draft = Draft(sender: "alice", recipient: "jobs", content: String(repeating: "x", count: 300))
-        let write = ClientWrite(
-            payloads: Command.adding(each: keys, to: keys.map { _ in Command.unstampedPayload(of: draft) }),
-            key: nil,
-            messageKeys: keys,
-            copies: 1,
-            holdUntil: replica.now + holdTime,
-            completion: told.record
-        )
+        let payloads = Command.adding(each: keys, to: keys.map { _ in Command.unstampedPayload(of: draft) })
+        let proposal = MessageProposal(payloads, messageKeys: keys, copies: 1)
+        let write = ClientWrite(proposal, holdUntil: replica.now + holdTime, completion: told.record)
         replica.turn(.write(write))
         return told
     }

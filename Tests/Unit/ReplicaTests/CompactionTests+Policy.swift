@@ -13,7 +13,7 @@ extension CompactionTests {
     func testIdleLogAtItsSizeLimitStopsShrinking() throws {
         let payloads = Command.unstampedPayloads(of: [Draft(sender: "a", recipient: "b", content: "")])
         for _ in 0..<400 {
-            replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: .zero) { _ in }))
+            replica.turn(.write(.init(MessageProposal(payloads, copies: 1), holdUntil: .zero) { _ in }))
         }
         try change(.policy(RetentionPolicy(maxBytes: 10_000)))
         try run(for: 6)

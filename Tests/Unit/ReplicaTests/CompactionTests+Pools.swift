@@ -16,7 +16,8 @@ extension CompactionTests {
 
     func propose(_ drafts: [Draft], key: IdempotencyKey? = nil) {
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
-        replica.turn(.write(.init(payloads: payloads, key: key, copies: 1, holdUntil: replica.now + holdTime) { _ in }))
+        let proposal = MessageProposal(payloads, key: key, copies: 1)
+        replica.turn(.write(.init(proposal, holdUntil: replica.now + holdTime) { _ in }))
     }
 
     private func fillInboxes(_ count: Int, prefix: String = "user.") throws {

@@ -74,7 +74,7 @@ extension CompactionTests {
         var expiring = draft
         expiring.expires = .after(.seconds(1))
         let payloads = Command.unstampedPayloads(of: [expiring, draft, draft, draft])
-        replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+        replica.turn(.write(.init(MessageProposal(payloads, copies: 1), holdUntil: replica.now) { _ in }))
         try replica.writeAll()
         // This ledger's time never reaches the expiry, as on a node whose retention does not trust the clock.
         let earlier = try advanced(ledger)

@@ -93,9 +93,8 @@ final class CompactionTests: XCTestCase {
         let payloads = Command.unstampedPayloads(of: [draft], key: key)
         for _ in 0..<count {
             let deadline = replica.now + holdTime
-            replica.turn(
-                .write(.init(payloads: payloads, key: key, copies: 1, holdUntil: deadline, completion: told.record))
-            )
+            let proposal = MessageProposal(payloads, key: key, copies: 1)
+            replica.turn(.write(.init(proposal, holdUntil: deadline, completion: told.record)))
         }
         try settle()
         return try XCTUnwrap(told.all.last)

@@ -33,15 +33,13 @@ final class ConditionalWriteTests: XCTestCase {
 
     private func send(to recipient: String, readThrough index: UInt64? = nil, key: String? = nil) -> ReplicaInput {
         let key: IdempotencyKey? = key.flatMap { IdempotencyKey($0) }
-        let write = ClientWrite(
-            payloads: Command.unstampedPayloads(of: [Draft(sender: "a", recipient: recipient, content: "x")], key: key),
+        let proposal = MessageProposal(
+            Command.unstampedPayloads(of: [Draft(sender: "a", recipient: recipient, content: "x")], key: key),
             key: key,
             basis: index.map { WriteBasis(recipient: ExactText(recipient), through: $0) },
-            copies: 1,
-            holdUntil: .never,
-            completion: told.record
+            copies: 1
         )
-        return .write(write)
+        return .write(ClientWrite(proposal, holdUntil: .never, completion: told.record))
     }
 
     func testOnlyTheFirstOfTwoWritesWithTheSameReadIsProposed() throws {

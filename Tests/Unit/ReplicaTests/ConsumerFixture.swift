@@ -143,7 +143,7 @@ final class ConsumerFixture {
         let count = drafts.count
         let payloads = Command.unstampedPayloads(of: drafts)
         let first = replica.core.node.lastIndex.rawValue + 1
-        replica.turn(.write(ClientWrite(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+        replica.turn(.write(ClientWrite(MessageProposal(payloads, copies: 1), holdUntil: replica.now) { _ in }))
         try settle()
         return Array(first..<first + UInt64(count))
     }

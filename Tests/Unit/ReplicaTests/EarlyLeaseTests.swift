@@ -16,7 +16,7 @@ final class EarlyLeaseTests: LaneTestCase {
     /// Runs one turn with a write, without completing it. Returns whether a record shares its append.
     private func propose(_ drafts: [Draft], key: IdempotencyKey? = nil, to queue: ConsumerFixture) -> Bool {
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
-        let write = ClientWrite(payloads: payloads, key: key, copies: 1, holdUntil: queue.replica.now) { _ in }
+        let write = ClientWrite(MessageProposal(payloads, key: key, copies: 1), holdUntil: queue.replica.now) { _ in }
         let earlier = queue.replica.shell.written.count
         queue.replica.turn(.write(write))
         return queue.replica.shell.written.dropFirst(earlier).first?.entries.last?.kind == .record

@@ -108,7 +108,7 @@ final class FormatRaiseTests: XCTestCase {
     private func write() {
         let payloads = [Command.unstampedPayload(of: Draft(sender: "alice", recipient: "bob", content: "hello"))]
         let end = replica.now + .seconds(3)
-        replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: end, completion: writes.record)))
+        replica.turn(.write(.init(MessageProposal(payloads, copies: 1), holdUntil: end, completion: writes.record)))
     }
 
     private func run(until isDone: @autoclosure () -> Bool, line: UInt = #line) throws {

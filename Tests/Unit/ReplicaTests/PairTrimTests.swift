@@ -188,7 +188,7 @@ final class PairTrimTests: XCTestCase {
             let draft = Draft(sender: "alice", recipient: recipient, content: String(repeating: "x", count: 1000))
             let payloads = [Command.unstampedPayload(of: draft)]
             replica.turn(
-                .write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: .zero, completion: written.record))
+                .write(.init(MessageProposal(payloads, copies: 1), holdUntil: .zero, completion: written.record))
             )
             try step()
         }

@@ -13,9 +13,10 @@ final class ReplicaCoreTests: XCTestCase {
     {
         .write(
             ClientWrite(
-                payloads: Command.unstampedPayloads(of: [Draft(sender: "a", recipient: "b", content: "hello")]),
-                key: nil,
-                copies: 1,
+                MessageProposal(
+                    Command.unstampedPayloads(of: [Draft(sender: "a", recipient: "b", content: "hello")]),
+                    copies: 1
+                ),
                 holdUntil: replica.now + hold,
                 completion: told.record
             )
@@ -201,22 +202,13 @@ final class ReplicaCoreTests: XCTestCase {
         let key = try XCTUnwrap(IdempotencyKey("k"))
         let draft = Draft(sender: "a", recipient: "b", content: "hello")
         let told = Told<WriteOutcome>()
-        for isRepetition in [true, false, true] {
-            replica.turn(
-                .write(
-                    ClientWrite(
-                        payloads: Command.unstampedPayloads(of: [draft], key: key),
-                        key: key,
-                        isRepetition: isRepetition,
-                        copies: 1,
-                        holdUntil: replica.now + .seconds(1),
-                        completion: told.record
-                    )
-                )
-            )
+        let payloads = Command.unstampedPayloads(of: [draft], key: key)
+        for replaysOnly in [true, false, true] {
+            let proposal = MessageProposal(payloads, key: key, replaysOnly: replaysOnly, copies: 1)
+            replica.turn(.write(ClientWrite(proposal, holdUntil: replica.now + .seconds(1), completion: told.record)))
             try replica.writeAll()
         }
-        guard told.all.count == 3, case .notAccepted(.expired) = told.all[0],
+        guard told.all.count == 3, case .notAccepted(.nothingToReplay) = told.all[0],
             case .committed(let ids, _, _) = told.all[1], case .repeated(ids, _) = told.all[2]
         else { return XCTFail("\(told.all)") }
         XCTAssertEqual(replica.core.applier.broker.messageCount, 1)

@@ -7,7 +7,7 @@ import XCTest
 final class WaitingClientsTests: XCTestCase {
     func testWriteCountIncludesOnlyPendingWrites() {
         var waiting = WaitingClients()
-        let write = ClientWrite(payloads: [[1]], key: nil, copies: 1, holdUntil: .zero) { _ in }
+        let write = ClientWrite(MessageProposal([[1]], copies: 1), holdUntil: .zero) { _ in }
         let tickets = [0, 0, 100].map {
             waiting.ask(.write(write, firstStamp: .zero, proposedAt: .zero), now: .zero + .seconds($0))
         }

@@ -43,16 +43,16 @@ package final class KeyTracker: ReplicaComponent {
     /// Takes all of the write's `messageKeys`, or none.
     func register(batch write: ClientWrite, applied: UInt64) -> BatchStatus {
         guard writes.isReady(leadingSince: node.leadingSince, applied: applied) else { return .unknown }
-        guard !writes.queue(write, behindAnyOf: write.messageKeys) else { return .waiting }
+        guard !writes.queue(write, behindAnyOf: write.proposal.messageKeys) else { return .waiting }
         var stored: [Int: ClosedRange<UInt64>] = [:]
         var carried: [KeyLookup.Place] = []
-        for (position, key) in write.messageKeys.enumerated() {
+        for (position, key) in write.proposal.messageKeys.enumerated() {
             guard let ids = storedIDs(under: key) else { continue }
             stored[position] = ids
             if ids.lowerBound <= contents.floor { carried.append(KeyLookup.Place(key: key, id: ids.lowerBound)) }
         }
         guard let last = stored.values.map(\.upperBound).max() else {
-            writes.take(write.messageKeys)
+            writes.take(write.proposal.messageKeys)
             return .new
         }
         guard confirm(carried, for: write) else { return .waiting }
@@ -107,7 +107,7 @@ package final class KeyTracker: ReplicaComponent {
     // These four methods return the duplicate writes that no longer wait for their original.
     func apply(_ entry: Entry) throws -> [ClientWrite] { try writes.apply(entry.payload, at: entry.index.rawValue) }
     func release(_ write: ClientWrite) -> [ClientWrite] {
-        release(key: write.key) + write.messageKeys.flatMap { writes.refuse($0) }
+        release(key: write.proposal.key) + write.proposal.messageKeys.flatMap { writes.refuse($0) }
     }
     func release(key: IdempotencyKey?) -> [ClientWrite] { key.map { writes.refuse($0) } ?? [] }
     func checkLeadership() -> [ClientWrite] { writes.lead(since: node.leadingSince) }

@@ -90,7 +90,7 @@ struct HookEventHandler: QueueRouteHandler {
             return step.respond { .text(challenge) }
         }
         let payloads = Command.adding(event.key, to: [event.payload])
-        node.log.store(payloads, key: event.key, copies: step.copies, for: step.pending) { stored in
+        node.log.store(MessageProposal(payloads, key: event.key, copies: step.copies), for: step.pending) { stored in
             let isDuplicate = stored.firstStamp == nil
             recordHook(isDuplicate ? .duplicate : .accepted, of: event.hook)
             step.respond {

@@ -5,6 +5,7 @@ import TandemConsumers
 import TandemCron
 import TandemHTTPServer
 import TandemNodeRuntime
+import TandemReplica
 import TandemSecurity
 import TandemSharedAPI
 
@@ -65,7 +66,8 @@ struct RecurringHandler: QueueRouteHandler {
             try authorizer?.charge(occurrenceBytes: payload.count, hasKey: key != nil, to: call.caller)
             let payloads = Command.adding(key, to: [payload])
             let stored: StoredWrite = try await awaiting { done in
-                node.log.store(payloads, key: key, copies: step.copies, for: step.pending, then: { done($0) })
+                let proposal = MessageProposal(payloads, key: key, copies: step.copies)
+                node.log.store(proposal, for: step.pending, then: { done($0) })
             }
             var response = Response.object(status: .created) { $0.add("id", stored.ids.lowerBound) }
             response.headers[.location] = "/messages/\(stored.ids.lowerBound)"

@@ -21,15 +21,17 @@ extension SimulatedReplica {
     private var holdUntil: Instant { now + .microseconds(world.knobs.hold) }
 
     private func propose(_ batch: SimulatedBatch, copies: Int, for call: ClientCall) {
-        let write = ClientWrite(
-            payloads: batch.payloads,
+        let proposal = MessageProposal(
+            batch.payloads,
             key: batch.key,
             messageKeys: batch.messageKeys,
-            isRepetition: batch.repeated != nil || call.verdict?.differingID != nil,
+            replaysOnly: batch.repeated != nil || call.verdict?.differingID != nil,
             basis: call.verdict?.basis,
-            copies: copies,
-            holdUntil: holdUntil
-        ) { [completions, number = call.number] in completions.enqueue(.write(number, $0)) }
+            copies: copies
+        )
+        let write = ClientWrite(proposal, holdUntil: holdUntil) { [completions, number = call.number] in
+            completions.enqueue(.write(number, $0))
+        }
         core.handle(.write(write))
     }
 
@@ -63,7 +65,7 @@ extension SimulatedReplica {
             guard let stamps = try? stamps(of: ids) else { return answer(call, .unknown) }
             answer(call, .acknowledged(ids: ids, stamps: stamps, copies: copies))
         case .keysTaken(let ids, let copies): resume(call, taken: ids, copies: copies)
-        case .notAccepted(.expired):
+        case .notAccepted(.nothingToReplay):
             guard let last = call.verdict?.differingID else { return resume(call, taken: [:], copies: 0) }
             answer(call, .lastDiffers(lastID: last))
         case .notAccepted(.outdatedBasis(let index)): receive(.request { $0.readAgain(for: call, after: index) })

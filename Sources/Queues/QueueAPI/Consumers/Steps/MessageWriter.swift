@@ -2,6 +2,7 @@ package import TandemBroker
 package import TandemConsumers
 import TandemMessageQueries
 import TandemNodeRuntime
+import TandemReplica
 import TandemSecurity
 package import TandemSharedAPI
 
@@ -19,7 +20,7 @@ package struct MessageWriter: AttemptPart {
             return schedule(drafts, key: key) { _, scheduled, _, _ in try next(scheduled.map(\.number)) }
         }
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
-        node.log.store(payloads, key: key, copies: step.copies, for: pending) { stored in
+        node.log.store(MessageProposal(payloads, key: key, copies: step.copies), for: pending) { stored in
             step.run { try next(Array(stored.ids)) }
         }
     }
