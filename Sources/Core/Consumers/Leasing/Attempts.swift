@@ -72,7 +72,7 @@ final class Attempts: DispatcherPart {
         let changesRetry = message.state == .waiting && (failure.isDead || failure.delay != nil)
         guard isNewFailure || changesRetry else { return nil }
         var failure = failure
-        // A worker's text must not be mistaken for an expiry in an older format.
+        // Data from before format 7 marks an expiry only by its reason, so a worker's text must not read as one.
         if let reason = failure.reason, LeaseExpiry(legacyReason: reason) != nil {
             failure.reason = "\(reason) (reported by the worker)"
         }
