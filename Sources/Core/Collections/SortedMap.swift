@@ -18,8 +18,8 @@ public import TandemCoding
         @inlinable subscript(offset: Int) -> Element { (keys[offset], values[offset]) }
 
         /// A copy without spare capacity.
-        @inlinable func part(_ range: Range<Int>) -> Chunk {
-            Chunk(keys: range.map { keys[$0] }, values: range.map { values[$0] })
+        @inlinable func part(_ offsets: some Collection<Int>) -> Chunk {
+            Chunk(keys: offsets.map { keys[$0] }, values: offsets.map { values[$0] })
         }
     }
 
@@ -27,7 +27,7 @@ public import TandemCoding
     @usableFromInline var chunks: [Chunk] = []
     @usableFromInline package internal(set) var count = 0
 
-    @inlinable static var chunkMax: Int { 128 }
+    @inlinable package static var defaultChunkMax: Int { 128 }
 
     @inlinable package init() {}
 
@@ -49,11 +49,13 @@ public import TandemCoding
     }
 
     /// Returns the previous value.
+    ///
+    /// - Parameter chunkMax: the number of elements above which a chunk is split.
     @discardableResult
-    @inlinable package mutating func set(_ key: Key, _ value: Value) -> Value? {
+    @inlinable package mutating func set(_ key: Key, _ value: Value, chunkMax: Int = defaultChunkMax) -> Value? {
         let (chunk, offset, isFound) = locate(key)
         guard isFound else {
-            insert(key, value, in: chunk, at: offset)
+            insert(key, value, in: chunk, at: offset, chunkMax: chunkMax)
             return nil
         }
         var previous = value
@@ -69,7 +71,7 @@ public import TandemCoding
             if !body(&chunks[chunk].values[offset]) { remove(in: chunk, at: offset) }
         } else {
             var value = initial()
-            if body(&value) { insert(key, value, in: chunk, at: offset) }
+            if body(&value) { insert(key, value, in: chunk, at: offset, chunkMax: Self.defaultChunkMax) }
         }
     }
 
@@ -79,16 +81,41 @@ public import TandemCoding
         return isFound ? remove(in: chunk, at: offset) : nil
     }
 
-    @inlinable mutating func insert(_ key: Key, _ value: Value, in chunk: Int, at offset: Int) {
+    /// Removes the keys up to and including `last`. It drops whole chunks, and copies at most one.
+    @inlinable package mutating func remove(through last: Key) {
+        guard let firstKey = first?.key, firstKey <= last else { return }
+        let (chunk, offset, isFound) = locate(last)
+        let rest = chunks[chunk].part((isFound ? offset + 1 : offset)..<chunks[chunk].count)
+        replaceChunks(0..<chunk + 1, with: [rest])
+    }
+
+    /// Removes the keys in a range that meet a condition. It copies each chunk once, and not for each key.
+    @inlinable package mutating func removeAll(in range: ClosedRange<Key>, where isRemoved: (Key) -> Bool) {
+        guard !isEmpty else { return }
+        let affected = locate(range.lowerBound).chunk..<locate(range.upperBound).chunk + 1
+        let remaining = chunks[affected].map { chunk in
+            let keys = chunk.keys
+            let kept = keys.indices.filter { !(range.contains(keys[$0]) && isRemoved(keys[$0])) }
+            return kept.count == keys.count ? chunk : chunk.part(kept)
+        }
+        replaceChunks(affected, with: remaining)
+    }
+
+    @inlinable mutating func replaceChunks(_ range: Range<Int>, with new: [Chunk]) {
+        count += new.reduce(0) { $0 + $1.count } - chunks[range].reduce(0) { $0 + $1.count }
+        chunks.replaceSubrange(range, with: new.filter { !$0.keys.isEmpty })
+    }
+
+    @inlinable mutating func insert(_ key: Key, _ value: Value, in chunk: Int, at offset: Int, chunkMax: Int) {
         count += 1
         // When appending at the end, the usual case, start a new chunk only once the last one is full.
-        if chunks.isEmpty || chunk == chunks.count - 1 && offset == Self.chunkMax {
+        if chunks.isEmpty || chunk == chunks.count - 1 && offset == chunkMax {
             return chunks.append(Chunk(keys: [key], values: [value]))
         }
         chunks[chunk].keys.insert(key, at: offset)
         chunks[chunk].values.insert(value, at: offset)
-        if chunks[chunk].count > Self.chunkMax {
-            let (full, half) = (chunks[chunk], Self.chunkMax / 2)
+        if chunks[chunk].count > chunkMax {
+            let (full, half) = (chunks[chunk], chunkMax / 2)
             chunks.replaceSubrange(chunk...chunk, with: [full.part(0..<half), full.part(half..<full.count)])
         }
     }

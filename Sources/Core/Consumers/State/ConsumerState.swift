@@ -27,8 +27,8 @@ package struct ConsumerState: Sendable {
     private(set) var schedules = ScheduleTable()
     package private(set) var recurring = RecurringTable()
     package private(set) var hooks = HookTable()
-    /// The deleted messages that retention has not removed yet.
-    package private(set) var deleted = IDSet()
+    /// The deleted messages that retention has not removed yet. Readers get a copy after each turn.
+    package private(set) var deleted = IDSet.withLargeChunks()
     /// Changes whenever a `keep` consumer may need more messages than before. It is not stored.
     package private(set) var protectionVersion = 0
     package internal(set) var filterVersion = FilterVersion()
@@ -223,8 +223,7 @@ package struct ConsumerState: Sendable {
 
     /// Applies a carry: closes the messages that it omits, and forgets their deletions.
     package mutating func remove(_ removal: Removal) {
-        let inRange = deleted.ids(after: removal.ids.lowerBound - 1).prefix { $0 <= removal.ids.upperBound }
-        for id in inRange where removal.contains(id) { deleted.remove(id) }
+        deleted.removeAll(in: removal.ids, where: removal.contains)
         history.copies.markRemoved(removal)
         removed.close(in: removal.ids, where: removal.contains)
         forgetFinishedReplays()
