@@ -57,6 +57,15 @@ def test_a_key_is_refused_for_another_absolute_deliver(gateway):
     assert schedule("12:00:01Z").json()["type"] == "/problems/key-reused"
 
 
+@pytest.mark.ci
+def test_a_changed_repetition_of_a_schedule_is_not_told_to_use_a_new_key(gateway):
+    assert post(gateway, "chain", ["first"], key="chain", deliver="1h").status_code == 202
+    repeated = post(gateway, "chain", ["changed"], key="chain", deliver="1h").json()
+    assert "the original is already stored" in repeated["detail"], repeated
+    foreign = post(gateway, "chain", ["changed"], key="chain", deliver="1h", sender="another").json()
+    assert "UUID" in foreign["detail"] and "already stored" not in foreign["detail"], foreign
+
+
 def test_a_batch_has_any_recipients_of_one_partition(gateway):
     ids = {f"r{number}": post(gateway, f"r{number}", ["first"]).json()[0]["id"] for number in range(20)}
     together = [name for name in ids if ids[name] % 256 == 0]

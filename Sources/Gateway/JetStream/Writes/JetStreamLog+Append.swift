@@ -139,8 +139,9 @@ extension JetStreamLog {
                 return write.refuse(unreadable)
             }
             let found = originals.compactMap { $0 }
-            let reused = Problem(.keyReused, "This Idempotency-Key was already used for other messages. Use a new key.")
-            guard found.allSatisfy({ ($0.due != nil) == publication.isScheduled }) else { return write.refuse(reused) }
+            guard found.allSatisfy({ ($0.due != nil) == publication.isScheduled }) else {
+                return write.refuse(Self.keyReused(for: found, in: partition, by: write.drafts))
+            }
             guard publication.isScheduled else {
                 let messages = found.compactMap { $0.message(in: partition) }
                 guard messages.count == originals.count else { return write.refuse(unreadable) }
@@ -153,10 +154,18 @@ extension JetStreamLog {
                 guard let original, case .at(let due)? = draft.deliver else { return true }
                 return original.due == due
             }
-            guard isSame, isSameTime else { return write.refuse(reused) }
+            guard isSame, isSameTime else {
+                return write.refuse(Self.keyReused(for: found, in: partition, by: write.drafts))
+            }
             let dueTimes = zip(originals, publication.dueTimes).map { $0?.due ?? min($1, time) }
             write.accept(dueTimes, through: last, in: partition, isReplay: true)
         }
+    }
+
+    private static func keyReused(for stored: [StoredMessage], in partition: Partition, by drafts: [Draft]) -> Problem {
+        let messages = stored.compactMap { $0.message(in: partition) }
+        let advice = KeyReuseAdvice(originals: messages.map { ($0.sender, $0.recipient) }, drafts: drafts)
+        return Problem(.keyReused, "This Idempotency-Key was already used for other messages. \(advice.text)")
     }
 
     /// The messages of a stored batch, with nil for those that are gone.
