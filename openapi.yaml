@@ -603,6 +603,54 @@ paths:
         '503': { $ref: '#/components/responses/ReadUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         default: { $ref: '#/components/responses/Rejected' }
+  /recipients:
+    get:
+      operationId: listRecipients
+      tags: [messages]
+      security: [{ bearer: [] }, {}]
+      summary: List the recipients with a prefix, each with its latest message.
+      description: |
+        Scope: `read-prefix:PREFIX`, or `read` without a prefix. A confined token's list is narrowed to its prefix.
+
+        ```
+        curl -i 'http://127.0.0.1:12345/recipients?prefix=bo'
+        ```
+        The names are in byte order. Each has the message that `GET /messages?recipient=NAME&order=desc&limit=1`
+        returns, so its ID is what `ifLast` compares. A recipient without such a message is not listed.
+
+        A request does bounded work, so a page can be short or empty although `more` is true. The response is 503 while
+        the node rebuilds its message index, or if the first recipient has too many hidden messages to search them.
+        A gateway does not support this operation.
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/afterName'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/content'
+        - $ref: '#/components/parameters/preview'
+        - $ref: '#/components/parameters/pretty'
+      responses:
+        '200':
+          description: A page of recipients.
+          headers:
+            Consistency: { $ref: '#/components/headers/Consistency' }
+            Primary: { $ref: '#/components/headers/Primary' }
+            Cache-Control: { $ref: '#/components/headers/Cache-Control' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RecipientList' }
+              example:
+                { recipients: [{ name: bob, latest: { id: 19, sender: alice, recipient: bob, content: hello,
+                  timestamp: '2027-01-01T16:43:09.671Z', hlc: '01a2d2223fe70000' } }], position: 19,
+                  next: '/recipients?prefix=bo&after=bob', more: false }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '503': { $ref: '#/components/responses/ReadUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        default: { $ref: '#/components/responses/Rejected' }
   /scheduled:
     get:
       operationId: listScheduled
@@ -4337,6 +4385,23 @@ components:
           maximum: 99
           description: The number of matching messages from others after `seen`.
         unreadIsLowerBound: { type: boolean, description: Whether there may be more unread messages. }
+    RecipientList:
+      type: object
+      required: [recipients, position, next, more]
+      properties:
+        recipients: { type: array, items: { $ref: '#/components/schemas/ListedRecipient' } }
+        position:
+          type: integer
+          format: int64
+          description: The page reflects the messages up to this ID. A stream with this `after` has all later ones.
+        next: { type: string, format: uri-reference, description: The next page. }
+        more: { type: boolean, description: Whether there may be more recipients. }
+    ListedRecipient:
+      type: object
+      required: [name, latest]
+      properties:
+        name: { type: string, description: The recipient. }
+        latest: { $ref: '#/components/schemas/EmbeddedMessage' }
     Duration:
       type: string
       description: |

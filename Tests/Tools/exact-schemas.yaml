@@ -46,6 +46,8 @@ replacements:
     $ref: '#/components/schemas/ReadMessage'
   components schemas Conversation properties latest:
     $ref: '#/components/schemas/ReadMessage'
+  components schemas ListedRecipient properties latest:
+    $ref: '#/components/schemas/ReadMessage'
   components schemas Position:
     anyOf:
       - { type: integer, format: int64, minimum: 0 }

@@ -81,6 +81,7 @@ def test_a_name_that_starts_with_an_unescaped_plus_is_refused(node: Node) -> Non
         ("GET", "/messages?recipient=%20a&recipient=+15550100"),
         ("GET", "/messages?recipientPrefix=+1555"),
         ("GET", "/conversations?participant=+15550100"),
+        ("GET", "/recipients?prefix=+1555"),
         ("POST", "/messages?sender=+15550100&recipient=bob"),
         ("POST", "/messages?sender=bob&recipient=+15550100"),
         ("POST", "/messages?sender=bob&recipient=jobs&group=+15550100"),

@@ -8,8 +8,9 @@ from world import CHANGED_QUEUE, CODES, FAILED_JOBS, JOBS, OTHER_USER, PREFIX, S
 SPARE = f"{PREFIX}spare"
 OWN_NAMES = [USER, JOBS, CODES]
 # How many random requests each operation gets. Those that return messages have the most ways to leak.
-ROUNDS = {("GET", "/messages"): 300, ("GET", "/conversations"): 30}
+ROUNDS = {("GET", "/messages"): 300, ("GET", "/conversations"): 30, ("GET", "/recipients"): 30}
 USUAL_ROUNDS = 8
+LISTS_OF_NAMES = ("/consumers", "/hooks", "/recipients", "/recurring", "/retention/rules")
 
 
 class Probes:
@@ -47,6 +48,8 @@ class Probes:
             yield Request("GET", "/messages", query={parameter: name, "contains": word} | start)
         for name in self.names:
             yield Request("GET", "/scheduled", query={"sender": self.name, "recipient": name, "limit": 1})
+        for prefix, limit in itertools.product(["", *self.prefixes], [1, 100]):
+            yield Request("GET", "/recipients", query={"prefix": prefix, "limit": limit})
 
     def filters(self):
         for name in self.names:
@@ -120,7 +123,7 @@ class Probes:
         if (operation.method, operation.route) == ("DELETE", "/messages") and name in ("participant", "recipient"):
             # Later requests need the observer's own messages and jobs.
             return [FAILED_JOBS, OTHER_USER, SUPPORT, *self.outsiders]
-        if name == "after" and operation.route in ("/consumers", "/hooks", "/recurring", "/retention/rules"):
+        if name == "after" and operation.route in LISTS_OF_NAMES:
             return self.names + self.prefixes
         if name == "follow":
             # A stream has no end of its own, so only `streams` opens one.

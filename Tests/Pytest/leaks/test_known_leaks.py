@@ -83,8 +83,12 @@ def test_no_node_shows_the_sender_why_a_job_failed(sandbox, secret):
         node.use_tls(secret.ca, secret.admin)
     copy = check_reasons(secret, find_primary(nodes), nodes)
     bob = reader_of(secret, "read:user:bob")
+    lister = reader_of(secret, f"read-prefix:{copy['recipient']}")
     for node in nodes:
         assert read(node, "/conversations?participant=user:bob", bob)["conversations"][0]["latest"] == copy
+        for form in ["", "&preview=1000"]:
+            listed = read(node, f"/recipients?prefix={copy['recipient']}{form}", lister)
+            assert listed["recipients"][0]["latest"] == copy
         for form in ["", "&contains=help", "&consistency=stale"]:
             assert read(node, f"/messages?participant=user:bob&order=desc{form}", bob)["messages"][0] == copy
 

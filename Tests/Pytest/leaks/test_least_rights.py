@@ -17,6 +17,8 @@ CASES = [
     ("status", "GET /messages?sender=web", None, "sent:web", "sent:web"),
     ("status", "GET /consumers", None, "read", "receive"),
     ("status", "GET /consumers?prefix=jo", None, "read-prefix:jo", "receive-prefix:jo"),
+    ("status", "GET /recipients", None, "read", "receive"),
+    ("status", "GET /recipients?prefix=jo", None, "read-prefix:jo", "receive-prefix:jo"),
     ("status", "GET /backlogs", None, "read", "receive"),
     ("status", "GET /scheduled", None, "read", "receive"),
     ("read:jobs", "POST /consumers/mail/lease", {}, "work:mail", "receive:jobs"),

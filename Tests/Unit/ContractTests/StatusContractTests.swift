@@ -97,6 +97,7 @@ final class StatusContractTests: XCTestCase {
             readWays("/conversations?participant=bob").merging([
                 "422": { try $0.ask(.get, "/conversations?participant=bob&attribute=kind") }
             ]) { $1 }
+        case "GET /recipients": readWays("/recipients")
         case "GET /backup": documentWays("/backup").merging(Self.backupWays) { $1 }
         case "POST /leader": leaderWays
         case "POST /preview", "POST /changes": listWays(operation.path)

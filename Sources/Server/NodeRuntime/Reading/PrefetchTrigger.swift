@@ -14,4 +14,9 @@ struct PrefetchTrigger {
         deadline = now < due ? now + Self.cachedReadTime : nil
         return deadline == nil
     }
+
+    /// Called after other work, whose time says nothing about the disk.
+    mutating func restartClock() {
+        if deadline != nil { deadline = Clocks.monotonic() + Self.cachedReadTime }
+    }
 }

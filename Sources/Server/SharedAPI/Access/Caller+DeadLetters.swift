@@ -44,7 +44,8 @@ extension Caller {
         return batch.variant(for: "without the reasons of \(withheld)") { view(of: $0) }
     }
 
-    private func view(of encoded: EncodedMessage) -> EncodedMessage {
+    func view(of encoded: EncodedMessage) -> EncodedMessage {
+        guard encoded.mayBeDeadLetter else { return encoded }
         var draft = Command.draft(ofOwn: encoded.payload)
         guard let origin = draft.dead, !mayReadReason(of: origin, movedTo: draft.recipient) else { return encoded }
         draft.dead = origin.withoutReason

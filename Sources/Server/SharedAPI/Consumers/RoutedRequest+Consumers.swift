@@ -43,7 +43,7 @@ extension RoutedRequest {
 
     /// - Parameter cursor: the one parameter that is different in the link to the next page.
     func page(next cursor: (name: String, value: String), more: Bool, items: (inout [UInt8]) -> Void) -> Response {
-        let parameters = exchange.request.query.filter { $0.name != cursor.name } + [cursor]
+        let parameters = exchange.request.query.filter { $0.name != cursor.name && $0.name != "pretty" } + [cursor]
         let query = parameters.map { "\($0.name)=\($0.value.percentEncoded())" }.joined(separator: "&")
         return .object { json in
             items(&json)

@@ -79,7 +79,7 @@ final class GatewayContractTests: CommandTestCase {
             (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
             ("GET /messages?follow=true", "", "recipient=NAME"), (read + "recipient=b", "", "several recipients"),
             ("GET /messages?participant=a", "", "participant"), (read + "contains=a", "", "contains"),
-            ("GET /conversations?participant=a", "", "/conversations"),
+            ("GET /conversations?participant=a", "", "/conversations"), ("GET /recipients", "", "/recipients"),
             ("GET /messages?recipientPrefix=a", "", "recipientPrefix"),
             ("POST /messages?ifLast=0", message("1"), "ifLast"),
             ("POST /messages/batch?ifLast=0", "[\(message("1"))]", "ifLast"),

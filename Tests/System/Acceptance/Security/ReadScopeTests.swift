@@ -11,7 +11,7 @@ final class ReadScopeTests: SecuredClusterTestCase {
         "/messages", "/messages/{id}", "/consumers/{name}", "/consumers/{name}/open", "/consumers/{name}/groups",
         "/consumers/{name}/activity", "/consumers/{name}/messages/{id}", "/consumers/{name}/recipients",
     ]
-    private static let forPrefix = forName.union(["/consumers"])
+    private static let forPrefix = forName.union(["/consumers", "/recipients"])
     private static let forAll = forPrefix.union([
         "/backlogs", "/conversations", "/scheduled", "/scheduled/{id}", "/recurring/{name}",
     ])
@@ -67,7 +67,7 @@ final class ReadScopeTests: SecuredClusterTestCase {
             .replacing("{file}", with: "main.js")
         let queries = [
             "/messages": "?recipient=\(shop.queue)", "/conversations": "?participant=\(shop.queue)",
-            "/consumers": "?prefix=shop/",
+            "/consumers": "?prefix=shop/", "/recipients": "?prefix=shop/",
         ]
         let query = queries[path] ?? ""
         let hasBody = [.post, .put, .patch].contains(method)

@@ -109,7 +109,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
         let path: String = operation.path.replacing("{id}", with: id).replacing("{name}", with: other.encodedQueue)
         let filters: [String: [String]] = [
             "/messages": ["recipient", "recipientPrefix", "sender", "participant", "consumer"],
-            "/scheduled": ["recipient", "sender"], "/conversations": ["participant"],
+            "/scheduled": ["recipient", "sender"], "/conversations": ["participant"], "/recipients": ["prefix"],
             "/consumers": ["prefix"], "/recurring": ["prefix"], "/hooks": ["prefix"], "/backlogs": ["search"],
         ]
         let names = operation.name == "DELETE /messages" ? ["recipient", "participant"] : filters[path, default: []]

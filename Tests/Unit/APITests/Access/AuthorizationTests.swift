@@ -60,7 +60,7 @@ final class AuthorizationTests: SecuredTestCase {
         let consumers = router.routes.map { "\($0.method) \($0.path)" }.filter { $0.contains("/consumers/{name}") }
         let pending = ["GET /scheduled", "GET /scheduled/{id}", "GET /recurring", "GET /recurring/{name}"]
         let others = ["GET /consumers", "GET /backlogs", "GET /messages", "GET /messages/{id}", "POST /preview"]
-        let reads = Set(consumers + pending + others + ["POST /changes", "GET /conversations"])
+        let reads = Set(consumers + pending + others + ["POST /changes", "GET /conversations", "GET /recipients"])
         let writes = [
             "POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}", "DELETE /scheduled",
             "PUT /recurring/{name}", "PATCH /recurring/{name}", "DELETE /recurring/{name}", "GET /hooks",

@@ -3,7 +3,7 @@ import TandemHTTPServer
 
 extension MessageHandler {
     /// Adds `?pretty` to a handler. It indents a copy of the finished body, because long polls share the original.
-    func indenting(_ handler: @escaping Route.Handler) -> Route.Handler {
+    package func indenting(_ handler: @escaping Route.Handler) -> Route.Handler {
         let memory = configuration.server.memory
         return { call throws(Problem) in
             guard try call.query.flag("pretty") else { return try handler(call) }
