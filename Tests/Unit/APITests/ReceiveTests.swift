@@ -52,6 +52,7 @@ class ReceiveTests: APITestCase {
         resumed.endsBeforeGap = true
         var plain = MessageQuery(after: 0, through: 5, limit: 100)
         (resumed.allowsEncoded, plain.allowsEncoded) = (true, true)
+        (resumed.readsEverything, plain.readsEverything) = (true, true)
         (resumed.excess, plain.excess) = (.reportedAsGap, .hidden)
         (resumed.latestThrough, plain.latestThrough) = (.max, .max)
         XCTAssertEqual(replica.read(\.pageReadings), [resumed, plain])
