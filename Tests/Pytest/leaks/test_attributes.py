@@ -26,9 +26,6 @@ def test_pages_end_at_the_same_ids_whether_or_not_others_have_the_value(sandbox:
     [node] = sandbox.cluster(1, "--secret", secret.path)
     node.use_tls(secret.ca, secret.admin)
     store(node)
-    # Only a complete index rules out a value in one page. All later requests then see the same index.
-    absent = "/messages?recipient=shop-alice&attribute=card=guess"
-    wait_until("the index", lambda: not node.get(absent).json()["more"])
     tenant = ("", secret.token("new", "shop-app", "--prefix=shop-", "--scope", "read"))
     user = ("", secret.token("new", "alice", "--scope", "read:shop-alice", "sent:shop-alice"))
 
@@ -38,6 +35,9 @@ def test_pages_end_at_the_same_ids_whether_or_not_others_have_the_value(sandbox:
             found.append(read(node, found[-1]["next"], auth))
         return [page | {"next": page.get("next", "").replace(value, "VALUE")} for page in found]
 
+    # A page ends after 5,000 indexed messages without a match, but scans all those that the index lacks. So there is a
+    # third page only once the index is complete, and all later requests see the same index.
+    wait_until("the index", lambda: len(pages("/messages?recipient=shop-alice", "known", tenant)) == 3)
     readers = [("recipient=shop-alice", tenant), ("recipientPrefix=shop-", tenant), ("participant=shop-alice", user)]
     for (names, auth), order in itertools.product(readers, ["asc", "desc"]):
         target = f"/messages?{names}&order={order}"
