@@ -23,7 +23,7 @@ package struct MessageFields: Equatable {
     package private(set) var key: String?
     private var seen = MessageFieldSet()
     private var invalid: Invalid?
-    /// The names of all other fields, in their order.
+    /// The names of the skipped fields, in their order: the unknown ones, or the first few after an invalid one.
     package private(set) var others: [String] = []
 
     package var sender: String? {
@@ -133,7 +133,10 @@ package struct MessageFields: Equatable {
 
     private mutating func read(_ name: String, _ json: inout JSONScanner) throws(JSONSyntaxError) {
         let value = try json.value()
-        guard case .none = invalid else { return }
+        guard case .none = invalid else {
+            if others.count < Self.names.count { others.append(name) }
+            return
+        }
         do throws(Invalid) { try set(name, to: value, isPartial: false) } catch { invalid = error }
     }
 

@@ -32,6 +32,12 @@ def test_a_condition_in_the_body_moves_into_the_url(node: Node, field: str, enco
     assert node.contents("seat") == ["reserved"]
 
 
+@pytest.mark.parametrize("encoding", ["json", "data"])
+def test_an_earlier_unknown_field_does_not_hide_a_condition(node: Node, encoding: str) -> None:
+    refused = node.request("POST", "/messages", **{encoding: SEAT | {"row": 7, "ifLast": 0}})
+    assert advised_path(refused) == "/messages?ifLast=ID"
+
+
 def test_copies_in_a_batch_move_into_the_url(node: Node) -> None:
     path = advised_path(node.request("POST", "/messages", json=[SEAT, SEAT | {"copies": 2}]))
     refused = node.request("POST", path.replace("COUNT", "2"), json=[SEAT, SEAT])

@@ -140,13 +140,22 @@ package struct MessageBody: Sendable {
             return
         }
         let fields: MessageFields
-        do { fields = try MessageFields(document) } catch { throw problem(error) }
+        do {
+            fields = try MessageFields(document)
+        } catch {
+            guard case .object(let members) = document else { throw problem(error, beside: []) }
+            throw problem(error, beside: members.map(\.name))
+        }
         try add(fields, limits)
     }
 
     private mutating func add(_ fields: borrowing MessageFields, _ limits: MessageLimits) throws(Problem) {
         let failure: Problem?
-        do { failure = try fields.withDraft { append($0, limits) } } catch { throw problem(error) }
+        do {
+            failure = try fields.withDraft { append($0, limits) }
+        } catch {
+            throw problem(error, beside: fields.others)
+        }
         if let failure { throw failure }
         if fields.key != nil || !keys.isEmpty { try add(key: fields.key) }
     }
@@ -175,15 +184,17 @@ package struct MessageBody: Sendable {
         }
     }
 
-    private func problem(_ invalid: MessageFields.Invalid) -> Problem {
-        locate(isNested ? Problem(invalid) : Self.problemWithAdvice(invalid), at: payloads.count)
+    private func problem(_ invalid: MessageFields.Invalid, beside others: [String]) -> Problem {
+        locate(isNested ? Problem(invalid) : Self.problemWithAdvice(invalid, beside: others), at: payloads.count)
     }
 
-    private static func problemWithAdvice(_ invalid: MessageFields.Invalid) -> Problem {
+    private static func problemWithAdvice(_ invalid: MessageFields.Invalid, beside others: [String]) -> Problem {
         var problem = Problem(invalid)
         let field = problem.members.field ?? ""
         // A raw body would be stored without the parameter, so don't suggest one.
-        if let parameter = SendParameter(field: field) { return .invalidField(field, parameter.rule) }
+        for name in [field] + others {
+            if let parameter = SendParameter(field: name) { return .invalidField(name, parameter.rule) }
+        }
         let isMeantAsMessage =
             MessageFields.metadataNames.contains(field) || field == "from" || field == "to"
             || invalid == .severalRecipients
