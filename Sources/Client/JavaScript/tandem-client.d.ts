@@ -143,6 +143,26 @@ export interface ConversationPage<C = any> {
   next?: number;
 }
 
+/** The parameters of `GET /recipients`. */
+export interface RecipientFilter extends CallOptions {
+  /** Only the names that start with it. */
+  prefix?: string;
+  /** The `next` of the previous page. */
+  after?: string;
+  /** Up to 1,000. Default: 100. */
+  limit?: number;
+  [parameter: string]: unknown;
+}
+
+export interface RecipientPage<C = any> {
+  /** It can be short or empty although another page follows. */
+  recipients: { name: string; latest: Message<C> }[];
+  /** The page reflects the messages up to this ID. Subscribe with it as `after` to get all later ones. */
+  position: number;
+  /** Pass it as `after` for the next page. The last page has none. */
+  next?: string;
+}
+
 export interface SubscribeOptions extends Filter {
   /**
    * Called once the start is fixed, so that no later message is missed, and again after each outage. With this option,
@@ -183,6 +203,8 @@ export class Tandem {
   messages<C = any>(filter?: ListFilter): AsyncGenerator<Message<C>, void>;
   /** One page of a participant's conversations, the one with the latest message first. */
   conversations<C = any>(filter: ConversationFilter): Promise<ConversationPage<C>>;
+  /** One page of recipients in the byte order of their names, each with its latest message. */
+  recipients<C = any>(filter?: RecipientFilter): Promise<RecipientPage<C>>;
   /** The stored messages, then each new one, once and in order. It ends when `signal` is aborted. */
   subscribe<C = any>(options?: SubscribeOptions): AsyncGenerator<Message<C>, void>;
   /** Calls any route. A `POST` without an idempotency key is not repeated if its outcome is unknown. */

@@ -3,7 +3,8 @@ package import ArgumentParser
 /// The subcommands of `tandem` that need no code of a node. Their module compiles in parallel with the node's modules.
 package enum ClientCommands {
     package static let messaging: [any ParsableCommand.Type] = [
-        Send.self, Receive.self, Delete.self, ScheduledCommand.self, RecurringCommand.self, HookCommand.self,
+        Send.self, Receive.self, RecipientsCommand.self, Delete.self, ScheduledCommand.self, RecurringCommand.self,
+        HookCommand.self,
     ]
     package static let cluster: [any ParsableCommand.Type] = [
         Status.self, Doctor.self, Member.self, Transfer.self, Promote.self,

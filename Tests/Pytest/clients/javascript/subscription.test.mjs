@@ -82,6 +82,21 @@ test("conversations come in pages, and a subscription continues after their posi
   assert.deepEqual(await collect(tandem.subscribe({ participant: me, after: first.position }), 1), ["new"]);
 });
 
+test("recipients come in pages, and a subscription continues after their position", bounded, async () => {
+  const prefix = uniqueName();
+  const names = [`${prefix} +&?=ü`, `${prefix}b`];
+  await tandem.sendBatch([...names, names[0]].map((recipient, n) => ({ sender: "a", recipient, content: { n } })));
+  const first = await tandem.recipients({ prefix, limit: 1 });
+  const second = await tandem.recipients({ prefix, limit: 1, after: first.next });
+  const rows = [...first.recipients, ...second.recipients].map(({ name, latest }) => [name, latest.content.n]);
+  assert.deepEqual(rows, [[names[0], 2], [names[1], 1]]);
+  assert.deepEqual([first.next, second.next], [names[0], undefined]);
+  await tandem.send("a", names[1], "new");
+  assert.deepEqual(await collect(tandem.subscribe({ recipientPrefix: prefix, after: first.position }), 1), ["new"]);
+  // @ts-expect-error Unlike in Python, the prefix is an option.
+  await assert.rejects(tandem.recipients(prefix), TypeError);
+});
+
 test("a missing scope renews the token once", bounded, async () => {
   let calls = 0;
   const token = () => (++calls === 1 ? env.READ_TOKEN : env.SECURE_TOKEN);
