@@ -119,6 +119,9 @@ static const struct {
     {"storage.js", (const unsigned char[]){
 #embed "Web/storage.js" suffix(, 0)
     }},
+    {"suggestions.js", (const unsigned char[]){
+#embed "Web/suggestions.js" suffix(, 0)
+    }},
     {"tail.js", (const unsigned char[]){
 #embed "Web/tail.js" suffix(, 0)
     }},

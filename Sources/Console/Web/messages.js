@@ -8,6 +8,7 @@ import { emptyPeriod, periodFields } from "./period.js"
 import { Search } from "./search.js"
 import { sendForm } from "./send.js"
 import { mayAny, namesFor } from "./session.js"
+import { recipientSuggestions } from "./suggestions.js"
 import { Tail } from "./tail.js"
 import { alertArea, badge, button, card, empty, failure, field, input } from "./widgets.js"
 
@@ -75,7 +76,7 @@ function filterForm(filter) {
     if (filter.contains && !contains.value) onsubmit(event)
   }
   return h("form", { class: "row filters", role: "search", onsubmit }, field("Search", contains),
-    field("Sender", sender), field("Recipient", recipient), ...period.fields, submit)
+    field("Sender", sender), field("Recipient", recipient), recipientSuggestions(recipient), ...period.fields, submit)
 }
 
 /**
