@@ -170,6 +170,19 @@ def test_a_failed_child_adds_no_blank_lines(sandbox, plain, client, queue, has_b
     assert queue.status()["dead"] == 1
 
 
+def test_a_failed_child_costs_one_check_of_both_pipes(sandbox, plain, client, queue):
+    client.request("PATCH", consumer_path(queue.name), {"attempts": 3, "backoff": []})
+    queue.enqueue("exit")
+    sandbox.write("closed", "")
+    sandbox.write("bash", f'#!/bin/sh\necho >>checks\nexec {shutil.which("bash")} "$@"\n')
+    (sandbox.directory / "bash").chmod(0o755)
+    pipes = dict.fromkeys(["stdout", "stderr"], subprocess.PIPE)
+    environment = python_child_environment(plain, has_bash=True) | {"PATH": str(sandbox.directory)}
+    worker = sandbox.start(*command(sandbox, "writeSync", queue), env=environment, **pipes)
+    assert worker.communicate(timeout=TIMEOUT)[0] == "start\nend\n" * 3
+    assert (sandbox.directory / "checks").read_text() == "\n" * 3
+
+
 @pytest.mark.parametrize("has_bash", [True, False])
 def test_a_javascript_worker_stops_after_a_child_has_exited_with_1(sandbox, plain, client, queue, has_bash):
     fill(client, queue, attempts=2)

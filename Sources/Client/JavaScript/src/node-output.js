@@ -102,7 +102,9 @@ export function isFromLostOutput(error, startedAt, isFinal) {
   const causes = causesOf(error);
   const sawBrokenPipe = childBrokeAt >= startedAt || causes.some(isBrokenPipe);
   const isSuspect = sawBrokenPipe || childFailedAt >= startedAt || causes.some(isFromChildWithOutput);
-  const mayWrite = (/** @type {number} */ pipe) => sawBrokenPipe || (looksBroken(pipe) ?? isFinal);
+  /** @type {boolean | undefined} */
+  let decision;
+  const mayWrite = () => (decision ??= sawBrokenPipe || (anyPipeLooksBroken() ?? isFinal));
   const isClosed = isSuspect && outputs.some((descriptor) => hasLostReader(descriptor, mayWrite));
   if (isClosed) notify();
   return isClosed || redirectedAt >= startedAt;
@@ -135,28 +137,29 @@ function isFromChildWithOutput({ output }) {
 
 /**
  * @param {number} descriptor
- * @param {(pipe: number) => boolean} mayWrite Whether the check may add a line break to the output.
+ * @param {() => boolean} mayWrite Whether the check may add a line break to the output.
  */
 function hasLostReader(descriptor, mayWrite) {
   const write = () => {
     // An empty write fails on a socket, but always succeeds on a pipe.
     if (!fstatSync(descriptor).isFIFO()) writeSync(descriptor, "");
-    else if (mayWrite(descriptor)) writeSync(descriptor, "\n");
+    else if (mayWrite()) writeSync(descriptor, "\n");
   };
   return errorCode(write) === "EPIPE";
 }
 
 /**
- * Checks a pipe without writing. Node.js can't poll a descriptor, but Bash can, and Linux reports the writing end as
- * ready for input once it has no reader.
- * @param {number} pipe
+ * Checks the output's pipes without writing. Node.js can't poll a descriptor, but Bash can, and Linux reports the
+ * writing end as ready for input once it has no reader. One child checks both, because its start blocks the process.
  * @returns {boolean | undefined} nothing if the system has no such check
  */
-function looksBroken(pipe) {
+function anyPipeLooksBroken() {
   if (process.platform !== "linux") return undefined;
-  const { status } = spawnSync("bash", ["-c", "read -t 0 -u 3"], {
-    // As one of the first three descriptors, the pipe would become blocking for this process too.
-    stdio: ["ignore", "ignore", "ignore", pipe],
+  const pipes = outputs.filter((descriptor) => fstatSync(descriptor).isFIFO());
+  const script = pipes.map((_, index) => `read -t 0 -u ${3 + index}`).join(" || ");
+  const { status } = spawnSync("bash", ["-c", script], {
+    // As one of the first three descriptors, a pipe would become blocking for this process too.
+    stdio: ["ignore", "ignore", "ignore", ...pipes],
     env: { PATH: process.env.PATH },
     timeout: 1000,
   });
