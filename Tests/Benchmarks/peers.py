@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 import attributes
 import data
 import loads
+import recipients
 import search
 from postgres import Postgres
 from rabbit import Rabbit
@@ -78,6 +79,9 @@ class Peers:
                     "PostgreSQL GIN": lambda: by_attribute.inserts(has_gin=True),
                 },
             ),
+            "recipients, 2,000 with 200 reports": recipients.workload(2000, 200, seconds),
+            "recipients, 2,000 with 2,000 reports": recipients.workload(2000, 2000, seconds),
+            "recipients, 100,000 with 3 reports": recipients.workload(100_000, 3, seconds),
             "1000 event streams": (self.tandem_streams, {"nchan": self.nchan_streams}),
             "10 ms apart, 1 sender": self.distant_senders(1),
             "10 ms apart, 8 senders": self.distant_senders(8),

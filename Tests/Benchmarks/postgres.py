@@ -87,13 +87,18 @@ class Postgres(Servers):
             process.wait(30)
         super().__exit__()
 
-    def bench(self, script: str, clients: int, limit: str, batch: int = 1) -> Speed:
+    def rate(self, script: str, clients: int, limit: str) -> float:
+        """How often per second the clients run the script."""
         options = ["--no-vacuum", "--protocol=prepared", f"--client={clients}", limit, "--file=-"]
         output = self.tool("pgbench", *self.connection, *options, "postgres", text=script)
+        return float(re.findall(r"tps = ([\d.]+)", output)[0])
+
+    def bench(self, script: str, clients: int, limit: str, batch: int = 1) -> Speed:
+        rate = self.rate(script, clients, limit)
         # Leave no vacuum or checkpoint to run during the next system's turn.
         self.sql("DROP TABLE IF EXISTS jobs, messages")
         self.sql("CHECKPOINT")
-        return Speed(float(re.findall(r"tps = ([\d.]+)", output)[0]) * batch, 0, 0)
+        return Speed(rate * batch, 0, 0)
 
     def send(self, clients: int, seconds: int) -> Speed:
         self.sql(JOBS.format(count=0))
