@@ -8,12 +8,13 @@ start_side_jobs() {
     need_libnats
     need_python
     need_packages debian-archive-keyring
-    start install_tools
     if is_planned lint || is_planned api; then
         need_files xz=xz-utils
         need_shell_linter
         need_javascript_linters
     fi
+    # This must follow apt: in Docker's images, its `apt-get update` deletes what another apt has downloaded.
+    start install_tools
     ! is_planned upgrade || start build_last_release
     ! is_planned lint || start lint_sources
     ! is_planned site || start build_site
