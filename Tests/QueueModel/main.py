@@ -17,7 +17,7 @@ from random import Random
 
 from jobs import Violation
 from node import FLAGS, Node
-from plan import FEATURES, FIGURES, OPENINGS, plan
+from plan import ENDINGS, FEATURES, FIGURES, OPENINGS, plan
 from readers import FORMS, Readers
 
 SCRIPT_HEAD = f"""\
@@ -84,8 +84,7 @@ def parse_options() -> argparse.Namespace:
     add("--jobs", type=int, default=4, help="how many seeds run at a time")
     add("--steps", type=numbers, help="run only these steps of each seed, such as 0,4,17")
     names = [*FEATURES, *FIGURES, *FORMS, "readers", "failover", "witness"]
-    names += ["keep_jobs_by_default", "change_queues_freely"]
-    names += [step.__name__ for step in OPENINGS]
+    names += [step.__name__ for step in (*OPENINGS, *ENDINGS)]
     add("--without", nargs="+", default=[], choices=names, metavar="NAME", help=f"leave out: {', '.join(names)}")
     add("--patience", type=float, default=75, help="the seconds that the node's background work may take")
     add("--shrink", type=float, default=90, help="the seconds to spend on shortening the first failure")

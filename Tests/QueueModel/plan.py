@@ -8,6 +8,7 @@ from defaults import keep_jobs_by_default
 from driver import Driver
 from readers import FORMS, Readers
 from removals import change_queues_freely
+from reuse import restore_reused_names
 
 # What messages, consumers and rules may use, besides the steps.
 OPTIONS = "groups priorities expiry delays withoutKeep ordered deadTo push removeHandled limits quotas".split()
@@ -23,6 +24,8 @@ OPENINGS: dict[Step, tuple[set[int], set[str]]] = {
     Readers.keep_beside_policy: ({2, 6}, {"set_policy"}),
     Readers.use_one_ttl: ({4, 8}, {"schedule"}),
 }
+# The steps that follow the random ones, and have queues of their own.
+ENDINGS: list[Step] = [keep_jobs_by_default, change_queues_freely, restore_reused_names]
 # Every run has these steps, with these weights.
 BASIC_STEPS: dict[Step, int] = {Driver.send: 14, Driver.work: 16, Driver.create: 3, Driver.audit: 6, Driver.compact: 3}
 # A run has only some of these, so that rare combinations get more steps.
@@ -94,6 +97,6 @@ def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
     # The log can't become empty once an opening has added a rule.
     start = steps.count(Readers.empty_log)
     steps[start:start] = openings
-    steps += [step for step in (keep_jobs_by_default, change_queues_freely) if step.__name__ not in without]
+    steps += [step for step in ENDINGS if step.__name__ not in without]
     audits = [Driver.audit, Driver.audit_usage] if "audit_usage" not in without else [Driver.audit]
     return features, [*steps, Driver.compact, *audits, Driver.audit_backlogs, Driver.finish, Driver.compact, *audits]

@@ -169,6 +169,19 @@ class Team:
             after = self.driver.call("GET", f"/consumers/{name}")
             require(all(before[state] == after[state] for state in PENDING), "loss", f"{before} returns as {after}")
 
+    def reuse_name(self) -> None:
+        """Removes a queue, uses its name for a while with fewer recipients, and then restores it."""
+        for name in self.pick():
+            recipients = recipients_of(self.queues[name])
+            part = sorted(self.random.sample(recipients, max(1, len(recipients) - 1)))
+            self.driver.call("DELETE", f"/consumers/{name}")
+            self.refresh()
+            if self.create(name, part):
+                self.run_jobs(name, 1, ["ack", "release"])
+                self.driver.call("DELETE", f"/consumers/{name}")
+                self.refresh()
+                self.create(name, recipients)
+
     def count_jobs(self) -> int:
         queues = [self.driver.call("GET", f"/consumers/{name}") for name in self.queues]
         return sum(queue[state] for queue in queues for state in PENDING if state != "dead")
@@ -259,7 +272,7 @@ def change_queues_freely(driver: Changes) -> None:
     team = Team(driver)
     team.apply(team.draw_layout())
     weights = {team.send: 5, team.work: 6, team.start_worker: 5, team.remove: 3, team.change: 3}
-    weights |= {team.rename_by_hand: 2, team.remove_and_restore: 1, team.regroup_by_hand: 1}
+    weights |= {team.rename_by_hand: 2, team.remove_and_restore: 1, team.regroup_by_hand: 1, team.reuse_name: 1}
     for step in driver.random.choices(list(weights), list(weights.values()), k=STEPS):
         team.refresh()
         step()

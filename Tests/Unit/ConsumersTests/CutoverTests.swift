@@ -100,6 +100,24 @@ final class CutoverTests: XCTestCase {
         XCTAssertEqual(claims.removalAge(of: 16, job, stamp: .zero), .zero)
     }
 
+    func testARemovedQueueIsRestoredByItsFilterAfterItsNameWasReused() {
+        var both = queue("")
+        both.recipient = nil
+        both.filter.recipientPrefix = "shop."
+        commit(.request(.consumer("y", .put(both))), after: 0)
+        commit(.request(.consumer("y", .ackThrough(5))), after: 8)
+        commit(.drain("y"), .cutOver("z", both), after: 10)
+        commit(.request(.consumer("y", .remove)), after: 12)
+        commit(.request(.consumer("y", .put(queue("shop.b")))), after: 14)
+        commit(.request(.consumer("y", .remove)), after: 16)
+        commit(.request(.consumer("y", .put(both))), after: 18)
+        let claims = MessageClaims(dispatcher.state)
+        for recipient in ["shop.a", "shop.b"] {
+            let job = Envelope(sender: "s", recipient: recipient)
+            XCTAssertEqual([5, 6, 11, 20].map { claims.awaiting($0, job) }, [[], ["y"], ["z"], ["z"]], recipient)
+        }
+    }
+
     func testASeekLeavesTheJobsOfARemovedQueueToItsOwnPredecessor() {
         commit(.request(.consumer("a", .put(queue("x")))), after: 0)
         commit(.drain("a"), .cutOver("b", queue("x")), after: 10)

@@ -75,7 +75,31 @@ extension ConsumerAdmin {
             if keepsOpen { moveOpenWithCleanup(of: queue, to: name) }
             recordTakeover(of: MessageSet(filter), from: queue, after: queue.consumer.after)
         }
+        for later in context.state.removed.named(name) where later.ended > removed.ended {
+            let hasContinuedIt = later.consumer.created == removed.consumer.created
+            if hasContinuedIt, later.consumer.settings.filter.isWithin(filter) { reclaimJobs(of: later) }
+        }
         return consumer
+    }
+
+    /// Returns to a restored queue the jobs that it had passed on to a narrower queue with its name. If both were
+    /// replaced, no takeover would do that, because the replacement gets their new messages.
+    private func reclaimJobs(of later: RemovedQueue) {
+        let name = later.consumer.name
+        guard later.consumer.route == nil, let restored = context[name] else { return }
+        let queue = rewind(later, withRetries: false) ?? later
+        let (filter, end) = (restored.settings.filter, queue.consumer.lastCutover)
+        let after = max(queue.consumer.after, context.state.lastPassed(by: restored))
+        if after < end {
+            let bounds = queue.consumer.periods.ended.map(\.through) + [after]
+            let periods = restored.periods(through: end, splitAt: bounds) { own, id in
+                id > after ? MessageSet.union([own, queue.consumer.messages(at: id)], within: filter)?.simplified : own
+            }
+            setPeriodsWithinLimit(periods, of: name)
+            recordTakeover(of: MessageSet(filter), from: queue, after: after)
+        }
+        moveOpenWithCleanup(of: queue, to: name)
+        excludeOpen(of: name)
     }
 
     /// Creates a consumer with the name, settings, periods and position of a removed queue, which stays as it is.

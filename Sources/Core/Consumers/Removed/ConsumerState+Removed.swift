@@ -2,10 +2,15 @@ package import TandemBroker
 import TandemCollections
 
 extension ConsumerState {
-    /// The removed queue that a new consumer with this name and these settings brings back.
+    /// The removed queue that a new consumer with this name and these settings brings back: the latest one whose
+    /// filter overlaps. If the name was reused with another filter, an earlier one with exactly this filter goes first
+    /// if it may have jobs that the latest would not take over.
     package func removedQueue(named name: ExactText, for settings: ConsumerSettings) -> RemovedQueue? {
         guard settings.keep else { return nil }
-        return removed.named(name).first { $0.consumer.settings.filter.overlaps(settings.filter) }
+        let (queues, filter) = (removed.named(name), settings.filter)
+        let exact = queues.first { $0.consumer.settings.filter == filter }
+        if let exact, exact.mayNeedRestoring { return exact }
+        return queues.first { $0.consumer.settings.filter.overlaps(filter) }
     }
 
     package func latestRemovedQueue(named name: ExactText) -> RemovedQueue? { removed.named(name).first }

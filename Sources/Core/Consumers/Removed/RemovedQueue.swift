@@ -34,6 +34,14 @@ package struct RemovedQueue: Sendable {
         !open.isEmpty || consumer.mayGet(MessageSet(filter), after: consumer.after)
     }
 
+    /// False if it has no open job, and has given up no message that it has left unread. A later queue with its name
+    /// then takes over all of its jobs by getting its remaining route.
+    var mayNeedRestoring: Bool {
+        guard consumer.isDraining, open.isEmpty else { return true }
+        guard let givenUp = MessageSet(consumer.settings.filter).subtracting(consumer.routed) else { return false }
+        return consumer.mayGet(givenUp, after: consumer.after)
+    }
+
     /// An upper bound, which includes the counts of the lists that the state's earlier versions add.
     var encodedSize: Int {
         var head: [UInt8] = []

@@ -1,0 +1,116 @@
+"""Restores removed queues whose names were reused. Each must get its unhandled jobs back, and no others."""
+
+from changes import Changes
+from jobs import JSON, require
+from removals import settings_for
+
+
+class Scenario:
+    """Queues and recipients whose names have a prefix of their own. Each letter of a string is a recipient."""
+
+    def __init__(self, driver: Changes, prefix: str) -> None:
+        self.driver = driver
+        self.prefix = prefix
+
+    def settings(self, recipients: str) -> JSON:
+        return settings_for([self.prefix + letter for letter in recipients])
+
+    def create(self, name: str, recipients: str) -> None:
+        self.driver.call("PUT", f"/consumers/{self.prefix}{name}", self.settings(recipients))
+
+    def remove(self, *names: str) -> None:
+        for name in names:
+            self.driver.call("DELETE", f"/consumers/{self.prefix}{name}")
+
+    def apply(self, layout: dict[str, str], removed: str = "") -> None:
+        file: JSON = {"queues": {self.prefix + name: self.settings(recipients) for name, recipients in layout.items()}}
+        if removed:
+            file["removed"] = {"queues": [self.prefix + removed]}
+        self.driver.command("apply", "-f", "-", "--force", file=file)
+
+    def send(self, recipient: str) -> int:
+        draft = {"sender": "a", "recipient": self.prefix + recipient, "content": ""}
+        return int(self.driver.call("POST", "/messages", draft)["id"])
+
+    def run_jobs(self, name: str) -> list[int]:
+        path = f"/consumers/{self.prefix}{name}"
+        deliveries = self.driver.call("POST", f"{path}/lease", {"max": 100})["deliveries"]
+        if deliveries:
+            self.driver.call("POST", f"{path}/ack", {"leases": [each["lease"] for each in deliveries]})
+        return sorted(each["message"]["id"] for each in deliveries)
+
+    def require_jobs(self, name: str, expected: list[int]) -> None:
+        ids = self.run_jobs(name)
+        check = "loss" if set(expected) - set(ids) else "repeat"
+        require(ids == expected, check, f"{self.prefix}{name} gets {ids} instead of {expected}")
+
+
+def restore_after_a_file_reused_the_name(driver: Changes) -> None:
+    scenario = Scenario(driver, "filed.")
+    scenario.create("y", "abc")
+    unhandled = scenario.send("a")
+    scenario.apply({"b": "abc"}, removed="y")
+    scenario.create("a", "abc")
+    scenario.remove("y", "b")
+    scenario.apply({"a": "a", "y": "bc"})
+    scenario.remove("y")
+    scenario.create("y", "abc")
+    scenario.require_jobs("y", [unhandled])
+    scenario.remove("y", "a")
+
+
+def restore_beside_the_replacement(driver: Changes) -> None:
+    scenario = Scenario(driver, "renamed.")
+    scenario.create("y", "ab")
+    scenario.require_jobs("y", [scenario.send("a")])
+    unhandled = [scenario.send(recipient) for recipient in "ab"]
+    scenario.apply({"z": "ab"}, removed="y")
+    scenario.require_jobs("z", [scenario.send("a")])
+    scenario.remove("y")
+    scenario.create("y", "b")
+    scenario.remove("y")
+    scenario.create("y", "ab")
+    new = [scenario.send(recipient) for recipient in "ab"]
+    scenario.require_jobs("y", unhandled)
+    scenario.require_jobs("z", new)
+    scenario.remove("y", "z")
+
+
+def restore_after_a_widened_queue(driver: Changes) -> None:
+    """A queue that gets a wider filter takes over no job before its own position."""
+    scenario = Scenario(driver, "widened.")
+    scenario.create("y", "a")
+    unhandled = scenario.send("a")
+    scenario.remove("y")
+    scenario.create("y", "b")
+    scenario.require_jobs("y", [scenario.send("b")])
+    driver.call("PATCH", "/consumers/widened.y", scenario.settings("ab") | {"recipient": None})
+    scenario.remove("y")
+    scenario.create("y", "a")
+    scenario.require_jobs("y", [unhandled])
+    scenario.remove("y")
+
+
+def widen_again_beside_a_second_reader(driver: Changes) -> None:
+    """Here, the narrower queue must be restored: only it knows which of its jobs are handled."""
+    scenario = Scenario(driver, "narrowed.")
+    scenario.create("z", "ab")
+    scenario.create("y", "ab")
+    unhandled = scenario.send("a")
+    scenario.remove("y")
+    scenario.create("y", "b")
+    scenario.require_jobs("y", [scenario.send("b")])
+    later = scenario.send("b")
+    scenario.remove("y")
+    scenario.create("y", "ab")
+    scenario.require_jobs("y", [unhandled, later])
+    scenario.remove("y", "z")
+
+
+def restore_reused_names(driver: Changes) -> None:
+    # A policy could remove the jobs while they have no queue.
+    if not driver.model.policy:
+        restore_after_a_file_reused_the_name(driver)
+        restore_beside_the_replacement(driver)
+        restore_after_a_widened_queue(driver)
+        widen_again_beside_a_second_reader(driver)
