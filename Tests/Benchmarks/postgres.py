@@ -54,7 +54,8 @@ class Postgres(Servers):
         try:
             done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=600, **self.options)
         except PermissionError as error:
-            raise Failure(f"the user nobody can't run {command[0]}; run the benchmark as an ordinary user") from error
+            advice = "set XDG_CACHE_HOME to a folder that it can read, or run the benchmark as an ordinary user"
+            raise Failure(f"the user nobody can't run {command[0]}; {advice}") from error
         if done.returncode:
             raise Failure(f"{command[0]} failed: {done.stderr[-500:]}")
         return str(done.stdout)
