@@ -51,3 +51,22 @@ def test_a_node_refuses_a_claim_that_strangers_choose(sandbox: Sandbox, issuer: 
     place = [f"--listen=127.0.0.1:{sandbox.port()}", f"--data={sandbox.directory}/data"]
     status, errors = sandbox.attempt(TANDEM, "serve", *place, *flags)
     assert status != 0 and f"the claim {claim} can admit strangers" in errors and advice in errors
+
+
+@pytest.mark.parametrize(
+    ("subject", "is_refused"),
+    [
+        ("job_workflow_ref:acme/tools/.github/workflows/deploy.yml@refs/heads/main", True),
+        ("environment:repo", True),
+        ("repository_owner:acme:repository_visibility:private", False),
+        ("environment:production:repository_owner_id:1234", False),
+    ],
+)
+def test_a_customized_subject_of_github_names_the_owner(sandbox: Sandbox, subject: str, is_refused: bool) -> None:
+    flags = provider_flags(sandbox, {"ci": GITHUB}, [f"ci:sub={subject}=append:ci to:deploys"])
+    if not is_refused:
+        sandbox.cluster(1, *flags)
+        return
+    place = [f"--listen=127.0.0.1:{sandbox.port()}", f"--data={sandbox.directory}/data"]
+    status, errors = sandbox.attempt(TANDEM, "serve", *place, *flags)
+    assert status != 0 and f"{subject} can admit strangers" in errors and "repo, repository," in errors

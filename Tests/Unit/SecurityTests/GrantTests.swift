@@ -175,13 +175,13 @@ final class GrantTests: XCTestCase {
         for (issuers, accepted, refused) in cases {
             for issuer in issuers {
                 for grant in ["p=receive:ci"] + (refused + ["aud"]).map({ "p:\($0)=7=receive:ci" }) {
-                    XCTAssertThrowsError(try settings(issuer, "p:sub=7=admin", grant), grant) { error in
+                    XCTAssertThrowsError(try settings(issuer, "p:sub=repo:a/b=admin", grant), grant) { error in
                         XCTAssertTrue(accepted.allSatisfy { "\(error)".contains($0) }, "\(error)")
                         XCTAssertTrue("\(error)".contains("everybody, use 'p:iss=\(issuer)=SCOPES'"), "\(error)")
                     }
                 }
                 for claim in accepted + ["sub"] {
-                    XCTAssertNoThrow(try settings(issuer, "p:\(claim)=7=receive:ci", "other=receive:ci"), claim)
+                    XCTAssertNoThrow(try settings(issuer, "p:\(claim)=repo:a/b=receive:ci", "other=receive:ci"), claim)
                 }
                 XCTAssertNoThrow(try settings(issuer, "p:iss=\(issuer)=receive:user/{sub}"))
             }

@@ -48,6 +48,8 @@ package struct Grant: Sendable {
     var limitsRecipients: Bool { templates.contains(where: \.limitsRecipients) }
     /// Nil if the grant applies to every token.
     var claim: String? { condition?.claim }
+    /// Nil unless the grant depends on the claim `sub`.
+    var subject: String? { claim == "sub" ? condition?.value.text : nil }
 
     /// Rejects a limit that would have no effect.
     private func requireSendScope() throws(SecurityError) {
