@@ -18,6 +18,12 @@ package struct PlannedWrite: Sendable {
 
     package var isRemoval: Bool { method == .delete }
 
+    /// Whether its path names this queue.
+    package func addresses(queue: String) -> Bool {
+        let own = "/consumers/\(queue.asPathSegment)"
+        return path == own || path.hasPrefix("\(own)?") || path.hasPrefix("\(own)/")
+    }
+
     fileprivate var json: [UInt8] {
         var json = Array(#"{"method":"\#(method.rawValue)","path":"#.utf8)
         json.append(json: path)

@@ -172,6 +172,21 @@ def test_a_removed_queue_has_not_had_the_history_of_its_successor(sandbox: Sandb
     assert status == 1 and RISK in errors and cleanup(node, "ops") == (None, True)
 
 
+def test_a_draining_queue_does_not_take_back_a_history(sandbox: Sandbox) -> None:
+    node = start(sandbox)
+    queue(node, "create", "ops")
+    backlog = send(node, "ops")
+    apply_file(node, {"queues": {"audit": {"recipient": "ops", "removeHandled": "90d"}}}, "--prune")
+    history = send(node, "ops")
+    node.restart()
+    status, errors = attempt(node, "queue", "remove", "audit", "--yes")
+    assert status == 1 and errors.endswith("  tandem queue set ops --remove-handled 90d\n"), errors
+    assert names(node) == ["audit", "ops"]
+    queue(node, "set", "ops", "--remove-handled=90d")
+    queue(node, "remove", "audit")
+    assert work(node, "ops") == backlog + history
+
+
 def test_without_a_preview_the_command_lists_an_old_message(aged: Node, proxy: Proxy) -> None:
     def is_refused(*arguments: str) -> bool:
         status, errors = aged.sandbox.attempt(TANDEM, "queue", *arguments, f"--url={proxy.url}")

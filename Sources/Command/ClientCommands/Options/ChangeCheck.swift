@@ -2,6 +2,7 @@ import ArgumentParser
 package import TandemBroker
 package import TandemClient
 import TandemCommandSupport
+import TandemSharedAPI
 
 /// Previews each write of a command, and prints what it would do to jobs. On a terminal, it asks before a harmful one.
 struct ChangeCheck: ParsableArguments, WriteCheck {
@@ -32,6 +33,10 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
             return false
         }
         try await review(preview)
+        let atRisk: Set<ExactText> = preview?.queues(withNotice: SetupPreview.Notice.oldMessages) ?? []
+        if let other = atRisk.sorted().first(where: { !write.addresses(queue: $0.text) }) {
+            throw await Self.refusal(ofReturnTo: other.text, using: client)
+        }
         preview?.writeWarnings()
         if write.isRemoval, let preview, preview.undelivered > 0 {
             let remedy = "To drop them, use tandem queue purge while the queue exists."
@@ -42,6 +47,17 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
             throw TandemError(.rejected, "the change was not confirmed, so it was not made")
         }
         return preview.map { $0.undelivered > 0 || $0.isLowerBound } ?? false
+    }
+
+    /// A draining queue takes back the jobs of its replacement, and this write can't name its cleanup.
+    private static func refusal(ofReturnTo queue: String, using client: TandemClient) async -> TandemError {
+        // The policy only improves the message, and reading it needs another scope.
+        let age = try? await client.retention().maxAge
+        let cause =
+            "the queue \(PlainText.line(queue)) would take back messages that are older than a day, and delete them "
+            + "once they are handled. Change its cleanup first, and set it back afterwards if they are jobs:"
+        let command = "tandem queue set \(queue.shellWord) --remove-handled \(age?.shortForm ?? "off")"
+        return TandemError(.rejected, "\(cause)\n  \(command)")
     }
 
     private static func needsConsent(_ preview: SetupPreview) -> Bool {
