@@ -76,6 +76,19 @@ def restore_beside_the_replacement(driver: Changes) -> None:
     scenario.remove("y", "z")
 
 
+def restore_after_a_second_reader_had_the_name(driver: Changes) -> None:
+    scenario = Scenario(driver, "second.")
+    scenario.create("y", "ab")
+    unhandled = scenario.send("b")
+    scenario.apply({"z": "ab"}, removed="y")
+    scenario.remove("y")
+    scenario.apply({"y": "b"})
+    scenario.remove("y")
+    scenario.create("y", "ab")
+    scenario.require_jobs("y", [unhandled])
+    scenario.remove("y", "z")
+
+
 def restore_after_a_widened_queue(driver: Changes) -> None:
     """A queue that gets a wider filter takes over no job before its own position."""
     scenario = Scenario(driver, "widened.")
@@ -112,5 +125,6 @@ def restore_reused_names(driver: Changes) -> None:
     if not driver.model.policy:
         restore_after_a_file_reused_the_name(driver)
         restore_beside_the_replacement(driver)
+        restore_after_a_second_reader_had_the_name(driver)
         restore_after_a_widened_queue(driver)
         widen_again_beside_a_second_reader(driver)

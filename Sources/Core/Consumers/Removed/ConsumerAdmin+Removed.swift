@@ -82,13 +82,14 @@ extension ConsumerAdmin {
         return consumer
     }
 
-    /// Returns to a restored queue the jobs that it had passed on to a narrower queue with its name. If both were
-    /// replaced, no takeover would do that, because the replacement gets their new messages.
+    /// Returns to a restored queue the jobs that it had passed on to a narrower queue with its name. A takeover does
+    /// that only if both still get the same new messages.
     private func reclaimJobs(of later: RemovedQueue) {
-        let name = later.consumer.name
-        guard later.consumer.route == nil, let restored = context[name] else { return }
+        let (name, route) = (later.consumer.name, later.consumer.route)
+        guard let restored = context[name], restored.route?.narrowed(to: route) == nil else { return }
         let queue = rewind(later, withRetries: false) ?? later
-        let (filter, end) = (restored.settings.filter, queue.consumer.lastCutover)
+        let filter = restored.settings.filter
+        let end = route == nil ? queue.consumer.lastCutover : context.lastIndex
         let after = max(queue.consumer.after, context.state.lastPassed(by: restored))
         if after < end {
             let bounds = queue.consumer.periods.ended.map(\.through) + [after]
