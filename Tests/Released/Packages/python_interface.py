@@ -16,7 +16,8 @@ def describe_function(name, function):
     yield f"{name}({required}){' is awaited' if inspect.iscoroutinefunction(function) else ''}"
     for position, parameter in enumerate(named):
         default = "" if parameter.default is parameter.empty else f"={parameter.default!r}"
-        yield f"{name} takes {parameter.name}{default}"
+        # A sentinel's address differs in each process.
+        yield f"{name} takes {parameter.name}{re.sub(' at 0x[0-9a-f]+>', '>', default)}"
         if parameter.kind != parameter.KEYWORD_ONLY:
             yield f"{name} takes {parameter.name} at position {position}"
     for options in re.findall(r"Unpack\[(\w+)\]", str(function.__annotations__)):
