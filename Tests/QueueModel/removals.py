@@ -131,7 +131,8 @@ class Team:
         require(refusals, "status", error)
         [(name, removed)] = refusals
         was_wider = any(set(each.get(removed, [])) - set(layout[name]) for each in self.files)
-        may_skip = self.handled or self.with_late_start.intersection(layout[name])
+        # Tolerance: of two readers, a successor replaces only the one that was removed later, and skips older jobs.
+        may_skip = self.handled or (self.with_late_start | self.with_second_reader).intersection(layout[name])
         require(was_wider and may_skip, "refusal", f"{name} would skip no job of a wider queue: {error}")
         return str(name)
 
