@@ -178,6 +178,7 @@ class Team:
             self.driver.call("DELETE", f"/consumers/{name}")
             self.refresh()
             if self.create(name, part):
+                self.refresh()
                 self.run_jobs(name, 1, ["ack", "release"])
                 self.driver.call("DELETE", f"/consumers/{name}")
                 self.refresh()
