@@ -61,6 +61,9 @@ final class NaiveSelectorTests: XCTestCase {
         for seed in 1...seeds where testRun?.totalFailureCount == 0 { try check(seed: seed) }
     }
 
+    /// In this seed, a group at its limit has blocked retries of two priorities, and the less urgent one is older.
+    func testABlockedGroupRetriesItsMostUrgentJobFirst() throws { try check(seed: 596) }
+
     private func check(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
         let queue = try DispatchFixture {

@@ -33,6 +33,8 @@ struct OpenIndex {
     /// The position of a retry in one of the lists.
     private struct Place: Comparable {
         let list: List
+        /// Lower for a higher priority; 0 in a list that is not sorted by priority.
+        var rank: UInt8 = 0
         /// When the retry became due, in milliseconds since the epoch; 0 in a list that is sorted by id.
         let due: UInt64
         let id: UInt64
@@ -45,14 +47,16 @@ struct OpenIndex {
             return Place(list: list, due: message.until.millisecondsSinceEpoch, id: message.id)
         }
 
-        /// The blocked retries of an ordered consumer return in id order, and others in the order of their due times.
+        /// The blocked retries of an ordered consumer return in id order, and others by priority and then by due time.
         static func blocked(_ message: OpenMessage, isOrdered: Bool) -> Place {
-            let due = isOrdered ? 0 : message.until.millisecondsSinceEpoch
-            return Place(list: .blocked(group: message.lane.group), due: due, id: message.id)
+            let list = List.blocked(group: message.lane.group)
+            guard !isOrdered else { return Place(list: list, due: 0, id: message.id) }
+            let due = message.until.millisecondsSinceEpoch
+            return Place(list: list, rank: .max - message.lane.priority, due: due, id: message.id)
         }
 
         static func < (left: Self, right: Self) -> Bool {
-            (left.list, left.due, left.id) < (right.list, right.due, right.id)
+            (left.list, left.rank, left.due, left.id) < (right.list, right.rank, right.due, right.id)
         }
     }
 
