@@ -7,6 +7,7 @@ import TandemRaft
 import TandemReplica
 import TandemRetention
 import TandemSimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import TandemNodeRuntime
@@ -159,7 +160,8 @@ final class RecipientListTests: XCTestCase {
     }
 
     func testListAgreesWithSingleListsThroughRandomChanges() throws {
-        let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1" ? 20 : 1
+        try skipUnlessExhaustive()
+        let seeds: UInt64 = testSize(1, long: 20)
         for seed in 1...seeds {
             if seed > 1 { try startNewNode() }
             random = SeededGenerator(seed: seed)
