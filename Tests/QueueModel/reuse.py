@@ -25,18 +25,18 @@ class Scenario:
     def apply(self, layout: dict[str, str], removed: str = "") -> None:
         file: JSON = {"queues": {self.prefix + name: self.settings(recipients) for name, recipients in layout.items()}}
         if removed:
-            file["removed"] = {"queues": [self.prefix + removed]}
+            file["removed"] = {"queues": [self.prefix + name for name in removed]}
         self.driver.command("apply", "-f", "-", "--force", file=file)
 
-    def send(self, recipient: str) -> int:
-        draft = {"sender": "a", "recipient": self.prefix + recipient, "content": ""}
+    def send(self, recipient: str, group: str | None = None) -> int:
+        draft = {"sender": "a", "recipient": self.prefix + recipient, "content": "", "group": group}
         return int(self.driver.call("POST", "/messages", draft)["id"])
 
-    def run_jobs(self, name: str) -> list[int]:
+    def run_jobs(self, name: str, count: int = 100, ending: str = "ack") -> list[int]:
         path = f"/consumers/{self.prefix}{name}"
-        deliveries = self.driver.call("POST", f"{path}/lease", {"max": 100})["deliveries"]
+        deliveries = self.driver.call("POST", f"{path}/lease", {"max": count})["deliveries"]
         if deliveries:
-            self.driver.call("POST", f"{path}/ack", {"leases": [each["lease"] for each in deliveries]})
+            self.driver.call("POST", f"{path}/{ending}", {"leases": [each["lease"] for each in deliveries]})
         return sorted(each["message"]["id"] for each in deliveries)
 
     def require_jobs(self, name: str, expected: list[int]) -> None:
@@ -120,6 +120,22 @@ def widen_again_beside_a_second_reader(driver: Changes) -> None:
     scenario.remove("y", "z")
 
 
+def take_over_a_job_that_is_open_and_unread(driver: Changes) -> None:
+    """A removed reader has a job open. The draining one has passed its ID, but only in another group."""
+    scenario = Scenario(driver, "twice.")
+    scenario.create("x", "a")
+    scenario.create("y", "a")
+    jobs = [scenario.send("a", group) for group in (None, None, "g")]
+    scenario.apply({"z": "a"}, removed="xy")
+    scenario.run_jobs("x", ending="release")
+    passed = scenario.run_jobs("y", count=2)
+    require(passed == [jobs[0], jobs[2]], "order", f"the groups of {jobs} don't take turns: {passed}")
+    scenario.remove("x", "z")
+    ids = scenario.run_jobs("y")
+    require(ids.count(jobs[1]) == 1, "repeat", f"one lease has {ids}")
+    scenario.remove("y")
+
+
 def restore_reused_names(driver: Changes) -> None:
     # A policy could remove the jobs while they have no queue.
     if not driver.model.policy:
@@ -128,3 +144,4 @@ def restore_reused_names(driver: Changes) -> None:
         restore_after_a_second_reader_had_the_name(driver)
         restore_after_a_widened_queue(driver)
         widen_again_beside_a_second_reader(driver)
+        take_over_a_job_that_is_open_and_unread(driver)

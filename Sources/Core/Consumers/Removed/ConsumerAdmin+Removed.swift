@@ -209,8 +209,8 @@ extension ConsumerAdmin {
 
     /// One reader of a message can have left it open, and another unread. The successor must not get it twice.
     private func excludeOpen(of name: ExactText) {
-        guard let successor = context[name], let open = context.state.open[name] else { return }
-        let ids = open.ids(after: context.state.lastPassed(by: successor), limit: ConsumerLimits.rewoundMax)
+        guard let successor = context[name] else { return }
+        let ids = context.state.openAndUnread(in: successor, limit: ConsumerLimits.rewoundMax)
         guard let first = ids.first, let last = ids.last else { return }
         let opened = MessageSet(MessageFilter(), except: [.all(except: ids)])
         let periods = successor.periods(through: successor.lastCutover, splitAt: [first - 1, last]) { own, end in

@@ -43,6 +43,17 @@ extension ConsumerState {
         removed.named(name).map(\.consumer.settings.filter.recipientsOnly)
     }
 
+    /// The first open messages that the consumer's position in their lane has not passed, in ascending order.
+    func openAndUnread(in consumer: Consumer, limit: Int) -> [UInt64] {
+        guard let messages = open[consumer.name] else { return [] }
+        let ids = messages.ids(after: unreadAfter(consumer), limit: .max).lazy.filter { id in
+            // A packed message has lost its lane, so it may be in the one that is furthest behind.
+            guard let lane = messages.detailed[id]?.lane else { return true }
+            return id > unreadAfter(consumer, in: lane)
+        }
+        return Array(ids.prefix(limit))
+    }
+
     /// Whether the consumer leaves a `RemovedQueue`. One that continues such a queue does, even without a cleanup.
     func isRemembered(_ consumer: Consumer) -> Bool {
         guard consumer.settings.removeHandled == nil else { return true }
