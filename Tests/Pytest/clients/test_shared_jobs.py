@@ -148,6 +148,35 @@ def test_the_remedy_works_with_a_token_that_cannot_list_queues(
     assert shop.state(shop.billing, foreign)["state"] == "unread"
 
 
+@pytest.mark.parametrize("library", PROGRAMS)
+def test_a_token_that_cannot_list_queues_gets_false_only_for_a_finished_job(
+    sandbox: Sandbox, secured: Node, secret: Secret, library: str
+) -> None:
+    shop = Shop(sandbox, secured)
+    token = secret.token("new", "shop", "--scope", f"read:{shop.orders}", "post:shop", f"--to={shop.orders}")
+
+    def cancel(job: int) -> Result:
+        return shop.cancel(library, shop.orders, job, TANDEM_TOKEN=token, TANDEM_CA=secret.ca)
+
+    finished = shop.send()
+    for queue in shop.billing, shop.sms:
+        shop.finish(queue, finished)
+    assert cancel(finished) == FINISHED
+    secured.get(f"/messages/{finished}")
+    for job in shop.send(), shop.send(deliver="1h"):
+        assert [cancel(job), cancel(job)] == [CANCELLED, FINISHED]
+
+    reader = f"{shop.prefix}-reader"
+    shop.create(reader, recipient=shop.orders, keep=False, after="latest", deadTo=f"{shop.prefix}-dead")
+    job = shop.send()
+    for queue in shop.billing, shop.sms:
+        shop.finish(queue, job)
+    assert cancel(job).kind.lower() == "rejected"
+    lease = secured.call("POST", f"/consumers/{reader}/lease", {}).json()["deliveries"][0]["lease"]
+    secured.call("POST", f"/consumers/{reader}/nack", {"leases": [lease], "dead": True})
+    assert cancel(job).kind.lower() == "rejected"
+
+
 def test_a_missing_job_is_shared_only_for_the_readers_of_its_recipient(
     sandbox: Sandbox, secured: Node, secret: Secret
 ) -> None:
@@ -163,5 +192,5 @@ def test_a_missing_job_is_shared_only_for_the_readers_of_its_recipient(
         assert {response.status_code for response in responses} == {404}
         return [response.json().get("shared") for response in responses]
 
-    assert shared(f"read:{shop.orders}", shop.orders) == [None, True, True, None]
+    assert shared(f"read:{shop.orders}", shop.orders) == [False, True, True, None]
     assert shared("read:other", shop.orders) == shared("read:other", "other") == [None] * 4

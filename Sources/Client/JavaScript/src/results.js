@@ -211,6 +211,7 @@ class Watch {
     } catch (error) {
       // The token can't list the recipient's queues.
       if (error instanceof Rejected && error.problem?.shared) return this.deleteForOtherQueues();
+      if (error instanceof Rejected && error.problem?.shared === false) return false;
       throw error;
     }
     if (jobs.size > 1 && !this.isFromEnqueue && !(await this.route.isRecipient())) throw this.ambiguity(jobs);

@@ -81,6 +81,8 @@ class AsyncJobHandle:
             # The token can't list the recipient's queues.
             if error.problem.get("shared"):
                 return await self._delete_for_other_queues(deadline)
+            if error.problem.get("shared") is False:
+                return False
             raise
         if len(states) > 1 and not self._is_from_enqueue and self._recipient != self._name:
             raise self._ambiguity(states)

@@ -46,7 +46,8 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
             places = try await queue.locateJobInAllQueues(id: id)
         } catch {
             // The token can't list the recipient's queues.
-            guard error.problem?.shared == true else { throw error }
+            guard let isShared = error.problem?.shared else { throw error }
+            guard isShared else { return false }
             return try await deleteForOtherQueues()
         }
         if places.count > 1, !isFromEnqueue {

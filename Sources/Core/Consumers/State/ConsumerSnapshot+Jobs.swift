@@ -35,6 +35,25 @@ extension ConsumerSnapshot {
         return message.hasExpired(at: log.time) ? .unknown : .acked
     }
 
+    /// Whether a consumer is known to have finished the message, and none still has it or may have moved it to
+    /// `deadTo`. Consumers without `keep` count too.
+    package func isFinishedEverywhere(_ message: Message, isLive: Bool) -> Bool {
+        let id: UInt64 = message.id
+        let envelope: Envelope = message.envelope
+        let claims = MessageClaims(state)
+        guard claims.awaiting(id, envelope).isEmpty, claims.othersAwaiting(id, envelope).isEmpty else { return false }
+        var names: [ExactText] = []
+        state.receivers.withKeep.forEach(matching: envelope, id: id) { names.append($0) }
+        state.receivers.others.forEach(matching: envelope, id: id) { names.append($0) }
+        var hasEvidence = false
+        for name in names {
+            let end: JobOutcome = outcome(of: id, live: isLive ? message : nil, in: name)
+            if end == .moved || (end == .unknown && hasMoved(id, from: name) != false) { return false }
+            if end != .unknown { hasEvidence = true }
+        }
+        return hasEvidence
+    }
+
     /// The messages after `linksIncompleteThrough` that have this `scheduled`, in ascending order.
     package func messages(continuing job: UInt64) -> [UInt64] { state.history.links.links(of: [job]).map { $0.key } }
 

@@ -67,7 +67,11 @@ struct JobHandler: QueueRouteHandler {
         } catch var problem as Problem where problem.type == .noSuchConsumer || problem.type == .noSuchMessage {
             // The name may be the job's recipient. A token that may cancel the job need not be able to list its queues.
             let sharing = JobSharing(snapshot: try await step.staleSnapshot())
-            if try await sharing.isAwaited(id, at: name, step) { problem.members.shared = true }
+            if try await sharing.isAwaited(id, at: name, step) {
+                problem.members.shared = true
+            } else if try await sharing.isFinished(id, at: name, step) {
+                problem.members.shared = false
+            }
             throw problem
         }
     }

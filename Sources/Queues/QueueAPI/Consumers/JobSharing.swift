@@ -35,6 +35,34 @@ struct JobSharing: Sendable {
         return false
     }
 
+    /// Whether the job went to this recipient, and nothing of it is left to cancel. False if that is not certain, or if
+    /// the caller may not read it.
+    func isFinished(_ id: UInt64, at recipient: ExactText, _ step: ConsumerAttempt) async throws -> Bool {
+        guard id > 0, id <= snapshot.log.applied, !snapshot.isScheduled(id) else { return false }
+        guard step.caller.mayView(MessageFilter(recipient: recipient.text)) else { return false }
+        let ids: [UInt64] = snapshot.messages(continuing: id)
+        if let (message, isLive) = try await step.reader.storedMessage(id) {
+            guard isFinished(message, isLive: isLive, at: recipient) else { return false }
+        } else if ids.isEmpty {
+            // A schedule that ended without a message was cancelled, unless the state has forgotten its link.
+            guard id > snapshot.linksIncompleteThrough else { return false }
+            let schedule = try await step.reader.readSchedules { record in
+                try record(id).flatMap(Schedule.init(record:))?.decoded(number: id)
+            }
+            guard let envelope = schedule?.draft.envelope else { return false }
+            return ExactText(envelope.recipient) == recipient
+        }
+        for next in ids {
+            guard let (message, isLive) = try await step.reader.storedMessage(next) else { return false }
+            guard isFinished(message, isLive: isLive, at: recipient) else { return false }
+        }
+        return true
+    }
+
+    private func isFinished(_ message: Message, isLive: Bool, at recipient: ExactText) -> Bool {
+        ExactText(message.recipient) == recipient && snapshot.isFinishedEverywhere(message, isLive: isLive)
+    }
+
     private func queues(awaiting message: Message) -> [ExactText] {
         MessageClaims(snapshot.state).awaiting(message.id, message.envelope)
     }
