@@ -36,6 +36,8 @@ def test_a_condition_in_the_body_moves_into_the_url(node: Node, field: str, enco
 def test_an_earlier_unknown_field_does_not_hide_a_condition(node: Node, encoding: str) -> None:
     refused = node.request("POST", "/messages", **{encoding: SEAT | {"row": 7, "ifLast": 0}})
     assert advised_path(refused) == "/messages?ifLast=ID"
+    document = node.request("POST", "/messages", **{encoding: {"title": "t", "copies": 3}})
+    assert "copies" not in detail(document, 422)
 
 
 def test_copies_in_a_batch_move_into_the_url(node: Node) -> None:
