@@ -177,6 +177,24 @@ def test_a_token_that_cannot_list_queues_gets_false_only_for_a_finished_job(
     assert cancel(job).kind.lower() == "rejected"
 
 
+def test_a_job_of_a_removed_queue_is_not_finished(shop: Shop) -> None:
+    def shared(job: int) -> object:
+        return shop.node.request("GET", f"/consumers/{shop.orders}/messages/{job}").json().get("shared")
+
+    audit = f"{shop.prefix}-audit"
+    settings = {"recipient": shop.orders, "removeHandled": "1h", "deadTo": f"{shop.prefix}-dead"}
+    shop.create(audit, **settings)
+    moved, unread = shop.send(), shop.send()
+    for queue in shop.billing, shop.sms:
+        shop.finish(queue, unread)
+    lease = shop.node.call("POST", f"/consumers/{audit}/lease", {"max": 1}).json()["deliveries"][0]["lease"]
+    shop.node.call("POST", f"/consumers/{audit}/nack", {"leases": [lease], "dead": True})
+    shop.node.call("DELETE", f"/consumers/{audit}")
+    assert [shared(moved), shared(unread)] == [None, None]
+    shop.create(audit, **settings)
+    assert shared(moved) is not False and shared(unread)
+
+
 def test_a_missing_job_is_shared_only_for_the_readers_of_its_recipient(
     sandbox: Sandbox, secured: Node, secret: Secret
 ) -> None:

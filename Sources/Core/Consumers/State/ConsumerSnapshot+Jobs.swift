@@ -35,23 +35,19 @@ extension ConsumerSnapshot {
         return message.hasExpired(at: log.time) ? .unknown : .acked
     }
 
-    /// Whether a consumer is known to have finished the message, and none still has it or may have moved it to
-    /// `deadTo`. Consumers without `keep` count too.
+    /// Whether every consumer of the message is known to have finished it, and none has moved it to `deadTo`. Consumers
+    /// without `keep` count too. A removed queue has no outcomes, and can return, so it leaves this uncertain.
     package func isFinishedEverywhere(_ message: Message, isLive: Bool) -> Bool {
         let id: UInt64 = message.id
         let envelope: Envelope = message.envelope
         let claims = MessageClaims(state)
         guard claims.awaiting(id, envelope).isEmpty, claims.othersAwaiting(id, envelope).isEmpty else { return false }
+        guard state.removedQueues(thatHad: MessageFilter(recipient: message.recipient)).isEmpty else { return false }
         var names: [ExactText] = []
         state.receivers.withKeep.forEach(matching: envelope, id: id) { names.append($0) }
         state.receivers.others.forEach(matching: envelope, id: id) { names.append($0) }
-        var hasEvidence = false
-        for name in names {
-            let end: JobOutcome = outcome(of: id, live: isLive ? message : nil, in: name)
-            if end == .moved || (end == .unknown && hasMoved(id, from: name) != false) { return false }
-            if end != .unknown { hasEvidence = true }
-        }
-        return hasEvidence
+        let outcomes: [JobOutcome] = names.map { outcome(of: id, live: isLive ? message : nil, in: $0) }
+        return !outcomes.isEmpty && outcomes.allSatisfy { $0 != .moved && $0 != .unknown }
     }
 
     /// The messages after `linksIncompleteThrough` that have this `scheduled`, in ascending order.
