@@ -164,7 +164,10 @@ def test_a_token_that_cannot_list_queues_gets_false_only_for_a_finished_job(
     assert cancel(finished) == FINISHED
     secured.get(f"/messages/{finished}")
     for job in shop.send(), shop.send(deliver="1h"):
-        assert [cancel(job), cancel(job)] == [CANCELLED, FINISHED]
+        assert cancel(job) == CANCELLED
+        # Compaction can remove the deleted job at any time. The node then no longer knows its recipient.
+        repeated = cancel(job)
+        assert repeated == FINISHED or "does not exist" in repeated.text
 
     reader = f"{shop.prefix}-reader"
     shop.create(reader, recipient=shop.orders, keep=False, after="latest", deadTo=f"{shop.prefix}-dead")
