@@ -7,6 +7,7 @@ import socket
 import threading
 from collections.abc import Iterator
 
+import nats
 from harness import Sandbox, wait_until
 from jetstream import Gateway, Nats
 
@@ -102,9 +103,27 @@ def begin_next_file(gateway: Gateway) -> None:
         wait_until("a send", lambda p=path, h=headers: gateway.request("POST", p, data="x" * 900_000, headers=h).ok)
 
 
+def wait_for_elections(servers: Nats) -> None:
+    """Waits until the cluster and each stream have a leader. After a restart, sends and reads can succeed earlier."""
+
+    def have_ended() -> bool:
+        try:
+            # Only the cluster's leader replies, and it asks the leader of each stream.
+            reply = servers.reply("$JS.API.STREAM.LIST", None, timeout=1)
+        except (nats.errors.TimeoutError, nats.errors.NoRespondersError):
+            return False
+        if "error" in reply or reply.get("missing"):
+            return False
+        return all(stream["cluster"].get("leader") for stream in reply["streams"])
+
+    wait_until("the elections of NATS", have_ended)
+
+
 @contextlib.contextmanager
 def out_of_files(servers: Nats, name: str) -> Iterator[None]:
     """The server keeps its connections and its open files, but can't open others."""
+    # A server that can't store its vote leaves that Raft group until its next start.
+    wait_for_elections(servers)
     pid = servers.processes[name].pid
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (0, limits[1]))

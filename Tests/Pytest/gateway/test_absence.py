@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from harness import wait_until
 from jetstream import Nats, Queue
-from nats_faults import STREAM, SplittableNats, begin_next_file, leader_of, out_of_files
+from nats_faults import STREAM, SplittableNats, begin_next_file, leader_of, out_of_files, wait_for_elections
 from test_cleanup import SECOND, handle, start
 
 
@@ -36,7 +36,8 @@ def restart_all(servers, gateway):
     for name in servers.addresses:
         servers.restart(name)
     wait_until("a send", lambda: gateway.request("POST", "/messages?sender=a&recipient=b", data="c").ok)
-    # A send needs only the stream's leader, but a read needs the cluster's too. An ascending one would load a file.
+    wait_for_elections(servers)
+    # An ascending read would load a file.
     wait_until("a read", lambda: status(gateway, "/messages?recipient=none&order=desc") == 200)
     gateway.wait_for_leaders()
 
