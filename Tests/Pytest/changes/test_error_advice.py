@@ -34,10 +34,10 @@ def test_a_condition_in_the_body_moves_into_the_url(node: Node, field: str, enco
 
 @pytest.mark.parametrize("encoding", ["json", "data"])
 def test_an_earlier_unknown_field_does_not_hide_a_condition(node: Node, encoding: str) -> None:
-    refused = node.request("POST", "/messages", **{encoding: SEAT | {"row": 7, "ifLast": 0}})
-    assert advised_path(refused) == "/messages?ifLast=ID"
-    document = node.request("POST", "/messages", **{encoding: {"title": "t", "copies": 3}})
-    assert "copies" not in detail(document, 422)
+    unknown = {"row": 7, "ifLast": 0}
+    # JSON escapes this sender, which takes another path through the parser.
+    for body in SEAT | unknown, unknown | SEAT | {"sender": "Jürgen"}, {"recipient": "seat"} | unknown:
+        assert advised_path(node.request("POST", "/messages", **{encoding: body})) == "/messages?ifLast=ID"
 
 
 def test_copies_in_a_batch_move_into_the_url(node: Node) -> None:

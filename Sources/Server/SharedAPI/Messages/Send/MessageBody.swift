@@ -143,8 +143,8 @@ package struct MessageBody: Sendable {
         do {
             fields = try MessageFields(document)
         } catch {
-            let names: [String] = if case .object(let members) = document { members.map(\.name) } else { [] }
-            throw problem(error, beside: names.contains("sender") ? names : [])
+            guard case .object(let members) = document else { throw problem(error, beside: []) }
+            throw problem(error, beside: members.map(\.name))
         }
         try add(fields, limits)
     }
@@ -154,7 +154,7 @@ package struct MessageBody: Sendable {
         do {
             failure = try fields.withDraft { append($0, limits) }
         } catch {
-            throw problem(error, beside: fields.sender == nil ? [] : fields.others)
+            throw problem(error, beside: fields.others)
         }
         if let failure { throw failure }
         if fields.key != nil || !keys.isEmpty { try add(key: fields.key) }
@@ -184,7 +184,6 @@ package struct MessageBody: Sendable {
         }
     }
 
-    /// - Parameter others: the names of further fields. Empty without a sender, because the body is then not a message.
     private func problem(_ invalid: MessageFields.Invalid, beside others: [String]) -> Problem {
         locate(isNested ? Problem(invalid) : Self.problemWithAdvice(invalid, beside: others), at: payloads.count)
     }
