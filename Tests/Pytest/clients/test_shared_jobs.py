@@ -129,6 +129,8 @@ def test_a_remembered_queue_does_not_hide_the_others(shop: Shop, client: Tandem)
 def secured(servers: Sandbox, secret: Secret) -> Node:
     node: Node = servers.cluster(1, "--data=shared-jobs", "--secret", secret.path)[0]
     node.use_tls(secret.ca, secret.admin)
+    # A log with little garbage is not compacted, so the node still knows the recipient of a cancelled job.
+    node.send(*["x" * 100_000] * 20)
     return node
 
 
@@ -164,10 +166,7 @@ def test_a_token_that_cannot_list_queues_gets_false_only_for_a_finished_job(
     assert cancel(finished) == FINISHED
     secured.get(f"/messages/{finished}")
     for job in shop.send(), shop.send(deliver="1h"):
-        assert cancel(job) == CANCELLED
-        # Compaction can remove the deleted job at any time. The node then no longer knows its recipient.
-        repeated = cancel(job)
-        assert repeated == FINISHED or "does not exist" in repeated.text
+        assert [cancel(job), cancel(job)] == [CANCELLED, FINISHED]
 
     reader = f"{shop.prefix}-reader"
     shop.create(reader, recipient=shop.orders, keep=False, after="latest", deadTo=f"{shop.prefix}-dead")
