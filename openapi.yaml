@@ -1961,8 +1961,8 @@ paths:
         searches the queue's unhandled jobs, and responds with 503 if that takes more than 2 seconds.
 
         A 404 has `shared: true` if `name` is the message's recipient, the token may read it, and a queue with `keep`
-        or `removeHandled` has not handled it. It has `shared: false` if the node knows that every queue has finished
-        the job, and that none has moved it to `deadTo`.
+        or `removeHandled` has not handled it. It has `shared: false` if the node knows that every queue whose filter
+        still matches the job has finished it, and that none of them has moved it to `deadTo`.
 
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/messages/3'
