@@ -120,12 +120,14 @@ def wait_for_elections(servers: Nats) -> None:
 
 
 @contextlib.contextmanager
-def out_of_files(servers: Nats, name: str) -> Iterator[None]:
-    """The server keeps its connections and its open files, but can't open others."""
+def out_of_files(servers: Nats, *names: str) -> Iterator[None]:
+    """The named servers keep their connections and their open files, but can't open others."""
     # A server that can't store its vote leaves that Raft group until its next start.
     wait_for_elections(servers)
-    pid = servers.processes[name].pid
-    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
-    resource.prlimit(pid, resource.RLIMIT_NOFILE, (0, limits[1]))
-    yield
-    resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    with contextlib.ExitStack() as restoration:
+        for name in names:
+            pid = servers.processes[name].pid
+            limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+            resource.prlimit(pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+            restoration.callback(resource.prlimit, pid, resource.RLIMIT_NOFILE, limits)
+        yield

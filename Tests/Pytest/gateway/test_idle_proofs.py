@@ -1,7 +1,6 @@
 """The proof that a mailbox is idle is exact, and cheap for both the gateway and NATS."""
 
 import asyncio
-import contextlib
 import json
 import re
 import shutil
@@ -133,9 +132,7 @@ def test_no_results_from_a_mirror_with_limits_is_no_proof(sandbox: Sandbox) -> N
 
 def assert_never_skipped(servers: Nats, gateway: Gateway, path: str, names: list[str]) -> None:
     """NATS chooses the server that answers at random. A refused poll asks several times."""
-    with contextlib.ExitStack() as stack:
-        for name in names:
-            stack.enter_context(out_of_files(servers, name))
+    with out_of_files(servers, *names):
         for _ in range(3):
             response = gateway.request("GET", path)
             # The leader still has the file in memory if the gateway's comparison of the replicas has just read it.
