@@ -40,6 +40,14 @@ def test_an_earlier_unknown_field_does_not_hide_a_condition(node: Node, encoding
         assert advised_path(node.request("POST", "/messages", **{encoding: body})) == "/messages?ifLast=ID"
 
 
+def test_the_advice_for_a_raw_body_keeps_the_condition_in_the_url(node: Node) -> None:
+    document = {"row": 7}
+    refused = node.request("POST", "/messages?ifLast=0", json=document)
+    assert "keep its other parameters" in detail(refused, 422)
+    path = f"{advised_path(refused)}&ifLast=0"
+    assert [node.request("POST", path, json=document).status_code for _ in range(2)] == [201, 409]
+
+
 def test_copies_in_a_batch_move_into_the_url(node: Node) -> None:
     path = advised_path(node.request("POST", "/messages", json=[SEAT, SEAT | {"copies": 2}]))
     refused = node.request("POST", path.replace("COUNT", "2"), json=[SEAT, SEAT])
