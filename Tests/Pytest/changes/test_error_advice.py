@@ -48,6 +48,17 @@ def test_the_advice_for_a_raw_body_keeps_the_condition_in_the_url(node: Node) ->
     assert [node.request("POST", path, json=document).status_code for _ in range(2)] == [201, 409]
 
 
+@pytest.mark.parametrize(
+    "body",
+    [SEAT | {f"field{number}": 1 for number in range(20)} | {"ifLast": 0}, [SEAT | {"row": 7}, SEAT | {"ifLast": 0}]],
+)
+def test_the_advice_for_a_raw_body_covers_a_condition_that_the_parser_skipped(node: Node, body: object) -> None:
+    refused = node.request("POST", "/messages", json=body)
+    assert "Move any ifLast or copies from the body into the URL too." in detail(refused, 422)
+    path = f"{advised_path(refused)}&ifLast=0"
+    assert [node.request("POST", path, json=body).status_code for _ in range(2)] == [201, 409]
+
+
 def test_copies_in_a_batch_move_into_the_url(node: Node) -> None:
     path = advised_path(node.request("POST", "/messages", json=[SEAT, SEAT | {"copies": 2}]))
     refused = node.request("POST", path.replace("COUNT", "2"), json=[SEAT, SEAT])

@@ -21,7 +21,7 @@ package enum BodyFormat {
         ["sender", "recipient"] + Draft.Parameter.allCases.map(\.rawValue) + [KeptHeaders.parameter]
     package static let advice =
         "To send the whole body as the content, add both names to the URL, and keep its other parameters: "
-        + "'/messages?sender=alice&recipient=bob'"
+        + "'/messages?sender=alice&recipient=bob'. Move any ifLast or copies from the body into the URL too."
     private static let quotingAdvice =
         "The URL has only one name. If you typed both, put quotes around the URL, because a shell ends it at the &."
     private static let types = [MediaType.json, MediaType.lines, MediaType.text, MediaType.form, MediaType.multipart]
