@@ -9,10 +9,8 @@ import XCTest
 class SecuredArchiveTestCase: XCTestCase {
     private var unpacked: ReleasedArchive?
     var archive: ReleasedArchive { get throws { try XCTUnwrap(unpacked) } }
-    /// The environment that sets a process's clock.
+    /// What precedes a command to set its clock.
     private var clock: [String] = []
-    /// libfaketime moves the environment of the first program, after which the Swift runtime can't find the arguments.
-    private var clockForSwift: [String] { clock + ["env"] }
     private(set) var now: UInt64 = 0
 
     override func setUp() async throws {
@@ -67,16 +65,12 @@ class SecuredArchiveTestCase: XCTestCase {
         unpacked = try ReleasedArchive(name)
         now = try XCTUnwrap(UInt64(archive.text(of: "time.txt"))) + seconds
         let offset = Int(now) - Int(Date().timeIntervalSince1970)
-        // The dynamic loader expands $LIB.
-        clock = [
-            "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1", "FAKETIME=\(offset < 0 ? "" : "+")\(offset)",
-            "FAKETIME_DONT_FAKE_MONOTONIC=1",
-        ]
+        clock = FakeClock.prefix(offset: "\(offset < 0 ? "" : "+")\(offset)")
     }
 
     func start(_ nodes: [ReleasedArchive.Node]) async throws {
         let flags = ["--secret", "secret", "--push-to", "http://127.0.0.1:24819", "--election-timeout", "1s"]
-        try await archive.start(nodes, scheme: "https", flags: flags, prefix: clockForSwift)
+        try await archive.start(nodes, scheme: "https", flags: flags, prefix: clock)
         try waitUntilAvailable("GET /consumers/jobs")
     }
 
@@ -90,14 +84,14 @@ class SecuredArchiveTestCase: XCTestCase {
         let node = try archive.nodes[0]
         try archive.run(["rm", "--recursive"] + archive.nodes.map(\.name))
         let restore = ["restore", "backup", "--data", node.name, "--advertise", "https://127.0.0.1:\(node.port)"]
-        try archive.run(clockForSwift + [TandemBinary.locate()] + restore)
+        try archive.run(clock + [TandemBinary.locate()] + restore)
         try await start([node])
     }
 
     /// Runs a client command against the first node, and returns its output.
     func tandem(_ arguments: String...) throws -> String {
         let connection = ["--url", "https://127.0.0.1:\(try archive.nodes[0].port)", "--secret", "secret"]
-        return try archive.run(clockForSwift + [TandemBinary.locate()] + arguments + connection)
+        return try archive.run(clock + [TandemBinary.locate()] + arguments + connection)
     }
 
     func bearer(_ user: String) throws -> [String] {

@@ -1,24 +1,9 @@
 """How long a queue keeps its messages, when its period changes or its dead-letter queue is missing."""
 
 from aws import client
+from clocks import AgingNode
 from harness import Node, Sandbox, wait_until
 from queues import Queue, bodies, redrive_to
-
-# The dynamic loader expands $LIB.
-AN_HOUR_AGO = {
-    "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
-    "FAKETIME": "-1h",
-    "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-}
-
-
-class AgingNode(Node):
-    """Its first run is an hour in the past, so that its messages are old after a restart."""
-
-    def launch(self) -> None:
-        # libfaketime moves the environment of the first program, after which Swift can't find the arguments.
-        clock = None if hasattr(self, "process") else AN_HOUR_AGO
-        self.process = self.sandbox.start("env", self.program, "serve", *self.flags, env=clock)
 
 
 def test_a_changed_period_applies_to_stored_messages(sandbox: Sandbox) -> None:

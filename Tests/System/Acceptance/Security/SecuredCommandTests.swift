@@ -8,6 +8,11 @@ final class SecuredCommandTests: SecuredClusterTestCase {
         export TANDEM_CA=tandem.secret.ca.pem TANDEM_TOKEN=$(cat bob.token);
         """
 
+    /// The shell's words that run a command with another wall clock.
+    private func clock(offset: String) -> String {
+        FakeClock.prefix(offset: offset).map { "'\($0)'" }.joined(separator: " ")
+    }
+
     func testAdministrationWorksWithTheSecret() async throws {
         let cluster = try await start(nodes: 2)
         let table = try shell("tandem status --url ${TANDEM_URL%,*} --secret tandem.secret", says: "primary", "backup")
@@ -71,9 +76,9 @@ final class SecuredCommandTests: SecuredClusterTestCase {
         try shell("tandem token revoke $(cat other.token)", status: 2, says: "not the token itself")
 
         let request = "req -x509 -newkey ed25519 -nodes -subj /CN=localhost -days 1 -keyout key -out expired"
-        try shell("faketime -f -10d openssl \(request)")
+        try shell("\(clock(offset: "-10d")) openssl \(request)")
         try shell("\(serve) --secret other --tls-cert expired --tls-key key", status: 1, says: "has expired: renew it")
-        let later = "faketime -m --exclude-monotonic -f +400d"
+        let later = clock(offset: "+400d")
         try shell("\(asBob) \(later) tandem receive --to bob", status: 1, says: "has expired", "renew it")
     }
 

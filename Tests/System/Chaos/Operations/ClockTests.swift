@@ -1,4 +1,5 @@
 import Foundation
+import ProcessTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
@@ -7,14 +8,9 @@ import XCTest
 final class ClockTests: ChaosTestCase {
     /// Starts a node whose wall clock has the offset in the given file.
     private func start(_ node: String, of cluster: ThrowawayCluster, clock file: URL) async throws {
-        let libraries = ["/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu"].map {
-            "\($0)/faketime/libfaketimeMT.so.1"
-        }
-        let library = try XCTUnwrap(libraries.first(where: FileManager.default.fileExists), "faketime is not installed")
-        let variables = [
-            "LD_PRELOAD": library, "FAKETIME_TIMESTAMP_FILE": file.path, "FAKETIME_NO_CACHE": "1",
-            "FAKETIME_DONT_FAKE_MONOTONIC": "1", "DONT_FAKE_MONOTONIC": "1",
-        ]
+        var variables = FakeClock.environment
+        variables["FAKETIME_TIMESTAMP_FILE"] = file.path
+        variables["FAKETIME_NO_CACHE"] = "1"
         for (name, value) in variables { setenv(name, value, 1) }
         defer { for name in variables.keys { unsetenv(name) } }
         try await cluster.restart(node)
