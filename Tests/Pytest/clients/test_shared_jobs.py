@@ -45,6 +45,19 @@ class Shop:
         return result
 
 
+def prevent_compaction(node: Node) -> None:
+    """A log with little garbage is not compacted, so the node still knows a cancelled job's recipient and outcome."""
+    node.send(*["x" * 100_000] * 20)
+
+
+@pytest.fixture(scope="module")
+def plain(servers: Sandbox) -> Node:
+    """Replaces the node that other files share, whose log can be compacted at any time."""
+    node: Node = servers.cluster(1, "--data=shared-jobs-plain")[0]
+    prevent_compaction(node)
+    return node
+
+
 @pytest.fixture
 def shop(sandbox: Sandbox, plain: Node) -> Shop:
     return Shop(sandbox, plain)
@@ -129,8 +142,7 @@ def test_a_remembered_queue_does_not_hide_the_others(shop: Shop, client: Tandem)
 def secured(servers: Sandbox, secret: Secret) -> Node:
     node: Node = servers.cluster(1, "--data=shared-jobs", "--secret", secret.path)[0]
     node.use_tls(secret.ca, secret.admin)
-    # A log with little garbage is not compacted, so the node still knows the recipient of a cancelled job.
-    node.send(*["x" * 100_000] * 20)
+    prevent_compaction(node)
     return node
 
 
