@@ -154,6 +154,7 @@ def test_a_last_nack_keeps_a_job_that_the_leader_cannot_read(sandbox):
     # The restart drops the file that the lease has loaded.
     for name in servers.addresses:
         servers.restart(name)
+    wait_for_elections(servers)
     # An ascending read would load the file again.
     read = "/messages?recipient=none&order=desc"
     wait_until("the queue", lambda: queue.request("GET", "").ok and status(gateway, read) == 200)

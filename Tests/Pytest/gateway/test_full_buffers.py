@@ -12,10 +12,12 @@ pytestmark = pytest.mark.ci
 @pytest.fixture(params=["plain", "tls"])
 def server(request: pytest.FixtureRequest, sandbox: Sandbox) -> Gateway:
     servers = Nats(sandbox)
+    # The checks repeat no send, so the gateway must outwait a server that stalls.
+    flags = [*servers.flags(partitions=1), "--hold=20s"]
     if request.param == "plain":
-        return servers.ready_gateway(*servers.flags(partitions=1))
+        return servers.ready_gateway(*flags)
     secret = Secret(sandbox)
-    gateway = servers.gateway(*servers.flags(partitions=1), f"--secret={secret.path}")
+    gateway = servers.gateway(*flags, f"--secret={secret.path}")
     gateway.use_tls(secret.ca, secret.admin)
     gateway.wait_for_leaders()
     return gateway
