@@ -78,7 +78,7 @@ class Connection(http.server.BaseHTTPRequestHandler):
         else:
             self.respond(response.status_code, response.headers, b"" if proxy.drops_bodies else response.content)
 
-    do_GET = do_PATCH = do_POST = do_PUT = forward
+    do_DELETE = do_GET = do_PATCH = do_POST = do_PUT = forward
 
     def respond(self, status, headers, body):
         self.send_response_only(status)

@@ -235,8 +235,10 @@ class Watch {
     for (let job = first; job.state !== "done"; job = await this.lookUp(false)) {
       if (job.shared && !this.mayDeleteShared(job)) throw this.refusalOfShared(job);
       const isDeleted = await this.delete(job.due ? `/scheduled/${this.id}` : `/messages/${job.id}`);
+      // No worker of this queue has a delayed or moved job, so its deletion is proof enough.
+      if (isDeleted && (job.due || job.state === "moved")) return true;
       // A worker may have finished the job just before the deletion.
-      if (isDeleted && (job.state === "moved" || (await this.lookUp(false)).outcome === "deleted")) return true;
+      if (isDeleted && (await this.lookUp(false)).outcome === "deleted") return true;
       // A moved job has no attempt once its copy is gone.
       if (job.state === "moved" && job.attempt === undefined) return false;
       if (now() >= this.deadline) {

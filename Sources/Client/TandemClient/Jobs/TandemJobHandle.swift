@@ -102,7 +102,8 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
             hasTriedToDelete = true
             do throws(TandemError) {
                 try await delete(job)
-                if job.state == .moved { return true }
+                // No worker of this queue has a delayed or moved job, so its deletion is proof enough.
+                if job.due != nil || job.state == .moved { return true }
             } catch {
                 guard error.problem?.name == "no-such-message" else { throw error }
                 // A moved job has no attempt once its copy is gone.
