@@ -222,6 +222,10 @@ class Node:
         response = self.request("POST", "/messages", json=batch)
         assert response.status_code == 201, response.text
 
+    def prevent_compaction(self) -> None:
+        """Stores large messages. A log that begins with them has too small a share of garbage to be compacted."""
+        self.call("POST", "/messages", [{"sender": "ballast", "recipient": "ballast", "content": "x" * 100_000}] * 20)
+
     def read(self, path):
         """Repeats a GET after a 503, which any election or change of members can cause."""
         deadline = time.monotonic() + TIMEOUT

@@ -137,6 +137,7 @@ def test_the_index_finds_a_copy_in_its_files_and_in_a_block(node: Node) -> None:
 
 
 def test_a_schedule_loses_its_message_and_the_copy_of_that(node: Node) -> None:
+    node.prevent_compaction()
     add_queue(node, "jobs", deadTo="failed")
     number, _ = send(node, *(draft("shop", "jobs", content, deliver="1ms") for content in "ab"))
     node.wait_for(2, "jobs")

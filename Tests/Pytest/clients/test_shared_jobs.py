@@ -45,16 +45,11 @@ class Shop:
         return result
 
 
-def prevent_compaction(node: Node) -> None:
-    """A log with little garbage is not compacted, so the node still knows a cancelled job's recipient and outcome."""
-    node.send(*["x" * 100_000] * 20)
-
-
 @pytest.fixture(scope="module")
 def plain(servers: Sandbox) -> Node:
-    """Replaces the node that other files share, whose log can be compacted at any time."""
+    """Replaces the shared node, where compaction can remove a cancelled job's recipient and outcome at any time."""
     node: Node = servers.cluster(1, "--data=shared-jobs-plain")[0]
-    prevent_compaction(node)
+    node.prevent_compaction()
     return node
 
 
@@ -142,7 +137,7 @@ def test_a_remembered_queue_does_not_hide_the_others(shop: Shop, client: Tandem)
 def secured(servers: Sandbox, secret: Secret) -> Node:
     node: Node = servers.cluster(1, "--data=shared-jobs", "--secret", secret.path)[0]
     node.use_tls(secret.ca, secret.admin)
-    prevent_compaction(node)
+    node.prevent_compaction()
     return node
 
 

@@ -105,6 +105,7 @@ def test_long_polls_for_one_copy_get_only_the_reason_that_each_may_read(node, se
 
 
 def test_a_queue_does_not_show_a_hidden_dead_letter(node, secret):
+    node.prevent_compaction()
     worker = ("", secret.token("new", "worker", "--scope", "receive:jobs"))
     node.call("PUT", "/consumers/jobs", {"recipient": "jobs", "keep": False})
     hidden, *visible = [send(node, "app", "jobs", content) for content in ("code 7382", "second", "third")]

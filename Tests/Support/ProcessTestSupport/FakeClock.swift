@@ -1,7 +1,7 @@
 /// Changes the wall clock of a process by preloading libfaketime.
 ///
 /// Tests do not use the `faketime` command. A process that is killed or calls `exec` leaves a semaphore that is named
-/// after its process ID. The command fails when it later gets the same ID, whereas the library runs without one.
+/// after its process ID. The command fails when it later gets the same ID, whereas the library continues.
 package enum FakeClock {
     /// The variables that load the library. The dynamic loader expands `$LIB`.
     package static let environment: [String: String] = [

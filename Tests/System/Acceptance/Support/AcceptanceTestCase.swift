@@ -8,7 +8,7 @@ import XCTest
 /// Tests against the nodes in `TANDEM_URL` if `TestEnvironment` allows them, or else a throwaway pair with a witness.
 class AcceptanceTestCase: SystemTestCase {
     /// One client for the whole process, so that connections are reused as in a real service.
-    private static let client = HTTPClient(name: "acceptance")
+    fileprivate static let client = HTTPClient(name: "acceptance")
     private static let shared = SharedNodes()
 
     /// A subclass that sets this repeats its tests against two gateways on NATS.
@@ -92,7 +92,15 @@ private actor SharedNodes {
         if let cluster { return cluster.urls }
         let started = try await ThrowawayCluster.start(nodes: 2, witness: true, flags: TestEnvironment.steady)
         cluster = started
+        try await preventCompaction(of: API(url: started.urls[0], client: AcceptanceTestCase.client))
         return started.urls
+    }
+
+    /// Compaction changes the responses about deleted messages. A log that begins with large messages has too small a
+    /// share of garbage for it.
+    private func preventCompaction(of node: API) async throws {
+        let ballast = String(repeating: "x", count: 500_000)
+        try await node.expect(201, "POST /messages?sender=ballast&recipient=ballast", ballast)
     }
 
     func stop() async {
