@@ -61,10 +61,11 @@ final class ReplicationTests: AcceptanceTestCase {
     }
 
     func testStatusReportsTheLastIDAndTheMessageCount() async throws {
+        let before = try await node.get("/status").object()
         let message = try await send("one more")
         let status = try await node.get("/status").object()
         let last = try XCTUnwrap(status["lastId"] as? Int)
         XCTAssertGreaterThanOrEqual(last, try XCTUnwrap(message["id"] as? Int))
-        XCTAssertGreaterThan(try XCTUnwrap(status["messages"] as? Int), 0)
+        XCTAssertGreaterThan(try XCTUnwrap(status["messages"] as? Int), try XCTUnwrap(before["messages"] as? Int))
     }
 }
