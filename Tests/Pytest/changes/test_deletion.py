@@ -148,7 +148,14 @@ def test_a_schedule_loses_its_message_and_the_copy_of_that(node: Node) -> None:
 
 
 def bytes_read(node: Node) -> int:
-    return int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+    """Omits the threads of retention, which sample the log at times of their own, and serve no request."""
+    total = 0
+    for thread in Path(f"/proc/{node.process.pid}/task").iterdir():
+        # An idle thread can exit at any time.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if (thread / "comm").read_text().strip() not in ("chores", "usage"):
+                total += int((thread / "io").read_text().split()[1])
+    return total
 
 
 def test_a_deletion_finds_its_copy_among_a_thousand_without_reading_them(node: Node) -> None:
@@ -262,6 +269,9 @@ def test_a_name_loses_the_copy_of_a_removed_job_and_no_other_message_is_read(nod
     assert bytes_read(node) - before < count * size / 2
     assert (page["count"], page["more"]) == (12 if place == "the log" else 11, False)
     assert (node.contents("failed"), node.contents("room")) == (["link"], [])
+    # A request that does read the other messages must exceed that limit.
+    node.get("/messages?contains=missing")
+    assert bytes_read(node) - before >= count * size / 2
 
 
 def test_a_name_loses_its_copy_among_more_successors_than_one_lookup_covers(node: Node) -> None:
